@@ -50,6 +50,9 @@ enum option_bit {
     OPTION_PRIVILEGED = INT64_C(1) << 36,
     OPTION_PRIVATE = INT64_C(1) << 37,
     OPTION_FOR = INT64_C(1) << 38,
+    OPTION_HOST = INT64_C(1) << 39,
+    OPTION_HOST_PORT = INT64_C(1) << 40,
+    OPTION_OUT = INT64_C(1) << 41,
     OPTION_COMMON = OPTION_JSON | OPTION_URL | OPTION_HELP | OPTION_VERSION,
 };
 
@@ -59,7 +62,7 @@ struct arguments {
     uint64_t given; /* enum option_bit */
     const char *url, *name, *from, *to, *distribution, *burst, *queue, *route, *direction;
     const char *table, *correlation, *toxicity, *first, *after, *match;
-    const char *clients, *subnet, *subnet6, *mtu, *listen, *private_folders;
+    const char *clients, *subnet, *subnet6, *mtu, *listen, *private_folders, *host_ports;
     const char *write, *count, *duration, *snaplen, *span;
     const char *addresses[ARGUMENTS_ADDRESSES_MAX];
     size_t address_count;

@@ -92,12 +92,16 @@ static const struct command others[] = {
      "c these. lab exec NODE -- COMMAND runs any program in a node, where the others have their "
      "names. lab add NODE [--client] and lab remove NODE change it while it runs. lab port NODE "
      "PORT [--listen ADDRESS] leads a port of this host to one of a node, lab port remove ADDRESS "
-     "no more. lab connections shows the TCP connections of all nodes, and which of them a cut "
+     "no more. lab port --out PORT [ADDRESS] leads gateway:PORT to a service of this host. With "
+     "lab up --host or lab add --host, programs of this host reach the nodes at their own "
+     "addresses; without root, run them by lab exec NODE --host-port PORTS. lab connections shows "
+     "the TCP connections of all nodes, and which of them a cut "
      "holds. lab down ends it with all that runs in it, and so does the end of severd. No "
      "privilege is needed where user namespaces are allowed (severctl doctor).",
      "severctl lab up 3",
      OPTION_CLIENT | OPTION_CLIENTS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU | OPTION_LISTEN |
-         OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE,
+         OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST | OPTION_HOST_PORT |
+         OPTION_OUT,
      0, ARGUMENTS_WORDS_MAX, run_lab},
     {"capture", "[NODE | LINK] [FILTER...]", "see a lab's packets, each with what became of it",
      "The packets of a node, of a LINK (n1 n2: both ways, or 'n1->n2'), or of the whole lab. "

@@ -38,22 +38,54 @@ static void append_nodes(struct text *text, json_t *lab, bool colour)
     table_end(&table, colour, text);
 }
 
+static bool leads_out(json_t *port)
+{
+    return format_string(port, "out")[0] != '\0';
+}
+
 static void append_ports(struct text *text, json_t *ports, bool colour)
 {
     json_t *port;
-    size_t index;
+    size_t index, inward = 0;
     struct table table;
-    if (json_array_size(ports) == 0)
+    json_array_foreach(ports, index, port) inward += !leads_out(port);
+    if (inward == 0)
         return;
     text_append(text, "\n");
     table_begin(&table, (const char *const[]){"LISTEN", "NODE", ">PORT", NULL});
     json_array_foreach(ports, index, port)
     {
+        if (leads_out(port))
+            continue;
         table_add(&table, TABLE_PLAIN, "%s", format_string(port, "listen"));
         table_add(&table, TABLE_PLAIN, "%s", format_string(port, "node"));
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(port, "port"));
     }
     table_end(&table, colour, text);
+}
+
+/* What the gateway is, and where it leads. */
+static void append_gateway(struct text *text, json_t *lab)
+{
+    struct text lines = {0};
+    json_t *node, *port;
+    size_t index;
+    json_array_foreach(json_object_get(lab, "nodes"), index, node)
+    {
+        if (format_true(node, "host") && format_true(node, "running"))
+            text_append(&lines, "%s is this host\n", format_string(node, "name"));
+        if (format_string(node, "warning")[0])
+            text_append(&lines, "%s\n", format_string(node, "warning"));
+    }
+    json_array_foreach(json_object_get(lab, "ports"), index, port)
+    {
+        if (leads_out(port))
+            text_append(&lines, "%s leads out to %s\n", format_string(port, "listen"),
+                        format_string(port, "out"));
+    }
+    if (text_get(&lines)[0])
+        text_append(text, "\n%s", text_get(&lines));
+    text_free(&lines);
 }
 
 void format_lab(struct text *text, json_t *answer, bool colour)
@@ -64,6 +96,7 @@ void format_lab(struct text *text, json_t *answer, bool colour)
     }
     append_nodes(text, answer, colour);
     append_ports(text, json_object_get(answer, "ports"), colour);
+    append_gateway(text, answer);
 }
 
 void format_lab_connections(struct text *text, json_t *answer, bool colour)

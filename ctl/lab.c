@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
 #include "proxy/base/units.h"
 #include "proxy/wire/lab.h"
 
@@ -18,6 +19,18 @@ enum {
     LISTED_MAX = 12,    /* nodes that are told one by one */
     UNHURRIED_FROM = 16 /* so many take long enough to say so */
 };
+
+static const struct wire_lab_member host = {
+    .name = WIRE_LAB_GATEWAY, .kind = RULESET_NODE_CLIENT, .host = true};
+
+/* What severd warns of in a node or a port. */
+static void pass_warning(json_t *made)
+{
+    char *warning = plain_copy(format_string(made, "warning"), PLAIN_LINE);
+    if (warning[0])
+        fprintf(stderr, "severctl: %s\n", warning);
+    free(warning);
+}
 
 /* --- up --- */
 
@@ -60,6 +73,14 @@ static int add_clients(struct session *session, struct wire_lab_wanted *wanted, 
         code = add_member(session, wanted, list, (size_t)(end - list), RULESET_NODE_CLIENT);
         list = *end ? end + 1 : NULL;
     }
+    return code;
+}
+
+static int add_host(struct session *session, struct wire_lab_wanted *wanted)
+{
+    int code = add_member(session, wanted, host.name, strlen(host.name), host.kind);
+    if (!code)
+        wanted->nodes[wanted->node_count - 1] = host;
     return code;
 }
 
@@ -132,6 +153,8 @@ static int read_wanted(struct session *session, const struct arguments *argument
             code = add_member(session, wanted, words[i], strlen(words[i]), RULESET_NODE_MEMBER);
     if (!code)
         code = add_clients(session, wanted, arguments->clients);
+    if (!code && arguments->given & OPTION_HOST)
+        code = add_host(session, wanted);
     if (!code)
         code = set_subnets(session, wanted, arguments->subnet);
     if (!code && arguments->subnet6 && !wanted->subnet6_optional)
@@ -149,7 +172,8 @@ static void append_node(struct text *text, json_t *nodes, size_t index)
 {
     json_t *node = json_array_get(nodes, index);
     json_t *address = json_array_get(json_object_get(node, "addresses"), 0);
-    text_append(text, "%s %s", format_string(node, "name"),
+    text_append(text, "%s%s %s", format_string(node, "name"),
+                format_true(node, "host") ? " (this host)" : "",
                 json_is_string(address) ? json_string_value(address) : "");
 }
 
@@ -218,20 +242,34 @@ static int lab_up(struct session *session, const struct arguments *arguments)
         session_print_json(session, lab);
     else
         print_up(session, lab, ipv6_wanted);
+    json_t *nodes = json_object_get(lab, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        pass_warning(json_array_get(nodes, i));
     json_decref(lab);
     return SESSION_DONE;
 }
 
 /* --- the rest --- */
 
+static bool read_member(const struct arguments *arguments, struct wire_lab_member *member)
+{
+    if (arguments->given & OPTION_HOST) {
+        *member = host;
+        return arguments->word_count == 2;
+    }
+    if (arguments->word_count != 3 || strlen(arguments->words[2]) >= sizeof(member->name))
+        return false;
+    snprintf(member->name, sizeof(member->name), "%s", arguments->words[2]);
+    member->kind = arguments->given & OPTION_CLIENT ? RULESET_NODE_CLIENT : RULESET_NODE_MEMBER;
+    return true;
+}
+
 static int lab_add(struct session *session, const struct arguments *arguments)
 {
     struct wire_lab_member member = {0};
     json_t *node = NULL;
-    if (arguments->word_count != 3 || strlen(arguments->words[2]) >= sizeof(member.name))
-        return session_usage(session, "write: severctl lab add NODE [--client]");
-    snprintf(member.name, sizeof(member.name), "%s", arguments->words[2]);
-    member.kind = arguments->given & OPTION_CLIENT ? RULESET_NODE_CLIENT : RULESET_NODE_MEMBER;
+    if (!read_member(arguments, &member))
+        return session_usage(session, "write: severctl lab add NODE [--client], or lab add --host");
     json_t *body = wire_encode_lab_member(&member);
     int code = session_request(session, "POST", "/v1/lab/nodes", body, &node);
     json_decref(body);
@@ -246,6 +284,7 @@ static int lab_add(struct session *session, const struct arguments *arguments)
                     json_is_string(address) ? json_string_value(address) : "no address");
         session_end_line(session);
     }
+    pass_warning(node);
     json_decref(node);
     return SESSION_DONE;
 }
@@ -274,13 +313,55 @@ static int remove_port(struct session *session, const char *listen)
     return session_remove(session, session_path(path, "lab/ports", listen), listen, done);
 }
 
+static int add_port(struct session *session, const struct wire_lab_port *port)
+{
+    json_t *body = wire_encode_lab_port(port), *made = NULL;
+    int code = session_request(session, "POST", "/v1/lab/ports", body, &made);
+    json_decref(body);
+    if (code)
+        return code;
+    const char *listen = format_string(made, "listen");
+    if (session->json)
+        session_print_json(session, made);
+    else if (port->out[0])
+        text_append(&session->out, "%s leads out to %s\n", listen, format_string(made, "out"));
+    else
+        text_append(&session->out, "%s leads to %s port %u\n", listen, port->node, port->port);
+    code = session_write(session); /* the address stays the first word of all that is printed */
+    if (!session->json)
+        pass_warning(made);
+    json_decref(made);
+    return code;
+}
+
+static int lab_port_out(struct session *session, const struct arguments *arguments)
+{
+    struct wire_lab_port port = {.node = WIRE_LAB_GATEWAY};
+    const char *service = arguments->word_count == 4 ? arguments->words[3] : "";
+    int64_t number;
+    if (arguments->word_count != (service[0] ? 4 : 3) || arguments->listen ||
+        strlen(service) >= sizeof(port.out) ||
+        units_parse_integer(arguments->words[2], 1, UINT16_MAX, "port", &number, NULL))
+        return session_usage(session, "write: severctl lab port --out PORT [ADDRESS], such as "
+                                      "--out 5432, or --out 80 127.0.0.1:8080");
+    port.port = (uint16_t)number;
+    snprintf(port.listen, sizeof(port.listen), "%s:%u", WIRE_LAB_GATEWAY, port.port);
+    if (service[0])
+        snprintf(port.out, sizeof(port.out), "%s", service);
+    else
+        snprintf(port.out, sizeof(port.out), "127.0.0.1:%u", port.port);
+    return add_port(session, &port);
+}
+
 static int lab_port(struct session *session, const struct arguments *arguments)
 {
     struct wire_lab_port port = {.listen = "127.0.0.1:0"};
     int64_t number;
+    if (arguments->given & OPTION_OUT)
+        return lab_port_out(session, arguments);
     if (arguments->word_count != 4)
-        return session_usage(session, "write: severctl lab port NODE PORT [--listen ADDRESS], or "
-                                      "lab port remove ADDRESS");
+        return session_usage(session, "write: severctl lab port NODE PORT [--listen ADDRESS], "
+                                      "lab port --out PORT [ADDRESS], or lab port remove ADDRESS");
     const char *node = arguments->words[2], *text = arguments->words[3];
     if (strcmp(node, "remove") == 0 && strchr(text, ':'))
         return remove_port(session, text);
@@ -290,18 +371,7 @@ static int lab_port(struct session *session, const struct arguments *arguments)
     snprintf(port.node, sizeof(port.node), "%s", node);
     if (arguments->listen)
         snprintf(port.listen, sizeof(port.listen), "%s", arguments->listen);
-    json_t *body = wire_encode_lab_port(&port), *made = NULL;
-    int code = session_request(session, "POST", "/v1/lab/ports", body, &made);
-    json_decref(body);
-    if (code)
-        return code;
-    if (session->json)
-        session_print_json(session, made);
-    else
-        text_append(&session->out, "%s leads to %s port %d\n", format_string(made, "listen"), node,
-                    (int)port.port);
-    json_decref(made);
-    return SESSION_DONE;
+    return add_port(session, &port);
 }
 
 static int lab_status(struct session *session, const struct arguments *arguments)
@@ -327,11 +397,13 @@ int run_lab(struct session *session, const struct arguments *arguments)
         bool changes; /* the lab: that may take */
     } verbs[] = {
         {"up", lab_up,
-         OPTION_CLIENTS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU | OPTION_PRIVATE, true},
-        {"add", lab_add, OPTION_CLIENT, true},
+         OPTION_CLIENTS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU | OPTION_PRIVATE |
+             OPTION_HOST,
+         true},
+        {"add", lab_add, OPTION_CLIENT | OPTION_HOST, true},
         {"remove", lab_remove, 0, true},
-        {"exec", lab_exec, OPTION_ANYWAY | OPTION_PRIVILEGED, false},
-        {"port", lab_port, OPTION_LISTEN, true},
+        {"exec", lab_exec, OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_HOST_PORT, false},
+        {"port", lab_port, OPTION_LISTEN | OPTION_OUT, true},
         {"status", lab_status, 0, false},
         {"connections", lab_connections, 0, false},
         {"down", lab_down, 0, true},

@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "ctl/clock_environment.h"
+#include "ctl/lab_loopback.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 #include "proxy/clock/clock_tracer.h"
@@ -40,6 +41,8 @@ struct program {
     pid_t node; /* the first process of the one to run it in */
     char **argv;
     bool privileged;
+    bool on_host; /* the node has the host's network, and so its loopback */
+    struct lab_loopback loopback;
     struct clock_launch clock;
     int severctl; /* a pidfd of this process, which the program can't see as its parent; or negative
                    */
@@ -65,7 +68,7 @@ static int refuse_ended(struct session *session, const struct wire_lab *lab, con
     return session_refuse(session, "no node of the lab runs any more: severctl lab down, and up");
 }
 
-static int find_node(struct session *session, const char *name, pid_t *pid)
+static int find_node(struct session *session, const char *name, struct program *program)
 {
     json_t *answer = NULL;
     int code = session_request(session, "GET", "/v1/lab", NULL, &answer);
@@ -82,8 +85,10 @@ static int find_node(struct session *session, const char *name, pid_t *pid)
             session_refuse(session, "there is no node '%s' in the lab (severctl lab status)", name);
     else if (!node->running)
         code = refuse_ended(session, lab, name);
-    if (node)
-        *pid = node->pid;
+    if (node) {
+        program->node = node->pid;
+        program->on_host = node->host;
+    }
     json_decref(answer);
     free(lab);
     return code;
@@ -188,7 +193,7 @@ static pid_t start_program(const struct program *program, const sigset_t *mask)
 }
 
 /* Signals that come before the program is there wait for it. */
-static int run_program(const struct program *program)
+static int run_program(struct session *session, struct program *program)
 {
     struct sigaction forward = {.sa_sigaction = forward_signal, .sa_flags = SA_SIGINFO};
     sigset_t all, before;
@@ -197,8 +202,14 @@ static int run_program(const struct program *program)
     program_pid = start_program(program, &before);
     for (int i = 0; program_pid > 0 && i < FORWARDED; i++)
         sigaction(forwarded[i], &forward, NULL);
+    int code = program_pid > 0 ? lab_loopback_start(session, &program->loopback) : SESSION_REFUSED;
     sigprocmask(SIG_SETMASK, &before, NULL);
-    return program_pid > 0 ? wait_for_program() : SESSION_REFUSED;
+    if (code)
+        return code;
+    code = wait_for_program();
+    program_pid = 0; /* the number may be another's soon */
+    lab_loopback_finish(&program->loopback);
+    return code;
 }
 
 int lab_exec(struct session *session, const struct arguments *arguments)
@@ -209,9 +220,13 @@ int lab_exec(struct session *session, const struct arguments *arguments)
     if (arguments->word_count != 3 || !arguments->rest || !arguments->rest[0])
         return session_usage(session, "write: severctl lab exec NODE -- COMMAND...");
     const char *node = arguments->words[2];
-    int code = find_node(session, node, &program.node);
+    int code = lab_loopback_parse(session, arguments->host_ports, &program.loopback);
+    if (!code)
+        code = find_node(session, node, &program);
     if (!code)
         code = clock_environment_offer(session, node, arguments->rest[0],
                                        arguments->given & OPTION_ANYWAY, &program.clock);
-    return code ? code : run_program(&program);
+    if (!code && !program.on_host)
+        code = lab_loopback_listen(session, program.node, &program.loopback);
+    return code ? code : run_program(session, &program);
 }

@@ -84,7 +84,7 @@ _severctl() {
     flap | truncate | slice | slow-close | timeout | reset | limit | accept-delay | reject | ntp) options+=' --name --for --toxicity --first --after --match --route --direction' ;;
     faults) options+=' --name --for --distribution --table --correlation --reorder --burst --queue --shared --toxicity --first --after --match --route --direction' ;;
     capture) options+=' --write --count --duration --snaplen' ;;
-    lab) options+=' --client --clients --subnet --subnet6 --mtu --listen --private --anyway --privileged' ;;
+    lab) options+=' --client --clients --subnet --subnet6 --mtu --listen --host --host-port --out --private --anyway --privileged' ;;
     apply) options+=' --force' ;;
     exec) options+=' --anyway' ;;
     esac

@@ -146,7 +146,10 @@ int api_add_lab_port(struct api_call *call, struct error *error)
     code = change_lab(call, code, -EINVAL, error);
     if (code != API_OK)
         return code;
-    call->answer = wire_encode_lab_port(&wait_of(call)->change.port);
+    const struct api_lab_change *made = &wait_of(call)->change;
+    call->answer = wire_encode_lab_port(&made->port);
+    if (made->node.warning[0]) /* of the gateway that came with it */
+        json_object_set_new(call->answer, "warning", json_string(made->node.warning));
     return API_CREATED;
 }
 

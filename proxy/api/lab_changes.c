@@ -31,6 +31,8 @@ static void tell_ended(struct api *api, const struct api_lab_change *change)
         snprintf(text, sizeof(text), "lab of %zu node%s up", count, count == 1 ? "" : "s");
     else if (change->verb == API_LAB_DOWN)
         snprintf(text, sizeof(text), "lab down");
+    else if (change->verb == API_LAB_ADD_PORT && port->out[0])
+        snprintf(text, sizeof(text), "%.16s leads out to %s", port->listen, port->out);
     else if (change->verb == API_LAB_ADD_PORT)
         snprintf(text, sizeof(text), "%s leads to %s port %u", port->listen, port->node,
                  port->port);

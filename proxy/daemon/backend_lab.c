@@ -89,6 +89,8 @@ static void step_note_port(void *context)
 {
     struct backend *backend = context;
     lab_state_note_port(backend->lab, &backend->lab_change.port);
+    if (!backend->lab_has_gateway) /* before this port */
+        lab_state_describe_node(backend->lab, LAB_GATEWAY, &backend->lab_change.node);
 }
 
 static void step_forget_port(void *context)
@@ -220,7 +222,7 @@ static void work_add_port(struct backend *backend)
 static void work_remove_port(struct backend *backend)
 {
     struct api_lab_change *change = &backend->lab_change;
-    change->result = lab_state_close_port(backend->lab, change->port.listen, &change->error);
+    change->result = lab_state_close_port(backend->lab, &change->port, &change->error);
     if (!change->result)
         ask(backend, step_forget_port);
 }
@@ -278,7 +280,7 @@ static int check(const struct backend *backend, const struct api_lab_change *cha
     case API_LAB_ADD_NODE:
         return lab_state_may_join(backend->lab, change->member.name, error);
     case API_LAB_ADD_PORT:
-        return lab_state_may_lead(backend->lab, change->port.node, error);
+        return lab_state_may_lead(backend->lab, &change->port, error);
     case API_LAB_REMOVE_PORT:
         return lab_state_may_close(backend->lab, change->port.listen, error);
     default: /* is told by the first step */
@@ -295,6 +297,8 @@ static int begin(void *context, const struct api_lab_change *change, struct erro
     backend->lab_change = *change;
     backend->lab_change.result = 0;
     backend->lab_change.error = (struct error){0};
+    if (change->verb == API_LAB_REMOVE_PORT)
+        lab_state_recall_port(backend->lab, &backend->lab_change.port);
     lab_thread_begin(backend->lab_thread, work_change, backend);
     return 0;
 }

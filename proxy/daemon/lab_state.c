@@ -79,23 +79,34 @@ void lab_state_destroy(struct lab_state *state)
     free(state);
 }
 
+/* Root's gateway is the host where that can be, also unasked. Ports work without. */
+static int make_node(struct lab *lab, const struct wire_lab_member *member, struct lab_entry *entry,
+                     struct error *error)
+{
+    struct error why = {0};
+    bool gateway = member->kind == RULESET_NODE_CLIENT && strcmp(member->name, LAB_GATEWAY) == 0;
+    if (member->host)
+        return lab_add_host(lab, &entry->node, error);
+    if (gateway && !lab_in_user_namespace(lab) && lab_add_host(lab, &entry->node, &why) == 0)
+        return 0;
+    int result = lab_add_node(lab, member->name, &entry->node, error);
+    if (result || !why.code)
+        return result;
+    snprintf(entry->warning, sizeof(entry->warning),
+             "host and nodes reach each other by the lab's ports only: %.400s", why.message);
+    log_warn("%s", entry->warning);
+    return 0;
+}
+
 int lab_state_make(struct lab_state *state, const struct wire_lab_member *member,
                    struct error *error)
 {
     struct lab_entry *entry = memory_allocate_zeroed(1, sizeof(*entry));
-    bool gateway = member->kind == RULESET_NODE_CLIENT && strcmp(member->name, LAB_GATEWAY) == 0;
-    int result = gateway ? lab_add_gateway(state->lab, &entry->node, error)
-                         : lab_add_node(state->lab, member->name, &entry->node, error);
+    int result = make_node(state->lab, member, entry, error);
     if (result) {
         free(entry);
         return result;
     }
-    if (gateway && !entry->node.on_host && !lab_in_user_namespace(state->lab))
-        log_warn("this host has another way to the lab's addresses, %s%s%s (another lab? give each "
-                 "its own of both: --subnet 10.78.0.0/24,fd78::/64): "
-                 "its clients reach the nodes by published ports only",
-                 state->options.subnet, state->options.subnet6[0] ? " or " : "",
-                 state->options.subnet6);
     result =
         packet_port_create(entry->node.sockets, state->options.ring_bytes, &entry->port, error);
     if (result)
@@ -215,7 +226,8 @@ int lab_state_may_join(const struct lab_state *state, const char *name, struct e
         return error_set(error, -EINVAL, "a lab has at most %d nodes", LAB_NODES_MAX);
     const struct lab_entry *old = lab_state_find(state, name);
     if (!old) {
-        size_t gateway = lab_state_find(state, LAB_GATEWAY) ? 0 : 1; /* it comes with a port */
+        bool counted = lab_state_find(state, LAB_GATEWAY) || strcmp(name, LAB_GATEWAY) == 0;
+        size_t gateway = counted ? 0 : 1; /* it comes with a port */
         return lab_memory_check(state->options.ring_bytes, state->count + 1 + gateway, error);
     }
     return error_set(error, -EEXIST,

@@ -50,7 +50,8 @@ void lab_state_release(struct lab_state *state);
 /* port->listen becomes the address really bound. The gateway must be there (LAB_GATEWAY). -EINVAL,
  * -EADDRINUSE, ... */
 int lab_state_open_port(struct lab_state *state, struct wire_lab_port *port, struct error *error);
-int lab_state_close_port(struct lab_state *state, const char *listen, struct error *error);
+int lab_state_close_port(struct lab_state *state, const struct wire_lab_port *port,
+                         struct error *error);
 /* lab_check and lab_poll_fd; NULL and -1 without a lab. */
 const char *lab_state_check_nodes(struct lab_state *state);
 int lab_state_poll_fd(const struct lab_state *state);
@@ -67,7 +68,8 @@ bool lab_state_is_running(const struct lab_state *state, const char *name);
  * a lab, -EINVAL, -E2BIG. */
 int lab_state_may_start(const struct lab_state *state, struct error *error);
 int lab_state_may_join(const struct lab_state *state, const char *name, struct error *error);
-int lab_state_may_lead(const struct lab_state *state, const char *name, struct error *error);
+int lab_state_may_lead(const struct lab_state *state, const struct wire_lab_port *port,
+                       struct error *error);
 int lab_state_may_close(const struct lab_state *state, const char *listen, struct error *error);
 
 /* First step. That node leaves; NULL: all do, and the lab ends. -ENOENT. */
@@ -92,6 +94,8 @@ struct packet_port_spec *lab_state_fill(const struct lab_state *state,
 void lab_state_commit(struct lab_state *state);
 void lab_state_abandon(struct lab_state *state);
 
+/* Fills in the rest of the port that has this `listen`, if there is one. */
+void lab_state_recall_port(const struct lab_state *state, struct wire_lab_port *port);
 void lab_state_note_port(struct lab_state *state, const struct wire_lab_port *port);
 void lab_state_forget_port(struct lab_state *state, const char *listen);
 

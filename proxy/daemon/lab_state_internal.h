@@ -13,8 +13,9 @@ struct lab_entry {
     uint64_t serial;
     uint64_t lost; /* of a port that is gone */
     bool joining, leaving, running;
-    bool in_lab; /* the lab has it */
-    bool found;  /* the ruleset had it before */
+    bool in_lab;                     /* the lab has it */
+    bool found;                      /* the ruleset had it before */
+    char warning[ERROR_MESSAGE_MAX]; /* as in struct wire_lab_node */
 };
 
 struct lab_state {

@@ -8,16 +8,19 @@
 
 #include "proxy/base/address.h"
 
-int lab_state_may_lead(const struct lab_state *state, const char *name, struct error *error)
+int lab_state_may_lead(const struct lab_state *state, const struct wire_lab_port *port,
+                       struct error *error)
 {
+    const char *name = port->node;
+    bool inward = !port->out[0]; /* else its node is the gateway, which comes with it */
     if (!state->up)
         return lab_state_no_lab(error);
     const struct lab_entry *entry = lab_state_find(state, name);
-    if (!entry)
+    if (inward && !entry)
         return error_set_at(error, -EINVAL, "node", "there is no node '%s' in the lab", name);
     if (state->lost)
         return lab_state_has_ended(error);
-    if (!entry->running)
+    if (inward && !entry->running)
         return error_set_at(error, -EINVAL, "node",
                             "node '%s' has ended: severctl lab remove it, and add it again", name);
     if (state->port_count == LAB_PORTS_MAX)
@@ -25,9 +28,23 @@ int lab_state_may_lead(const struct lab_state *state, const char *name, struct e
     return 0;
 }
 
+static int open_port_out(struct lab_state *state, struct wire_lab_port *port, struct error *error)
+{
+    struct address service;
+    int result = address_parse(port->out, &service, error);
+    if (result) {
+        error_prefix_place(error, "out");
+        return result;
+    }
+    address_format(&service, port->out);
+    return lab_add_port_out(state->lab, port->port, &service, error);
+}
+
 int lab_state_open_port(struct lab_state *state, struct wire_lab_port *port, struct error *error)
 {
     struct address listen, bound;
+    if (port->out[0])
+        return open_port_out(state, port, error);
     int result = address_parse(port->listen, &listen, error);
     if (result) {
         error_prefix_place(error, "listen");
@@ -41,10 +58,13 @@ int lab_state_open_port(struct lab_state *state, struct wire_lab_port *port, str
     return result;
 }
 
-int lab_state_close_port(struct lab_state *state, const char *listen, struct error *error)
+int lab_state_close_port(struct lab_state *state, const struct wire_lab_port *port,
+                         struct error *error)
 {
     struct address bound;
-    int result = address_parse(listen, &bound, error);
+    if (port->out[0])
+        return lab_remove_port_out(state->lab, port->port, error);
+    int result = address_parse(port->listen, &bound, error);
     return result ? result : lab_remove_port(state->lab, &bound, error);
 }
 
@@ -63,6 +83,13 @@ int lab_state_may_close(const struct lab_state *state, const char *listen, struc
     if (find_port(state, listen) == state->port_count)
         return error_set(error, -ENOENT, "nothing of the lab listens on '%.128s'", listen);
     return 0;
+}
+
+void lab_state_recall_port(const struct lab_state *state, struct wire_lab_port *port)
+{
+    size_t i = find_port(state, port->listen);
+    if (i < state->port_count)
+        *port = state->ports[i];
 }
 
 void lab_state_note_port(struct lab_state *state, const struct wire_lab_port *port)

@@ -17,9 +17,11 @@ static void describe_entry(const struct lab_entry *entry, struct wire_lab_node *
         .pid = entry->node.pid,
         .address_count = entry->node.address_count,
         .running = entry->running,
+        .host = entry->node.on_host,
         .lost = entry->port ? packet_port_lost(entry->port) : entry->lost,
     };
     snprintf(out->name, sizeof(out->name), "%s", entry->node.name);
+    memcpy(out->warning, entry->warning, sizeof(out->warning));
     snprintf(out->mac, sizeof(out->mac), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
              mac[3], mac[4], mac[5]);
     for (size_t i = 0; i < entry->node.address_count; i++)

@@ -38,6 +38,7 @@
 #include <netlink/socket.h>
 
 #include "proxy/base/monotonic.h"
+#include "proxy/io/socket.h"
 #include "proxy/lab/offloads.h"
 #include "proxy/lab/overlap.h"
 #include "proxy/packet/packet.h"
@@ -354,9 +355,7 @@ static int add_routes(struct nl_sock *socket, int index)
 /* A device among the host's leads nowhere that the host knows already. */
 static int check_ways(const struct device_spec *spec, int index, struct error *error)
 {
-    if (!spec->host_name[0] || !overlap_is_there(spec, index))
-        return 0;
-    return error_set(error, -EEXIST, "the host has another way to the lab's addresses");
+    return spec->host_name[0] ? overlap_check(spec, index, error) : 0;
 }
 
 static int configure_here(struct nl_sock *socket, const struct device_spec *spec,
@@ -380,7 +379,7 @@ static int configure_here(struct nl_sock *socket, const struct device_spec *spec
         return fail(result, "addresses", error);
     if (!on_host && (result = add_routes(socket, index)))
         return fail(result, "routes", error);
-    return check_ways(spec, index, error); /* again: two labs may have come at once */
+    return check_ways(spec, index, error); /* again: not all who make routes take the lock */
 }
 
 /* ping(1) without privilege: for all groups, or for the one that there is in this user namespace.
@@ -416,7 +415,10 @@ static int configure_inside(const struct device_spec *spec, int *diagnosis, stru
         set_device_sysctl(spec, "disable_ipv6", spec->address_count < 2 ? "1" : "0");
         if (!spec->host_name[0])
             allow_ping();
+        int lock = spec->host_name[0] ? overlap_lock() : -1;
         result = configure_here(socket_route, spec, error);
+        if (lock >= 0)
+            close(lock);
     }
     if (result && *diagnosis >= 0) {
         close(*diagnosis);
@@ -439,4 +441,29 @@ int devices_configure(struct devices *devices, const struct device_spec *spec, i
     close(*diagnosis);
     *diagnosis = -1;
     return fail(result, "the outer device, running", error);
+}
+
+int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,
+                   const struct address *address, struct error *error)
+{
+    const char *name = inner_name(spec);
+    char text[ADDRESS_TEXT_MAX];
+    int on = 1;
+    if (setns(pidfd, CLONE_NEWNET))
+        return error_set(error, -errno, "the node's network namespace: %s", strerror(errno));
+    int fd = socket_open_stream(address->storage.ss_family, error);
+    if (setns(devices->namespace, CLONE_NEWNET))
+        abort();
+    if (fd < 0)
+        return fd;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)); /* IPv6's may be a moment late */
+    if (setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, name, (socklen_t)strlen(name)) == 0 &&
+        bind(fd, (const struct sockaddr *)&address->storage, address->length) == 0 &&
+        listen(fd, SOMAXCONN) == 0)
+        return fd;
+    int result = -errno;
+    close(fd);
+    return error_set(error, result, "listen on %s: %s", address_format(address, text),
+                     strerror(-result));
 }

@@ -45,6 +45,10 @@ int devices_create(struct devices *devices, const struct device_spec *spec, pid_
  * caller's. pidfd: of a process there. The process must have one thread. */
 int devices_configure(struct devices *devices, const struct device_spec *spec, int pidfd,
                       int *diagnosis, struct error *error);
+/* A TCP socket that listens on an address of the node, or -errno. It hears the node's device alone:
+ * the host's other networks don't get to it. */
+int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,
+                   const struct address *address, struct error *error);
 /* Removes both ends, at once. Nothing when they are gone. */
 void devices_delete(struct devices *devices, int index);
 

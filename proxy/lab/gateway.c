@@ -40,7 +40,7 @@ struct gateway {
     struct stream_plane *plane;
     uint64_t serials;
     struct route_table tables[2]; /* the one in force, and the next */
-    struct route_spec specs[2][LAB_PORTS_MAX];
+    struct route_spec specs[2][GATEWAY_SLOTS];
     unsigned current;
 };
 
@@ -71,7 +71,7 @@ static void change_table(struct gateway *gateway, uint16_t slot, const struct ro
 static void serve(struct gateway *gateway, const struct gateway_request *request, int fd,
                   struct gateway_reply *reply)
 {
-    assert(request->slot < LAB_PORTS_MAX);
+    assert(request->slot < GATEWAY_SLOTS);
     if (!request->add) {
         change_table(gateway, request->slot, NULL);
         return;
@@ -134,10 +134,10 @@ static int gateway_open(struct gateway *gateway)
     return loop_watch_add(gateway->loop, &gateway->watch, gateway->socket, EPOLLIN, on_request);
 }
 
-static _Noreturn void gateway_main(int socket)
+_Noreturn void gateway_main(const char *name, int socket)
 {
     struct gateway *gateway = calloc(1, sizeof(*gateway));
-    prctl(PR_SET_NAME, "lab-gateway");
+    prctl(PR_SET_NAME, name);
     /* Of what the keeper has open it keeps standard error and its socket. */
     if (!gateway || dup2(socket, STDERR_FILENO + 1) < 0 || kernel_close_from(STDERR_FILENO + 2))
         _exit(EXIT_FAILURE);
@@ -164,7 +164,7 @@ static _Noreturn void enter_and_clone(const struct holder *holder, int socket)
             error_set(&refused.error, -errno, "the gateway's namespaces: %s", strerror(errno));
     long pid = refused.result ? 1 : syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, 0);
     if (pid == 0)
-        gateway_main(socket);
+        gateway_main("lab-gateway", socket);
     if (pid < 0)
         refused.result =
             error_set(&refused.error, -errno, "the gateway's process: %s", strerror(errno));

@@ -1,5 +1,6 @@
 /* The gateway: a process in a node of the lab, which relays what comes to listening sockets of the
- * host to other nodes. */
+ * host to other nodes. The outlet is the same the other way round: it runs on the host, with
+ * listening sockets of that node. */
 #ifndef SEVER_LAB_GATEWAY_H
 #define SEVER_LAB_GATEWAY_H
 
@@ -9,10 +10,13 @@
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
 #include "proxy/lab/holder.h"
+#include "proxy/lab/lab.h"
+
+enum { GATEWAY_SLOTS = LAB_PORTS_MAX * LAB_NODE_ADDRESSES };
 
 struct gateway_request {
     bool add;                /* else: remove */
-    uint16_t slot;           /* below LAB_PORTS_MAX, the caller's choice */
+    uint16_t slot;           /* below GATEWAY_SLOTS, the caller's choice */
     struct address upstream; /* add; with it comes the listening socket */
 };
 
@@ -25,5 +29,8 @@ struct gateway_reply {
  * *socket: where it says first whether it is ready (gateway_reply), then takes requests, one at a
  * time, and answers; it ends when all other ends of that are closed. */
 int gateway_start(const struct holder *holder, int *socket, struct error *error);
+/* The calling process becomes one where it is, by that name, with the other end of such a
+ * socket. */
+_Noreturn void gateway_main(const char *name, int socket);
 
 #endif

@@ -10,6 +10,7 @@ struct lab_member {
     bool used; /* else: name is who had the number before, "" for nobody */
     char name[LAB_NAME_MAX];
     uint64_t serial;
+    bool on_host;
     struct address addresses[LAB_NODE_ADDRESSES];
 };
 
@@ -17,6 +18,7 @@ struct lab_port {
     bool used;
     char node[LAB_NAME_MAX];
     struct address bound;
+    uint16_t out; /* in place of bound: the gateway's port that leads out */
 };
 
 struct lab_keeper {
@@ -29,8 +31,9 @@ struct lab {
     bool user_namespace;
     bool lost; /* the keeper has ended, or does not answer; said by lab_check */
     bool said;
-    int poll;    /* epoll of keeper.notes and gateway */
-    int gateway; /* socket to its process; -1: there is none */
+    int poll;                 /* epoll of keeper.notes, gateway and outlet.control */
+    int gateway;              /* socket to its process; -1: there is none */
+    struct lab_keeper outlet; /* gateway.h; from the first port that leads out */
     struct subnet subnets[LAB_NODE_ADDRESSES];
     size_t subnet_count;
     uint32_t mtu;
@@ -57,6 +60,8 @@ int lab_ask(struct lab *lab, const struct keeper_request *request, struct keeper
             int *fds, size_t fd_count, struct error *error);
 /* The node has gone: so have the ports that lead to it, or all when it was the gateway. */
 void lab_ports_forget_node(struct lab *lab, const char *name);
+/* Whether a process that relays for ports has ended. */
+bool lab_ports_have_ended(const struct lab *lab);
 /* Waits on more, or on less. */
 int lab_watch(struct lab *lab, int fd, struct error *error);
 

@@ -132,20 +132,16 @@ static int add_to(struct keeper *keeper, const struct keeper_request *request, i
     return result;
 }
 
-/* The host is in the lab itself where it may and its routes allow it. */
 static int add(struct keeper *keeper, const struct keeper_request *request,
                struct keeper_reply *reply, int *fds)
 {
     if (keeper->node_count == LAB_NODES_MAX)
         return error_set(&reply->error, -E2BIG, "a lab has at most %d nodes", LAB_NODES_MAX);
-    if (request->on_host && keeper->host_network >= 0 &&
-        add_to(keeper, request, keeper->host_network, reply, fds) == 0) {
-        reply->on_host = true;
-        return 0;
-    }
-    message_close_fds(fds, KEEPER_NODE_FDS);
-    reply->error = (struct error){0};
-    return add_to(keeper, request, -1, reply, fds);
+    if (request->on_host && keeper->host_network < 0)
+        return error_set(&reply->error, -EINVAL,
+                         "only root's severd can make the host a node: run the host's programs in "
+                         "one, with severctl lab exec NODE --host-port PORTS -- COMMAND");
+    return add_to(keeper, request, request->on_host ? keeper->host_network : -1, reply, fds);
 }
 
 static struct node *find_node(struct keeper *keeper, const char *name)
@@ -176,6 +172,20 @@ static int open_gateway(struct keeper *keeper, const char *name, int *fd, struct
     return gateway_start(&node->holder, fd, error);
 }
 
+static int open_listener(struct keeper *keeper, const struct keeper_request *request, int *fd,
+                         struct error *error)
+{
+    const struct node *node = find_node(keeper, request->name);
+    if (!node)
+        return error_set(error, -ENOENT, "the lab has no node '%s'", request->name);
+    int result = devices_listen(&keeper->devices, &node->device, node->holder.pidfd,
+                                &request->listen, error);
+    if (result < 0)
+        return result;
+    *fd = result;
+    return 0;
+}
+
 static int serve(struct keeper *keeper, const struct keeper_request *request,
                  struct keeper_reply *reply, int *fds)
 {
@@ -192,6 +202,10 @@ static int serve(struct keeper *keeper, const struct keeper_request *request,
         return 0;
     case KEEPER_GATEWAY:
         return open_gateway(keeper, request->name, &fds[0], &reply->error);
+    case KEEPER_LISTEN:
+        return open_listener(keeper, request, &fds[0], &reply->error);
+    case KEEPER_OUTLET:
+        gateway_main("lab-outlet", KEEPER_CONTROL_FD);
     }
     return error_set(&reply->error, -EPROTO, "unknown request");
 }

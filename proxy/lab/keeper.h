@@ -24,6 +24,8 @@ enum keeper_verb {
     KEEPER_ADD,     /* a node: name, serial, device, ring_bytes */
     KEEPER_REMOVE,  /* a node: name; no effect when it is gone */
     KEEPER_GATEWAY, /* starts the gateway's process in the node of that name */
+    KEEPER_LISTEN,  /* on an address of a node: name, listen */
+    KEEPER_OUTLET,  /* in place of START: it is no keeper, but a gateway's process where it is */
 };
 
 struct keeper_request {
@@ -32,19 +34,19 @@ struct keeper_request {
     uint64_t serial;
     struct device_spec device;
     uint64_t ring_bytes;
-    bool on_host; /* ADD: in the host's own network, if that can be */
+    bool on_host; /* ADD: in the host's own network */
+    struct address listen;
     struct folders folders;
 };
 
 /* Descriptors with the answer to KEEPER_ADD: the port's sockets, then the diagnosis socket; to
- * KEEPER_GATEWAY: the socket to the gateway (gateway.h). */
+ * KEEPER_GATEWAY: the socket to the gateway (gateway.h); to KEEPER_LISTEN: the socket. */
 enum { KEEPER_NODE_FDS = PACKET_RINGS + 1, KEEPER_GATEWAY_FDS = 1 };
 
 struct keeper_reply {
     int result; /* 0 or -errno, with error */
     struct error error;
-    pid_t pid; /* ADD: the holder, and whether it is in the host's own network */
-    bool on_host;
+    pid_t pid;           /* ADD: the holder */
     bool user_namespace; /* START, and whether nodes can have IPv6 addresses */
     bool ipv6;
 };

@@ -94,7 +94,7 @@ static int start(struct lab *lab, const struct lab_options *options, struct erro
 int lab_create(const struct lab_options *options, struct lab **out, struct error *error)
 {
     struct lab *lab = memory_allocate_zeroed(1, sizeof(*lab));
-    lab->keeper = (struct lab_keeper){.pidfd = -1, .control = -1, .notes = -1};
+    lab->keeper = lab->outlet = (struct lab_keeper){.pidfd = -1, .control = -1, .notes = -1};
     lab->poll = lab->gateway = -1;
     int result = take_options(lab, options, error);
     if (result == 0)
@@ -111,7 +111,7 @@ void lab_destroy(struct lab *lab)
 {
     if (!lab)
         return;
-    message_close_fds(&lab->gateway, 1);
+    lab_ports_forget_node(lab, LAB_GATEWAY);
     lab_keeper_end(&lab->keeper);
     message_close_fds(&lab->poll, 1);
     free(lab);
@@ -206,7 +206,7 @@ static void fill_node(struct lab_node *node, const struct keeper_request *reques
     const struct device_spec *device = &request->device;
     *node = (struct lab_node){.number = device->number,
                               .pid = reply->pid,
-                              .on_host = reply->on_host,
+                              .on_host = request->on_host,
                               .address_count = device->address_count,
                               .diagnosis = fds[PACKET_RINGS]};
     snprintf(node->name, sizeof(node->name), "%s", request->name);
@@ -245,7 +245,7 @@ static int add_node(struct lab *lab, const char *name, bool on_host, struct lab_
     }
     fill_node(node, &request, &reply, fds);
     struct lab_member *member = &lab->members[device->number - 1];
-    *member = (struct lab_member){.used = true, .serial = request.serial};
+    *member = (struct lab_member){.used = true, .serial = request.serial, .on_host = on_host};
     memcpy(member->name, request.name, sizeof(member->name));
     memcpy(member->addresses, device->addresses, sizeof(member->addresses));
     return 0;
@@ -256,7 +256,7 @@ int lab_add_node(struct lab *lab, const char *name, struct lab_node *node, struc
     return add_node(lab, name, false, node, error);
 }
 
-int lab_add_gateway(struct lab *lab, struct lab_node *node, struct error *error)
+int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error)
 {
     return add_node(lab, LAB_GATEWAY, true, node, error);
 }
@@ -295,11 +295,7 @@ static const char *say(struct lab *lab, const char *name)
 /* A gateway without its process is no gateway: the node goes with it. */
 static const char *check_gateway(struct lab *lab)
 {
-    char byte;
-    if (lab->gateway < 0)
-        return NULL;
-    ssize_t got = recv(lab->gateway, &byte, 1, MSG_DONTWAIT | MSG_PEEK);
-    if (got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR)))
+    if (!lab_ports_have_ended(lab))
         return NULL;
     if (lab_remove_node(lab, LAB_GATEWAY, NULL))
         return NULL; /* the lab is lost */

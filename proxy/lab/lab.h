@@ -56,7 +56,7 @@ struct lab_node {
     unsigned char mac[6];
     struct address addresses[LAB_NODE_ADDRESSES]; /* port 0 */
     size_t address_count;
-    bool on_host;              /* see lab_add_gateway */
+    bool on_host;              /* see lab_add_host */
     int sockets[PACKET_RINGS]; /* of packet_sockets_open; the caller's from now on */
     int diagnosis;             /* a NETLINK_SOCK_DIAG socket of its namespace; the caller's */
 };
@@ -86,16 +86,22 @@ int lab_remove_node(struct lab *lab, const char *name, struct error *error);
 
 /* A host port that leads to a node's: what connects to `listen` on the host reaches port `port` of
  * the node as a connection from the gateway, a node of the lab by the name of LAB_GATEWAY, which is
- * there from the first such port on; lab_add_gateway must have made it. bound: where it listens.
- * TCP. -EADDRINUSE, ... with place "listen". */
+ * there from the first such port on; lab_add_host or lab_add_node must have made it. bound: where
+ * it listens. TCP. -EADDRINUSE, ... with place "listen". */
 #define LAB_GATEWAY "gateway"
-/* As lab_add_node. Where severd is root, and the host knows no other way to the lab's addresses,
- * this is the host itself: its device is among the host's, each reaches the other at its address,
- * and what runs in the node runs in the host's network. Else it is a node like any other. */
-int lab_add_gateway(struct lab *lab, struct lab_node *node, struct error *error);
+/* As lab_add_node, of a gateway that is the host itself: its device is among the host's, each
+ * reaches the other at its address, and what runs in the node runs in the host's network. -EINVAL
+ * unless severd is root; -EADDRINUSE, with free subnets, when the host has another way to the
+ * lab's. */
+int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error);
 int lab_add_port(struct lab *lab, const struct address *listen, const char *node, uint16_t port,
                  struct address *bound, struct error *error);
 int lab_remove_port(struct lab *lab, const struct address *bound, struct error *error);
+/* The other way: what connects to that port of the gateway reaches `service`, an IP address, from
+ * the host, marked as relayed (io/socket.h). -EADDRINUSE with place "port", -EINVAL with "out". */
+int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *service,
+                     struct error *error);
+int lab_remove_port_out(struct lab *lab, uint16_t port, struct error *error);
 
 /* Readable when a node, or the keeper, has ended unasked: then lab_check says which, once, "" for
  * the keeper (the whole lab is gone: destroy it; the descriptor stays readable), NULL when there is

@@ -1,57 +1,144 @@
 #include "proxy/lab/overlap.h"
 
+#include <errno.h>
+#include <net/if.h>
 #include <netinet/in.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #include <netlink/netlink.h>
 #include <netlink/route/route.h>
 #include <netlink/socket.h>
 
-/* In the network of address `a` of the device, or around it. */
-static bool meets(struct rtnl_route *route, const struct device_spec *spec, size_t a)
-{
-    uint8_t host[16];
-    struct nl_addr *to = rtnl_route_get_dst(route);
-    bool ipv4 = address_get_ipv4(&spec->addresses[a], host);
-    if (!ipv4)
-        address_get_ipv6(&spec->addresses[a], host);
-    if (!to || nl_addr_get_prefixlen(to) == 0)
-        return false;
-    struct nl_addr *own = nl_addr_build(ipv4 ? AF_INET : AF_INET6, host, ipv4 ? 4 : 16);
-    nl_addr_set_prefixlen(own, (int)spec->prefixes[a]);
-    bool met = nl_addr_cmp_prefix(own, to) == 0;
-    nl_addr_put(own);
-    return met;
-}
+#include "proxy/base/monotonic.h"
 
-static bool is_own(struct rtnl_route *route, int index)
+#define LOCK_NS (5 * NS_PER_S)
+enum { NETWORK_MAX = 64 };
+
+struct ways {
+    struct nl_cache *routes;
+    int own; /* the index of the device whose routes don't count */
+};
+
+/* Private networks that are offered: each number of a range between two texts. */
+static const struct offer {
+    int family;
+    const char *before, *behind;
+    unsigned first, last;
+} offers[] = {
+    {AF_INET, "10.", ".0.0/24", 78, 255},    {AF_INET, "172.30.", ".0/24", 77, 255},
+    {AF_INET, "192.168.", ".0/24", 77, 255}, {AF_INET6, "fd", "::/64", 78, 99},
+    {AF_INET6, "fd78:", "::/64", 1, 999},
+};
+
+static int device_of(struct rtnl_route *route)
 {
     struct rtnl_nexthop *hop = rtnl_route_nexthop_n(route, 0);
-    return hop && rtnl_route_nh_get_ifindex(hop) == index;
+    return hop ? rtnl_route_nh_get_ifindex(hop) : 0;
 }
 
-static bool look(struct nl_sock *socket, const struct device_spec *spec, size_t a, int index)
+/* *found: a route into the network, or around it; NULL: none. False when that can't be known. */
+static bool find_way(const struct ways *ways, const char *text, struct rtnl_route **found)
 {
-    struct nl_cache *routes;
-    uint8_t host[16];
-    int family = address_get_ipv4(&spec->addresses[a], host) ? AF_INET : AF_INET6;
-    bool found = false;
-    if (rtnl_route_alloc_cache(socket, family, 0, &routes))
-        return true;
-    for (struct nl_object *at = nl_cache_get_first(routes); at && !found;
+    struct nl_addr *network;
+    *found = NULL;
+    if (nl_addr_parse(text, strchr(text, ':') ? AF_INET6 : AF_INET, &network))
+        return false;
+    for (struct nl_object *at = nl_cache_get_first(ways->routes); at && !*found;
          at = nl_cache_get_next(at)) {
         struct rtnl_route *route = (struct rtnl_route *)(void *)at;
-        found = !is_own(route, index) && meets(route, spec, a);
+        struct nl_addr *to = rtnl_route_get_dst(route);
+        if (to && nl_addr_get_prefixlen(to) > 0 && device_of(route) != ways->own &&
+            nl_addr_cmp_prefix(network, to) == 0)
+            *found = route;
     }
-    nl_cache_free(routes);
-    return found;
+    nl_addr_put(network);
+    return true;
 }
 
-bool overlap_is_there(const struct device_spec *spec, int index)
+static bool find_free(const struct ways *ways, int family, char network[NETWORK_MAX])
 {
+    struct rtnl_route *route;
+    for (size_t i = 0; i < sizeof(offers) / sizeof(offers[0]); i++) {
+        for (unsigned k = offers[i].first; offers[i].family == family && k <= offers[i].last; k++) {
+            snprintf(network, NETWORK_MAX, "%s%u%s", offers[i].before, k, offers[i].behind);
+            if (find_way(ways, network, &route) && !route)
+                return true;
+        }
+    }
+    return false;
+}
+
+static void advise(const struct ways *ways, bool ipv6, char *advice, size_t size)
+{
+    char subnet[NETWORK_MAX], subnet6[NETWORK_MAX];
+    if (!find_free(ways, AF_INET, subnet))
+        snprintf(advice, size, "a --subnet that 'ip route' does not list");
+    else if (ipv6 && find_free(ways, AF_INET6, subnet6))
+        snprintf(advice, size, "free ones, --subnet %s,%s", subnet, subnet6);
+    else
+        snprintf(advice, size, "free ones, --subnet %s --subnet6 none", subnet);
+}
+
+static int refuse(const struct ways *ways, struct rtnl_route *route, bool ipv6, struct error *error)
+{
+    char to[NETWORK_MAX], device[IF_NAMESIZE], advice[3 * NETWORK_MAX];
+    bool named = if_indextoname((unsigned)device_of(route), device) != NULL;
+    advise(ways, ipv6, advice, sizeof(advice));
+    return error_set(
+        error, -EADDRINUSE,
+        "the host has another way to the lab's addresses (%s%s%s): make the lab with %s",
+        nl_addr2str(rtnl_route_get_dst(route), to, sizeof(to)), named ? " by " : "",
+        named ? device : "", advice);
+}
+
+static int check_networks(const struct ways *ways, const struct device_spec *spec,
+                          struct error *error)
+{
+    for (size_t a = 0; a < spec->address_count; a++) {
+        char host[ADDRESS_HOST_MAX], network[NETWORK_MAX];
+        struct rtnl_route *route;
+        snprintf(network, sizeof(network), "%s/%u", address_format_host(&spec->addresses[a], host),
+                 spec->prefixes[a]);
+        if (!find_way(ways, network, &route))
+            return error_set(error, -EIO, "the host's routes: no memory to compare them");
+        if (route)
+            return refuse(ways, route, spec->address_count > 1, error);
+    }
+    return 0;
+}
+
+int overlap_check(const struct device_spec *spec, int index, struct error *error)
+{
+    struct ways ways = {.own = index};
     struct nl_sock *socket = nl_socket_alloc();
-    bool found = !socket || nl_connect(socket, NETLINK_ROUTE) != 0;
-    for (size_t a = 0; a < spec->address_count && !found; a++)
-        found = look(socket, spec, a, index);
+    int result = socket ? nl_connect(socket, NETLINK_ROUTE) : -NLE_NOMEM;
+    if (result == 0)
+        result = rtnl_route_alloc_cache(socket, AF_UNSPEC, 0, &ways.routes);
     nl_socket_free(socket);
-    return found;
+    if (result)
+        return error_set(error, -EIO, "the host's routes: %s", nl_geterror(result));
+    result = check_networks(&ways, spec, error);
+    nl_cache_free(ways.routes);
+    return result;
+}
+
+/* An abstract name is of one network namespace, as routes are, and goes with its process. */
+int overlap_lock(void)
+{
+    static const struct sockaddr_un name = {.sun_family = AF_UNIX,
+                                            .sun_path = "\0sever-lab-routes"};
+    uint64_t end_ns = monotonic_now_ns() + LOCK_NS;
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    while (fd >= 0 && bind(fd, (const struct sockaddr *)&name, sizeof(name))) {
+        if (errno != EADDRINUSE || monotonic_now_ns() > end_ns) {
+            close(fd);
+            return -1;
+        }
+        poll(NULL, 0, 2);
+    }
+    return fd;
 }

@@ -1,5 +1,6 @@
 /* Ports of the host that lead into a lab. They listen in this process's network namespace; the
- * gateway's process, which has sockets of the lab, accepts and relays. */
+ * gateway's process, which has sockets of the lab, accepts and relays. Ports that lead out listen
+ * on each address of the gateway, and the outlet, which has sockets of the host, relays. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,13 +15,13 @@
 
 #define ANSWER_NS (10 * NS_PER_S)
 
-static int take_reply(struct lab *lab, struct error *error)
+static int take_reply(int relay, struct error *error)
 {
     struct gateway_reply reply;
-    int result = message_receive(lab->gateway, &reply, sizeof(reply), NULL, 0,
-                                 monotonic_now_ns() + ANSWER_NS);
+    int result =
+        message_receive(relay, &reply, sizeof(reply), NULL, 0, monotonic_now_ns() + ANSWER_NS);
     if (result) {
-        shutdown(lab->gateway, SHUT_RDWR); /* lab_check takes it for ended */
+        shutdown(relay, SHUT_RDWR); /* lab_check takes it for ended */
         return error_set(error, -EIO, "the lab's gateway does not answer: %s", strerror(-result));
     }
     if (reply.result && error)
@@ -39,7 +40,7 @@ static int open_gateway(struct lab *lab, struct error *error)
     int result = lab_ask(lab, &request, &reply, &lab->gateway, KEEPER_GATEWAY_FDS, error);
     if (result)
         return result;
-    result = take_reply(lab, error);
+    result = take_reply(lab->gateway, error);
     if (result == 0)
         result = lab_watch(lab, lab->gateway, error);
     if (result)
@@ -47,14 +48,38 @@ static int open_gateway(struct lab *lab, struct error *error)
     return result;
 }
 
-static int ask_gateway(struct lab *lab, const struct gateway_request *request, int fd,
+static void close_outlet(struct lab *lab)
+{
+    lab_keeper_end(&lab->outlet);
+    lab->outlet = (struct lab_keeper){.pidfd = -1, .control = -1, .notes = -1};
+}
+
+/* Not the keeper's child: that of an ordinary user can't go back to the host's network. */
+static int open_outlet(struct lab *lab, struct error *error)
+{
+    struct keeper_request request = {.verb = KEEPER_OUTLET};
+    if (lab->outlet.control >= 0)
+        return 0;
+    int result = lab_keeper_spawn(&lab->outlet, error);
+    if (result == 0 &&
+        (result = message_send(lab->outlet.control, &request, sizeof(request), NULL, 0)))
+        error_set(error, result, "the lab's gateway has ended: %s", strerror(-result));
+    if (result == 0)
+        result = take_reply(lab->outlet.control, error);
+    if (result == 0)
+        result = lab_watch(lab, lab->outlet.control, error);
+    if (result)
+        close_outlet(lab);
+    return result;
+}
+
+static int ask_gateway(int relay, const struct gateway_request *request, int fd,
                        struct error *error)
 {
-    int result =
-        message_send(lab->gateway, request, sizeof(*request), fd >= 0 ? &fd : NULL, fd >= 0);
+    int result = message_send(relay, request, sizeof(*request), fd >= 0 ? &fd : NULL, fd >= 0);
     if (result)
         return error_set(error, -EIO, "the lab's gateway has ended: %s", strerror(-result));
-    return take_reply(lab, error);
+    return take_reply(relay, error);
 }
 
 static uint16_t find_free(const struct lab *lab)
@@ -85,7 +110,7 @@ int lab_add_port(struct lab *lab, const struct address *listen, const char *node
     }
     request.upstream = member->addresses[0];
     address_set_port(&request.upstream, port);
-    result = ask_gateway(lab, &request, fd, error);
+    result = ask_gateway(lab->gateway, &request, fd, error);
     close(fd);
     if (result)
         return result;
@@ -99,7 +124,7 @@ static int remove_slot(struct lab *lab, unsigned slot, struct error *error)
 {
     struct gateway_request request = {.slot = (uint16_t)slot};
     lab->ports[slot].used = false;
-    return ask_gateway(lab, &request, -1, error);
+    return ask_gateway(lab->gateway, &request, -1, error);
 }
 
 int lab_remove_port(struct lab *lab, const struct address *bound, struct error *error)
@@ -107,12 +132,124 @@ int lab_remove_port(struct lab *lab, const struct address *bound, struct error *
     char text[ADDRESS_TEXT_MAX];
     for (unsigned slot = 0; slot < LAB_PORTS_MAX; slot++) {
         const struct lab_port *port = &lab->ports[slot];
-        if (port->used && address_same_host(&port->bound, bound) &&
+        if (port->used && !port->out && address_same_host(&port->bound, bound) &&
             address_port(&port->bound) == address_port(bound))
             return remove_slot(lab, slot, error);
     }
     return error_set_at(error, -ENOENT, "listen", "no port of the lab listens on %s",
                         address_format(bound, text));
+}
+
+/* --- ports that lead out --- */
+
+/* LAB_PORTS_MAX: there is none. */
+static uint16_t find_out(const struct lab *lab, uint16_t port)
+{
+    uint16_t slot = 0;
+    while (slot < LAB_PORTS_MAX && !(lab->ports[slot].used && lab->ports[slot].out == port))
+        slot++;
+    return slot;
+}
+
+static uint16_t outlet_slot(uint16_t slot, size_t address)
+{
+    return (uint16_t)(address * LAB_PORTS_MAX + slot);
+}
+
+/* On one address of the gateway. Where that is the host, a service that listens on all addresses
+ * has the port there already, and needs no relay. */
+static int lead_out(struct lab *lab, const struct lab_member *gateway, size_t address,
+                    uint16_t slot, const struct address *service, struct error *error)
+{
+    struct keeper_request listen = {
+        .verb = KEEPER_LISTEN, .name = LAB_GATEWAY, .listen = gateway->addresses[address]};
+    struct gateway_request relay = {
+        .add = true, .slot = outlet_slot(slot, address), .upstream = *service};
+    struct keeper_reply reply;
+    uint16_t port = lab->ports[slot].out;
+    int fd;
+    address_set_port(&listen.listen, port);
+    int result = lab_ask(lab, &listen, &reply, &fd, 1, error);
+    if (result == -EADDRINUSE && gateway->on_host && address_is_loopback(service) &&
+        address_port(service) == port)
+        return 0;
+    if (result == -EADDRINUSE)
+        return error_set_at(error, result, "port", "a server has %s:%u: choose another port",
+                            LAB_GATEWAY, port);
+    if (result)
+        return result;
+    result = ask_gateway(lab->outlet.control, &relay, fd, error);
+    close(fd);
+    return result;
+}
+
+static int check_out(const struct lab *lab, const struct lab_member *gateway, uint16_t port,
+                     const struct address *service, struct error *error)
+{
+    if (find_out(lab, port) < LAB_PORTS_MAX)
+        return error_set_at(error, -EADDRINUSE, "port",
+                            "%s:%u leads out already: severctl lab port remove it first",
+                            LAB_GATEWAY, port);
+    /* The other end of a unix socket would take the node for severd's user. */
+    if (address_port(service) == 0)
+        return error_set_at(error, -EINVAL, "out",
+                            "a service is an IP address and a port, such as 127.0.0.1:5432");
+    for (size_t a = 0; a < lab->subnet_count; a++)
+        if (address_same_host(&gateway->addresses[a], service))
+            return error_set_at(error, -EINVAL, "out",
+                                "that is the gateway itself: write where the service listens, such "
+                                "as 127.0.0.1:5432");
+    return 0;
+}
+
+int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *service,
+                     struct error *error)
+{
+    const struct lab_member *gateway = lab_find_member(lab, LAB_GATEWAY);
+    uint16_t slot = find_free(lab);
+    if (!gateway)
+        return error_set(error, -ENOENT, "the lab has no node '%s'", LAB_GATEWAY);
+    if (slot == LAB_PORTS_MAX)
+        return error_set(error, -ENOSPC, "a lab has at most %d ports", LAB_PORTS_MAX);
+    int result = check_out(lab, gateway, port, service, error);
+    if (result || (result = open_outlet(lab, error)))
+        return result;
+    lab->ports[slot] = (struct lab_port){.used = true, .node = LAB_GATEWAY, .out = port};
+    for (size_t a = 0; a < lab->subnet_count && result == 0; a++)
+        result = lead_out(lab, gateway, a, slot, service, error);
+    if (result)
+        lab_remove_port_out(lab, port, NULL);
+    return result;
+}
+
+int lab_remove_port_out(struct lab *lab, uint16_t port, struct error *error)
+{
+    uint16_t slot = find_out(lab, port);
+    int result = 0;
+    if (slot == LAB_PORTS_MAX)
+        return error_set(error, -ENOENT, "%s:%u does not lead out", LAB_GATEWAY, port);
+    lab->ports[slot].used = false;
+    for (size_t a = 0; a < lab->subnet_count && result == 0; a++) {
+        struct gateway_request request = {.slot = outlet_slot(slot, a)};
+        result = ask_gateway(lab->outlet.control, &request, -1, error);
+    }
+    return result;
+}
+
+/* --- ends --- */
+
+static bool has_ended(int relay)
+{
+    char byte;
+    if (relay < 0)
+        return false;
+    ssize_t got = recv(relay, &byte, 1, MSG_DONTWAIT | MSG_PEEK);
+    return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
+}
+
+bool lab_ports_have_ended(const struct lab *lab)
+{
+    return has_ended(lab->gateway) || has_ended(lab->outlet.control);
 }
 
 void lab_ports_forget_node(struct lab *lab, const char *name)
@@ -124,6 +261,8 @@ void lab_ports_forget_node(struct lab *lab, const char *name)
         else if (lab->ports[slot].used && strcmp(lab->ports[slot].node, name) == 0)
             remove_slot(lab, slot, NULL);
     }
-    if (all)
-        message_close_fds(&lab->gateway, 1);
+    if (!all)
+        return;
+    message_close_fds(&lab->gateway, 1);
+    close_outlet(lab);
 }

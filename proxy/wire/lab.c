@@ -61,13 +61,36 @@ static void open_answer(struct reader *reader, json_t *json, struct error *error
         reader_fail(reader, "", "an object is wanted here, not %s", reader_type_name(json));
 }
 
+/* A text that follows from other keys: it may be left out. */
+static void read_implied(struct reader *reader, const char *key, const char *implied, char *text,
+                         size_t size)
+{
+    snprintf(text, size, "%s", implied);
+    reader_text(reader, key, false, text, size);
+    if (reader->code == 0 && strcmp(text, implied) != 0)
+        reader_fail(reader, key, "only \"%s\" can stand here: leave it out", implied);
+}
+
+static void read_member(struct reader *reader, struct wire_lab_member *member)
+{
+    reader_bool(reader, "host", &member->host);
+    int kind = member->host ? RULESET_NODE_CLIENT : RULESET_NODE_MEMBER;
+    if (member->host)
+        read_implied(reader, "name", WIRE_LAB_GATEWAY, member->name, sizeof(member->name));
+    else
+        reader_text(reader, "name", true, member->name, sizeof(member->name));
+    reader_enum(reader, "kind", false, parse_kind, &kind);
+    if (member->host && kind != RULESET_NODE_CLIENT)
+        reader_fail(reader, "kind", "the host is a client: leave it out");
+    member->kind = (enum ruleset_node_kind)kind;
+}
+
 int wire_decode_lab_member(json_t *json, struct wire_lab_member *out, struct error *error)
 {
-    static const char *const keys[] = {"name", "kind", NULL};
+    static const char *const keys[] = {"name", "kind", "host", NULL};
     struct wire_lab_member member = {0};
     struct error ignored = {0};
     struct reader reader;
-    int kind = RULESET_NODE_MEMBER;
     if (json_is_string(json)) {
         int code = reader_copy_text(json, "", member.name, sizeof(member.name), error);
         if (code == 0)
@@ -75,9 +98,7 @@ int wire_decode_lab_member(json_t *json, struct wire_lab_member *out, struct err
         return code;
     }
     reader_open(&reader, json, keys, none, error ? error : &ignored);
-    reader_text(&reader, "name", true, member.name, sizeof(member.name));
-    reader_enum(&reader, "kind", false, parse_kind, &kind);
-    member.kind = (enum ruleset_node_kind)kind;
+    read_member(&reader, &member);
     if (reader.code == 0)
         *out = member;
     return reader.code;
@@ -161,24 +182,36 @@ int wire_decode_lab_wanted(json_t *json, struct wire_lab_wanted *out, struct err
     return reader.code;
 }
 
+static void read_way_out(struct reader *reader, struct wire_lab_port *port)
+{
+    char listen[WIRE_LAB_LISTEN_MAX];
+    snprintf(listen, sizeof(listen), "%s:%u", WIRE_LAB_GATEWAY, port->port);
+    read_implied(reader, "listen", listen, port->listen, sizeof(port->listen));
+    read_implied(reader, "node", WIRE_LAB_GATEWAY, port->node, sizeof(port->node));
+}
+
 static void read_port(struct reader *reader, struct wire_lab_port *port)
 {
     uint64_t number = 0;
+    reader_text(reader, "out", false, port->out, sizeof(port->out));
     reader_text(reader, "listen", false, port->listen, sizeof(port->listen));
-    reader_text(reader, "node", true, port->node, sizeof(port->node));
+    reader_text(reader, "node", !port->out[0], port->node, sizeof(port->node));
     read_number(reader, "port", true, UINT16_MAX, &number);
     if (number == 0)
         reader_fail(reader, "port", "a port is 1 to %d", UINT16_MAX);
     port->port = (uint16_t)number;
+    if (port->out[0])
+        read_way_out(reader, port);
 }
 
 int wire_decode_lab_port(json_t *json, struct wire_lab_port *out, struct error *error)
 {
-    static const char *const keys[] = {"listen", "node", "port", NULL};
+    static const char *const keys[] = {"listen", "node", "port", "out", NULL};
+    static const char *const told[] = {"warning", NULL};
     struct wire_lab_port port = {.listen = "127.0.0.1:0"};
     struct error ignored = {0};
     struct reader reader;
-    reader_open(&reader, json, keys, none, error ? error : &ignored);
+    reader_open(&reader, json, keys, told, error ? error : &ignored);
     read_port(&reader, &port);
     if (reader.code == 0)
         *out = port;
@@ -214,6 +247,8 @@ int wire_decode_lab_node(json_t *json, struct wire_lab_node *out, struct error *
     read_addresses(&reader, &node);
     reader_bool(&reader, "running", &node.running);
     reader_unsigned(&reader, "lost", false, &node.lost);
+    reader_bool(&reader, "host", &node.host);
+    reader_text(&reader, "warning", false, node.warning, sizeof(node.warning));
     if (reader.code < 0)
         return reader.code;
     node.kind = (enum ruleset_node_kind)kind;
@@ -286,10 +321,22 @@ static json_t *count(uint64_t value)
     return must(json_integer((json_int_t)(value > INT64_MAX ? INT64_MAX : value)));
 }
 
+/* These two are for keys that are there only when they say something. */
+static json_t *true_or_none(bool value)
+{
+    return value ? json_true() : NULL;
+}
+
+static const char *text_or_none(const char *text)
+{
+    return text[0] ? text : NULL;
+}
+
 json_t *wire_encode_lab_member(const struct wire_lab_member *member)
 {
-    return must(json_pack("{s:s, s:s}", "name", member->name, "kind",
-                          ruleset_node_kind_name(member->kind)));
+    return must(json_pack("{s:s, s:s, s:o*}", "name", member->name, "kind",
+                          ruleset_node_kind_name(member->kind), "host",
+                          true_or_none(member->host)));
 }
 
 static json_t *encode_subnet6(const char *subnet6)
@@ -325,8 +372,8 @@ json_t *wire_encode_lab_wanted(const struct wire_lab_wanted *wanted)
 
 json_t *wire_encode_lab_port(const struct wire_lab_port *port)
 {
-    return must(json_pack("{s:s, s:s, s:i}", "listen", port->listen, "node", port->node, "port",
-                          (int)port->port));
+    return must(json_pack("{s:s, s:s, s:i, s:s*}", "listen", port->listen, "node", port->node,
+                          "port", (int)port->port, "out", text_or_none(port->out)));
 }
 
 json_t *wire_encode_lab_node(const struct wire_lab_node *node)
@@ -334,10 +381,12 @@ json_t *wire_encode_lab_node(const struct wire_lab_node *node)
     json_t *addresses = must(json_array());
     for (size_t i = 0; i < node->address_count; i++)
         json_array_append_new(addresses, must(json_string(node->addresses[i])));
-    return must(json_pack("{s:s, s:s, s:o, s:o, s:s, s:o, s:b, s:o}", "name", node->name, "kind",
-                          ruleset_node_kind_name(node->kind), "number", count(node->number), "pid",
-                          count((uint64_t)node->pid), "mac", node->mac, "addresses", addresses,
-                          "running", (int)node->running, "lost", count(node->lost)));
+    return must(json_pack("{s:s, s:s, s:o, s:o, s:s, s:o, s:b, s:o, s:o*, s:s*}", "name",
+                          node->name, "kind", ruleset_node_kind_name(node->kind), "number",
+                          count(node->number), "pid", count((uint64_t)node->pid), "mac", node->mac,
+                          "addresses", addresses, "running", (int)node->running, "lost",
+                          count(node->lost), "host", true_or_none(node->host), "warning",
+                          text_or_none(node->warning)));
 }
 
 json_t *wire_encode_lab(const struct wire_lab *lab)

@@ -32,10 +32,13 @@ enum {
     WIRE_LAB_MTU_MAX = 65535,
 };
 
+#define WIRE_LAB_GATEWAY "gateway"
+
 /* A node that is asked for. */
 struct wire_lab_member {
     char name[RULESET_NAME_MAX];
     enum ruleset_node_kind kind;
+    bool host; /* the host itself, or a refusal: the client WIRE_LAB_GATEWAY */
 };
 
 /* PUT /v1/lab. */
@@ -63,13 +66,17 @@ struct wire_lab_node {
     size_t address_count;
     bool running;  /* false: it has ended unasked, and with it all that ran there */
     uint64_t lost; /* packets of its own that the kernel found no room for */
+    bool host;     /* it is the host itself */
+    char warning[ERROR_MESSAGE_MAX]; /* why root's gateway is not, and what to do; else "" */
 };
 
-/* A port of the host that leads to a node's. */
+/* A port of the host that leads to a node's, or one of the gateway that leads out. */
 struct wire_lab_port {
     char listen[WIRE_LAB_LISTEN_MAX]; /* "127.0.0.1:12379"; asked for with port 0: any */
     char node[RULESET_NAME_MAX];
     uint16_t port;
+    char out
+        [WIRE_LAB_LISTEN_MAX]; /* the service that it leads to, with listen "gateway:PORT"; or "" */
 };
 
 /* GET /v1/lab. */

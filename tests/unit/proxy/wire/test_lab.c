@@ -79,7 +79,7 @@ static void what_is_no_lab_is_refused_with_its_place(void **state)
         {"{\"nodes\":[\"n1\",3]}", "nodes[1]: an object is wanted here, not a number"},
         {"{\"nodes\":[{\"kind\":\"member\"}]}", "nodes[0].name: 'name' is missing"},
         {"{\"nodes\":[{\"name\":\"n1\",\"pid\":1}]}",
-         "nodes[0].pid: 'pid' is not known here; allowed are name, kind"},
+         "nodes[0].pid: 'pid' is not known here; allowed are name, kind, host"},
         {"{\"nodes\":[\"n1\"],\"mtu\":-1}", "mtu: a number of at least 0 is wanted here, not -1"},
         {"{\"nodes\":[\"n1\"],\"mtu\":5000000000}",
          "mtu: a number of at most 4294967295 is wanted here, not 5000000000"},
@@ -251,6 +251,34 @@ static void a_connection_tells_whom_it_is_with(void **state)
                 "\"to\":null,\"state\":\"established\",\"cut\":\"none\",\"retransmits\":4}");
 }
 
+static void the_host_is_the_client_gateway(void **state)
+{
+    (void)state;
+    assert_string_equal(decode_wanted("{\"nodes\":[{\"host\":true}]}"), "");
+    expect_text(wire_encode_lab_member(&wanted.nodes[0]),
+                "{\"name\":\"gateway\",\"kind\":\"client\",\"host\":true}");
+    assert_string_equal(decode_wanted("{\"nodes\":[{\"host\":true,\"name\":\"h\"}]}"),
+                        "nodes[0].name: only \"gateway\" can stand here: leave it out");
+    assert_string_equal(decode_wanted("{\"nodes\":[{\"host\":true,\"kind\":\"member\"}]}"),
+                        "nodes[0].kind: the host is a client: leave it out");
+}
+
+static void a_port_that_leads_out_is_the_gateways(void **state)
+{
+    struct wire_lab_port port;
+    struct error error = {0};
+    json_t *json = parse("{\"port\":80,\"out\":\"[::1]:81\"}");
+    (void)state;
+    assert_int_equal(wire_decode_lab_port(json, &port, &error), 0);
+    expect_text(
+        wire_encode_lab_port(&port),
+        "{\"listen\":\"gateway:80\",\"node\":\"gateway\",\"port\":80,\"out\":\"[::1]:81\"}");
+    json_object_set_new(json, "node", json_string("n1"));
+    assert_int_equal(wire_decode_lab_port(json, &port, &error), -EINVAL);
+    assert_string_equal(error.place, "node");
+    json_decref(json);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +288,8 @@ int main(void)
         cmocka_unit_test(what_is_asked_for_can_be_written_too),
         cmocka_unit_test(ipv6_is_optional_wanted_or_not),
         cmocka_unit_test(a_port_has_a_node_and_a_number),
+        cmocka_unit_test(the_host_is_the_client_gateway),
+        cmocka_unit_test(a_port_that_leads_out_is_the_gateways),
         cmocka_unit_test(an_answer_survives_the_way_there_and_back),
         cmocka_unit_test(an_answer_may_say_more_or_less),
         cmocka_unit_test(an_answer_that_is_none_changes_nothing),
