@@ -230,6 +230,10 @@ int lab_state_may_join(const struct lab_state *state, const char *name, struct e
         size_t gateway = counted ? 0 : 1; /* it comes with a port */
         return lab_memory_check(state->options.ring_bytes, state->count + 1 + gateway, error);
     }
+    if (old->running && strcmp(name, LAB_GATEWAY) == 0 && !old->node.on_host)
+        return error_set(error, -EEXIST,
+                         "node '%s' is in the lab already, and is not the host%s%.440s", name,
+                         old->warning[0] ? "; " : "", old->warning);
     return error_set(error, -EEXIST,
                      old->running ? "node '%s' is in the lab already"
                                   : "node '%s' has ended: severctl lab remove it first",

@@ -289,6 +289,7 @@ static void of_two_labs_at_once_one_has_the_host_and_the_other_advice(void **sta
     expect(refused, 1, advice, "lab add --host");
     expect(refused, 0, advice, "lab port n1 2379");
     expect(refused, 0, advice, "lab status");
+    expect(refused, 1, advice, "lab add --host");
     must(refused, "lab down");
     expect(refused, 0, "(this host) 10.78.0.2", "lab up 1 --host %s", advice);
     tear_down(&labs[1]);
