@@ -85,7 +85,23 @@ static void append_filter(const char *const words[], size_t count, char *path)
     text_free(&filter);
 }
 
-/* Asks severd for the lab's nodes, to know what the words mean. *unknown: a word that
+/* Those of the lab; all where some are adopted. */
+static int get_nodes(struct session *session, json_t **nodes)
+{
+    json_t *status = NULL;
+    int code = session_request(session, "GET", "/v1/status", NULL, &status);
+    if (code)
+        return code;
+    json_t *cut = json_object_get(json_object_get(status, "mechanisms"), "cut");
+    const char *path = json_object_get(cut, "adopted") ? "/v1/nodes"
+                       : json_object_get(cut, "lab")   ? "/v1/lab"
+                                                       : NULL;
+    json_decref(status);
+    return path ? session_request(session, "GET", path, NULL, nodes)
+                : session_refuse(session, "there is no lab: severctl lab up 3 starts one");
+}
+
+/* Asks severd for the nodes, to know what the words mean. *unknown: a word that
  * is where a node might be, and is taken as the filter's first. */
 static int make_path(struct session *session, const struct arguments *arguments, char *path,
                      const char **unknown)
@@ -93,13 +109,9 @@ static int make_path(struct session *session, const struct arguments *arguments,
     const char *const *words = arguments->words + 1;
     size_t count = arguments->word_count - 1;
     json_t *lab = NULL;
-    int code = session_request(session, "GET", "/v1/lab", NULL, &lab);
+    int code = get_nodes(session, &lab);
     if (code)
         return code;
-    if (!json_is_true(json_object_get(lab, "up"))) {
-        json_decref(lab);
-        return session_refuse(session, "there is no lab: severctl lab up 3 starts one");
-    }
     snprintf(path, PATH_BYTES, "/v1/capture");
     size_t taken = take_target(lab, words, count, path);
     *unknown = taken < count && taken < 2 ? words[taken] : NULL;

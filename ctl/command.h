@@ -45,6 +45,9 @@ int run_doctor(struct session *session, const struct arguments *arguments);
 /* nodes.c */
 int run_nodes(struct session *session, const struct arguments *arguments);
 int run_links(struct session *session, const struct arguments *arguments);
+/* adopt.c */
+int run_adopt(struct session *session, const struct arguments *arguments);
+int run_release(struct session *session, const struct arguments *arguments);
 /* routes.c */
 int run_routes(struct session *session, const struct arguments *arguments);
 /* partitions.c */

@@ -103,6 +103,17 @@ static const struct command others[] = {
          OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST | OPTION_HOST_PORT |
          OPTION_OUT,
      0, ARGUMENTS_WORDS_MAX, run_lab},
+    {"adopt", "[[NODE=]WHAT...]", "containers that already run as nodes",
+     "From now on each packet of them crosses severd, with their addresses, names and ports as "
+     "they were, and cuts, faults and captures work as in a lab. WHAT is a container of Docker or "
+     "podman, a compose service or project, a PID, or a network namespace. What is not adopted is "
+     "the node host, peers (on the same network) or world. When severd ends or hangs, all is whole "
+     "again within a second. Without arguments it lists what is adopted.",
+     "severctl adopt web db cache", 0, 0, RULESET_NODES_MAX, run_adopt},
+    {"release", "[NODE]", "give adopted nodes back",
+     "The packets of that adopted node, or of all, no longer cross severd. Its cuts and faults go "
+     "with it.",
+     "severctl release db", 0, 0, 1, run_release},
     {"capture", "[NODE | LINK] [FILTER...]", "see a lab's packets, each with what became of it",
      "The packets of a node, of a LINK (n1 n2: both ways, or 'n1->n2'), or of the whole lab. "
      "FILTER "

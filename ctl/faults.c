@@ -14,7 +14,7 @@ enum { USAGE_MAX = 256 };
 static void append_applied(struct text *text, const char *applied)
 {
     static const char *const everywhere[] = {"all routes", "the route", "the lab",
-                                             "all routes and the lab"};
+                                             "all routes and the lab", "adopted nodes"};
     bool all = false;
     for (size_t i = 0; i < sizeof(everywhere) / sizeof(everywhere[0]); i++)
         all |= strcmp(applied, everywhere[i]) == 0;

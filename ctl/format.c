@@ -152,8 +152,8 @@ void format_event(struct text *text, json_t *data)
     append_changes(text, data);
 }
 
-void format_lab_event(struct text *text, json_t *data)
+void format_news(struct text *text, const char *event, json_t *data)
 {
-    text_append(text, "lab");
+    text_append(text, "%s", event);
     append_changes(text, data);
 }

@@ -48,7 +48,7 @@ bool format_clock_is_shifted(json_t *clock);
 /* The data of a "ruleset" event as one line, without newline. */
 void format_event(struct text *text, json_t *data);
 /* The data of a "lab" event, the same. */
-void format_lab_event(struct text *text, json_t *data);
+void format_news(struct text *text, const char *event, json_t *data);
 /* " for 30s" of what ends by itself, nothing of the rest. */
 void format_span(struct text *text, json_t *thing);
 /* "512", "64KiB", "1.5MiB": whole below 1024, else with one decimal at most. */

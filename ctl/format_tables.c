@@ -43,9 +43,12 @@ static void append_cut_summary(struct text *text, json_t *status)
         text_append(text, " cut\n");
     }
     if (cut) {
-        const char *lab = format_string(cut, "lab");
-        text_append(text, "a cut is     %s%s%sTCP routes: %s; UDP routes: %s\n",
-                    lab[0] ? "the lab: " : "", lab, lab[0] ? "; " : "", format_string(cut, "tcp"),
+        text_append(text, "a cut is     ");
+        if (json_object_get(cut, "lab"))
+            text_append(text, "the lab: %s; ", format_string(cut, "lab"));
+        if (json_object_get(cut, "adopted"))
+            text_append(text, "adopted nodes: %s; ", format_string(cut, "adopted"));
+        text_append(text, "TCP routes: %s; UDP routes: %s\n", format_string(cut, "tcp"),
                     format_string(cut, "udp"));
     }
 }

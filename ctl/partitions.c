@@ -52,8 +52,8 @@ static int report(struct session *session, json_t *partition, const char *verb, 
     session_end_line(session);
     json_t *mechanism = json_object_get(partition, "mechanism");
     const char *tcp = format_string(mechanism, "tcp");
-    if (strncmp(tcp, "stall", 5) == 0 &&
-        (!format_string(mechanism, "lab")[0] || has_routes(session)))
+    bool packets = json_object_get(mechanism, "lab") || json_object_get(mechanism, "adopted");
+    if (strncmp(tcp, "stall", 5) == 0 && (!packets || has_routes(session)))
         text_append(out, "TCP routes: %s\n", tcp);
     json_decref(partition);
     return SESSION_DONE;

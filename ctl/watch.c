@@ -56,8 +56,8 @@ static bool print_now(struct watch *watch)
 
 static void append_event(struct text *text, const char *event, json_t *data)
 {
-    if (strcmp(event, "lab") == 0)
-        format_lab_event(text, data);
+    if (strcmp(event, "ruleset") != 0)
+        format_news(text, event, data);
     else
         format_event(text, data);
 }
@@ -84,7 +84,7 @@ static bool show_event(struct watch *watch, const char *event, json_t *data)
         json_decref(line);
         return print_now(watch);
     }
-    if (strcmp(event, "ruleset") != 0 && strcmp(event, "lab") != 0)
+    if (strcmp(event, "ruleset") != 0 && strcmp(event, "lab") != 0 && strcmp(event, "adopted") != 0)
         return true;
     if (!watch->redraw) {
         append_event(out, event, data);

@@ -51,7 +51,7 @@ _severctl_words() { # COMMAND
     clock) printf '%s\n' drift freeze strobe every step after slew reset; _severctl_names nodes name ;;
     lab) printf '%s\n' up add remove exec port status connections down; _severctl_names nodes name ;;
     help) printf '%s\n' $commands ;;
-    links | capture | cut | split | isolate | exec) _severctl_names nodes name ;;
+    links | release | capture | cut | split | isolate | exec) _severctl_names nodes name ;;
     loss) printf '%s\n' gilbert-elliott markov every; _severctl_names nodes name ;;
     *) [[ " $faults " == *" $1 "* ]] && _severctl_names nodes name ;;
     esac
@@ -61,7 +61,7 @@ _severctl() {
     local words cword i command=''
     _severctl_join
     local word=${words[cword]} before=${words[cword - 1]}
-    local commands='status doctor nodes links routes cut split isolate heal partitions delay loss rate trace flap corrupt duplicate reorder truncate slice slow-close timeout reset limit accept-delay reject ntp faults tables regions clock lab capture watch apply save exec help'
+    local commands='status doctor nodes links routes cut split isolate heal partitions delay loss rate trace flap corrupt duplicate reorder truncate slice slow-close timeout reset limit accept-delay reject ntp faults tables regions clock lab adopt release capture watch apply save exec help'
     local options='--json --url --help --version'
     local faults='delay loss rate trace flap corrupt duplicate reorder truncate slice slow-close timeout reset limit accept-delay reject ntp'
     local types='latency loss rate trace flap corrupt duplicate reorder truncate slicer slow_close timeout reset_peer limit_data accept_delay reject noop ntp'

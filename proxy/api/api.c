@@ -156,6 +156,8 @@ static int watch_others(struct api *api, struct error *error)
     if (code == 0)
         code = watch(api, api->backend.captures.wake_fd(context));
     if (code == 0)
+        code = watch(api, api->backend.adoption.poll_fd(context));
+    if (code == 0)
         code = watch(api, api->doctor.over_fd);
     return code ? error_set(error, code, "watching the lab and the doctor: %s", strerror(-code))
                 : 0;
@@ -217,6 +219,7 @@ void api_destroy(struct api *api)
     api_captures_close(api);
     api_doctor_close(api);
     api_lab_changes_close(api);
+    api_adopted_close(api);
     api_listeners_close(&api->listeners);
     for (size_t i = 0; i < api->server_count; i++)
         close(api->servers[i].listener);
@@ -235,6 +238,9 @@ uint64_t api_deadline_ns(const struct api *api, uint64_t now_ns)
 {
     uint64_t deadline_ns = api_listeners_deadline_ns(&api->listeners);
     uint64_t captures_ns = api_captures_deadline_ns(api);
+    uint64_t adoption_ns = api->backend.adoption.due_ns(api->backend.context);
+    if (adoption_ns < deadline_ns)
+        deadline_ns = adoption_ns;
     if (captures_ns < deadline_ns)
         deadline_ns = captures_ns;
     if (deadline_ns < now_ns || api->resumed)
@@ -258,6 +264,7 @@ uint64_t api_deadline_ns(const struct api *api, uint64_t now_ns)
 void api_run(struct api *api, uint64_t now_ns)
 {
     api->now_ns = now_ns;
+    api_adopted_run(api);
     api_lab_changes_run(api);
     api_end_overdue(api);
     api_listeners_run(&api->listeners, api->backend.current(api->backend.context)->version, now_ns);

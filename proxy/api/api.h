@@ -48,6 +48,7 @@ struct api_status {
     uint64_t buffer_bytes;         /* in use for what is on its way */
     const char *cut_tcp, *cut_udp; /* what a cut does on such routes */
     const char *cut_lab;           /* and in the lab; NULL: there is none */
+    const char *cut_adopted;       /* and for adopted nodes; NULL: there are none */
     size_t lab_nodes;
     bool loss_tcp; /* whether loss does anything on TCP routes */
     const char *clock_library, *clock_directory;
@@ -115,6 +116,22 @@ struct api_lab {
                        struct error *error);
 };
 
+struct api;
+
+/* Containers and namespaces of others as nodes. */
+struct api_adoption {
+    json_t *(*describe)(void *context);
+    bool (*has_node)(void *context, const char *name); /* NULL: any */
+    bool (*admits)(uid_t user);                        /* who could do it without severd */
+    /* Adopts the targets; without any releases the node, or all for "". One change at a time. */
+    void (*begin)(void *context, json_t *targets, const char *node, const char *by);
+    /* `run` is due when that is readable, and at that time. It calls api_note_change and
+     * api_note_adoption, and returns what has come of the last change: -EINPROGRESS at first. */
+    int (*poll_fd)(void *context);
+    uint64_t (*due_ns)(void *context);
+    int (*run)(void *context, struct api *api, struct error *error);
+};
+
 struct capture; /* one capture, the backend's */
 
 /* What is captured: the whole lab when node and link are not asked for. */
@@ -174,6 +191,7 @@ struct api_backend {
      * it reads nothing that a change changes. */
     size_t (*doctor)(void *context, struct api_check checks[]);
     struct api_lab lab; /* with the same context, as the next */
+    struct api_adoption adoption;
     struct api_captures captures;
 };
 
@@ -184,8 +202,6 @@ enum {
     API_LISTENERS_MAX = 64,        /* of GET /v1/events */
     API_LISTENER_EVENTS_MAX = 256, /* unsent; one more and the listener is dropped */
 };
-
-struct api;
 
 /* Starts serving on the listening sockets (made by the caller with socket_listen; ownership passes
  * on success). backend: copied, its context stays the caller's. -EINVAL for no
@@ -217,5 +233,7 @@ void api_run(struct api *api, uint64_t now_ns);
 /* A change came into force by another way than the API (for example SIGHUP): tells listeners. */
 void api_note_change(struct api *api, const struct ruleset *before, const struct ruleset *after,
                      const char *by);
+/* Something has happened to an adopted node: tells listeners. */
+void api_note_adoption(struct api *api, const char *text);
 
 #endif

@@ -61,6 +61,7 @@ struct api {
     struct api_ends ends;
     struct api_listeners listeners;
     struct api_lab_changes lab_changes;
+    struct api_wait *adopting; /* changes of what is adopted; the first is under way */
     struct api_capture_streams captures;
     struct api_doctor doctor;
     struct api_options options;
@@ -94,7 +95,7 @@ struct api_path {
     api_handler handler;
     const struct api_query *query; /* the query keys that it takes, up to one without a key; NULL
                                       for none */
-    const char *what_needs_rights; /* for api_check_rights; NULL: anybody may ask for it */
+    const struct api_need *need;   /* NULL: anybody may ask for it */
 };
 extern const struct api_path api_paths[];
 extern const size_t api_path_count;
@@ -164,6 +165,11 @@ int api_apply(struct api_call *call, const struct ruleset *next, struct error *e
 int api_apply_element(struct api_call *call, const struct ruleset *next, const char *array,
                       size_t index, struct error *error);
 
+/* adopted.c */
+
+void api_adopted_run(struct api *api);
+void api_adopted_close(struct api *api);
+
 /* The handlers, one file a family. */
 json_t *api_cut_mechanism(const struct api_status *status);
 int api_get_status(struct api_call *call, struct error *error);
@@ -205,6 +211,9 @@ int api_remove_lab_node(struct api_call *call, struct error *error);
 int api_add_lab_port(struct api_call *call, struct error *error);
 int api_remove_lab_port(struct api_call *call, struct error *error);
 int api_list_lab_connections(struct api_call *call, struct error *error);
+int api_get_adopted(struct api_call *call, struct error *error);
+int api_adopt(struct api_call *call, struct error *error);
+int api_release(struct api_call *call, struct error *error);
 int api_get_doctor(struct api_call *call, struct error *error);
 int api_get_events(struct api_call *call, struct error *error);
 int api_get_capture(struct api_call *call, struct error *error);

@@ -39,7 +39,7 @@ static void tell_ended(struct api *api, const struct api_lab_change *change)
     else if (change->verb == API_LAB_REMOVE_PORT)
         snprintf(text, sizeof(text), "%s leads nowhere any more", port->listen);
     if (text[0])
-        api_listeners_tell_lab(&api->listeners, current(api)->version, change->by, text);
+        api_listeners_tell_news(&api->listeners, current(api)->version, "lab", change->by, text);
 }
 
 /* The first one has ended. */
@@ -114,7 +114,7 @@ void api_lab_changes_run(struct api *api)
         enum api_lab_event event = lab->step(context, news);
         note_after(&change, api);
         if (event == API_LAB_NEWS) {
-            api_listeners_tell_lab(&api->listeners, current(api)->version, "severd", news);
+            api_listeners_tell_news(&api->listeners, current(api)->version, "lab", "severd", news);
         } else if (event == API_LAB_ENDED && api->lab_changes.first) {
             api->lab_changes.first->change = *lab->ended(context);
             finish(api);

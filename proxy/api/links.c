@@ -215,6 +215,8 @@ json_t *api_cut_mechanism(const struct api_status *status)
                             api_json_text(status->cut_udp));
     if (status->cut_lab)
         json_object_set_new(cut, "lab", api_json_text(status->cut_lab));
+    if (status->cut_adopted)
+        json_object_set_new(cut, "adopted", api_json_text(status->cut_adopted));
     return cut;
 }
 

@@ -134,12 +134,12 @@ void api_listeners_tell_change(struct api_listeners *listeners, uint64_t version
     *place = event;
 }
 
-void api_listeners_tell_lab(struct api_listeners *listeners, uint64_t version, const char *by,
-                            const char *text)
+void api_listeners_tell_news(struct api_listeners *listeners, uint64_t version, const char *type,
+                             const char *by, const char *text)
 {
     json_t *changes = json_array();
     json_array_append_new(changes, json_string(text));
-    struct api_event *event = create_told(version, "lab", by, changes);
+    struct api_event *event = create_told(version, type, by, changes);
     push_to_all(listeners, event);
     release_event(event);
     json_decref(changes);

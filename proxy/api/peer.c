@@ -141,21 +141,21 @@ static size_t ask(const struct request *request, struct answer *answer)
                : 0;
 }
 
-static enum api_peer tcp_peer_of(const struct address *own, const struct address *peer)
+static enum api_peer tcp_peer_of(const struct address *own, const struct address *peer, uid_t *user)
 {
-    uid_t owner;
     struct answer answer = {0};
     struct inet_diag_sockopt options;
     struct request request = ask_for(own, peer);
     size_t length = ask(&request, &answer);
     if (length == 0 || !read_options(&answer, length, &options))
-        return peer_files_owner(own, peer, &owner) ? judge(owner) : API_PEER_UNKNOWN;
+        return peer_files_owner(own, peer, user) ? judge(*user) : API_PEER_UNKNOWN;
     bool told = answer.body.idiag_state != STATE_LISTEN && answer.body.idiag_inode != 0 &&
                 answer.body.id.idiag_dport == request.body.id.idiag_dport && !options.freebind;
-    return told ? judge(answer.body.idiag_uid) : API_PEER_UNKNOWN;
+    *user = answer.body.idiag_uid;
+    return told ? judge(*user) : API_PEER_UNKNOWN;
 }
 
-enum api_peer api_peer_of(int fd)
+enum api_peer api_peer_of(int fd, uid_t *user)
 {
     struct address own, peer;
     struct ucred credentials;
@@ -163,10 +163,11 @@ enum api_peer api_peer_of(int fd)
     if (!get_addresses(fd, &own, &peer))
         return API_PEER_UNKNOWN;
     if (own.storage.ss_family != AF_UNIX)
-        return tcp_peer_of(&own, &peer);
+        return tcp_peer_of(&own, &peer, user);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &length))
         return API_PEER_UNKNOWN;
-    return judge(credentials.uid);
+    *user = credentials.uid;
+    return judge(*user);
 }
 
 /* 0 when it is not told. */

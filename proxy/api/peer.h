@@ -3,6 +3,7 @@
 #define SEVER_API_PEER_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 enum api_peer {
     API_PEER_OWN,     /* this process's own user, or root */
@@ -13,8 +14,9 @@ enum api_peer {
 /* For whom the process acts that has connected this socket, of a stream over a unix socket, or over
  * TCP within this machine. Not told: of a peer on another machine or in another network namespace,
  * or one that has closed already; of users whom this user namespace does not know; and of what a
- * severd has relayed, for else whoever may set a route would be severd's user with it. */
-enum api_peer api_peer_of(int fd);
+ * severd has relayed, for else whoever may set a route would be severd's user with it.
+ * *user: who it is, when that is told. */
+enum api_peer api_peer_of(int fd, uid_t *user);
 
 /* Whether who has connected this unix socket did so from another network namespace than the
  * listener's, such as that of a node of a lab. False where the kernel does not tell (before Linux

@@ -238,8 +238,8 @@ static int judge_headers(struct api_request *request, const struct api_server *s
                                   sizeof(request->outcome.allow), error);
     if (!request->path)
         return error->code;
-    if (request->path->what_needs_rights)
-        code = api_check_rights(call, request->path->what_needs_rights, error);
+    if (request->path->need)
+        code = api_check_rights(call, request->path->need, error);
     if (code == 0)
         code = check_query(call, request->path, error);
     return code < 0 ? code : read_by(call, "api", error);

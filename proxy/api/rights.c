@@ -47,10 +47,10 @@ int api_check_place(const struct api_call *call, struct error *error)
                      "SEVER_TOKEN)");
 }
 
-static enum api_peer peer_of(const struct api_call *call)
+static enum api_peer peer_of(const struct api_call *call, uid_t *user)
 {
     return call->api->options.open_to_all || has_token(call) ? API_PEER_OWN
-                                                             : api_peer_of(socket_of(call));
+                                                             : api_peer_of(socket_of(call), user);
 }
 
 /* peer: not the own user. */
@@ -68,10 +68,25 @@ static int refuse(enum api_peer peer, const char *place, const char *what, struc
                         what, token);
 }
 
-int api_check_rights(const struct api_call *call, const char *what, struct error *error)
+static bool has_adopted(const struct api_call *call)
 {
-    enum api_peer peer = peer_of(call);
-    return peer == API_PEER_OWN ? 0 : refuse(peer, "", what, error);
+    return call->api->backend.adoption.has_node(call->api->backend.context, NULL);
+}
+
+static bool may_adopt(const struct api_call *call, enum api_peer peer, uid_t user)
+{
+    return peer == API_PEER_OTHER && call->api->backend.adoption.admits(user);
+}
+
+int api_check_rights(const struct api_call *call, const struct api_need *need, struct error *error)
+{
+    uid_t user = 0;
+    enum api_peer peer = peer_of(call, &user);
+    if (peer == API_PEER_OWN)
+        return 0;
+    bool only_adopted = need->about == API_ABOUT_ADOPTED ||
+                        (need->about == API_ABOUT_PACKETS && has_adopted(call) && !lab_is_up(call));
+    return only_adopted && may_adopt(call, peer, user) ? 0 : refuse(peer, "", need->what, error);
 }
 
 /* --- changes of the ruleset --- */
@@ -153,72 +168,79 @@ static const char *find_clock(const struct api_call *call, const struct ruleset 
     return NULL;
 }
 
-static bool is_in_lab(const struct api_call *call, const struct ruleset_link *link)
+/* The lab's nodes, or the adopted ones; and the words for what is done to them. */
+struct guarded {
+    const struct api_call *call;
+    bool (*has_node)(void *context, const char *name);
+    const char *cut, *put, *changed;
+};
+
+static bool is_guarded(const struct guarded *guarded, const struct ruleset_link *link)
 {
-    const struct api_backend *backend = &call->api->backend;
+    void *context = guarded->call->api->backend.context;
     bool everywhere = strcmp(link->from, "*") == 0 && strcmp(link->to, "*") == 0;
-    return everywhere || backend->lab.has_node(backend->context, link->from) ||
-           backend->lab.has_node(backend->context, link->to);
+    return everywhere || guarded->has_node(context, link->from) ||
+           guarded->has_node(context, link->to);
 }
 
-static bool cuts_lab(const struct api_call *call, const struct ruleset_partition *partition)
+static bool cuts_guarded(const struct guarded *guarded, const struct ruleset_partition *partition)
 {
     for (size_t i = 0; i < partition->link_count; i++) {
         struct ruleset_link link = ruleset_partition_link(partition, i);
-        if (is_in_lab(call, &link))
+        if (is_guarded(guarded, &link))
             return true;
     }
     return false;
 }
 
-static bool is_of_lab(const struct api_call *call, const struct ruleset_fault *fault)
+static bool is_on_guarded(const struct guarded *guarded, const struct ruleset_fault *fault)
 {
-    return !fault->route[0] && is_in_lab(call, &fault->link);
+    return !fault->route[0] && is_guarded(guarded, &fault->link);
 }
 
-/* Whether a fault in the lab would draw from other values. */
-static bool has_other_values(const struct api_call *call, const struct ruleset *next,
+/* Whether a fault on these nodes would draw from other values. */
+static bool has_other_values(const struct guarded *guarded, const struct ruleset *next,
                              const struct ruleset_table *table)
 {
-    const struct ruleset_table *old = ruleset_find_table(api_current(call), table->name);
+    const struct ruleset_table *old = ruleset_find_table(api_current(guarded->call), table->name);
     if (!old || ruleset_same_table(old, table))
         return false;
     for (size_t i = 0; i < next->fault_count; i++)
-        if (api_names_table(&next->faults[i], table->name) && is_of_lab(call, &next->faults[i]))
+        if (api_names_table(&next->faults[i], table->name) &&
+            is_on_guarded(guarded, &next->faults[i]))
             return true;
     return false;
 }
 
-/* A cut or a fault in the lab. */
-static const char *find_harm(const struct api_call *call, const struct ruleset *next,
+/* A cut or a fault on these nodes. */
+static const char *find_harm(const struct guarded *guarded, const struct ruleset *next,
                              char place[ERROR_PLACE_MAX])
 {
-    const struct ruleset *current = api_current(call);
-    if (!lab_is_up(call))
-        return NULL;
+    const struct ruleset *current = api_current(guarded->call);
     for (size_t i = 0; i < next->partition_count; i++) {
         const struct ruleset_partition *partition = &next->partitions[i];
         const struct ruleset_partition *old = ruleset_find_partition(current, partition->name);
-        if ((old && ruleset_same_partition(old, partition)) || !cuts_lab(call, partition))
+        if ((old && ruleset_same_partition(old, partition)) || !cuts_guarded(guarded, partition))
             continue;
         snprintf(place, ERROR_PLACE_MAX, "partitions[%zu]", i);
-        return "links of a lab are cut";
+        return guarded->cut;
     }
     for (size_t i = 0; i < next->fault_count; i++) {
         const struct ruleset_fault *fault = &next->faults[i];
-        if (!is_of_lab(call, fault)) /* first: to look for each of thousands takes a second */
+        if (!is_on_guarded(guarded,
+                           fault)) /* first: to look for each of thousands takes a second */
             continue;
         const struct ruleset_fault *old = ruleset_find_fault(current, fault->name);
         if (old && ruleset_same_fault(old, fault))
             continue;
         snprintf(place, ERROR_PLACE_MAX, "faults[%zu]", i);
-        return "faults are put into a lab";
+        return guarded->put;
     }
     for (size_t i = 0; i < next->table_count; i++) {
-        if (!has_other_values(call, next, &next->tables[i]))
+        if (!has_other_values(guarded, next, &next->tables[i]))
             continue;
         snprintf(place, ERROR_PLACE_MAX, "tables[%zu]", i);
-        return "faults of a lab are changed";
+        return guarded->changed;
     }
     return NULL;
 }
@@ -227,13 +249,22 @@ int api_check_additions(const struct api_call *call, const struct ruleset *next,
                         struct error *error)
 {
     char place[ERROR_PLACE_MAX];
-    enum api_peer peer = peer_of(call);
+    const struct api_backend *backend = &call->api->backend;
+    const struct guarded lab = {call, backend->lab.has_node, "links of a lab are cut",
+                                "faults are put into a lab", "faults of a lab are changed"};
+    const struct guarded adopted = {call, backend->adoption.has_node, "adopted nodes are cut",
+                                    "faults are put on adopted nodes",
+                                    "faults of adopted nodes are changed"};
+    uid_t user = 0;
+    enum api_peer peer = peer_of(call, &user);
     if (peer == API_PEER_OWN)
         return 0;
     const char *what = find_route(call, next, place);
     if (!what)
         what = find_clock(call, next, place);
-    if (!what)
-        what = find_harm(call, next, place);
+    if (!what && lab_is_up(call))
+        what = find_harm(&lab, next, place);
+    if (!what && has_adopted(call) && !may_adopt(call, peer, user))
+        what = find_harm(&adopted, next, place);
     return what ? refuse(peer, place, what, error) : 0;
 }

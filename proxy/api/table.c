@@ -17,8 +17,9 @@ static const struct api_query query_link[] = {{"link", "n1->n2"}, {NULL, NULL}},
                                                  {"snaplen", "96"},
                                                  {NULL, NULL}};
 
-#define CHANGING "labs are changed"
-#define WATCHING "packets of a lab are watched"
+static const struct api_need changing = {"labs are changed", API_ABOUT_LAB},
+                             watching = {"packets of a lab are watched", API_ABOUT_PACKETS},
+                             adopting = {"containers are adopted", API_ABOUT_ADOPTED};
 
 const struct api_path api_paths[] = {
     {"GET", "/v1/status", api_get_status, NULL, NULL},
@@ -54,14 +55,18 @@ const struct api_path api_paths[] = {
     {"GET", "/v1/tables/{name}", api_get_table, NULL, NULL},
     {"DELETE", "/v1/tables/{name}", api_remove_table, NULL, NULL},
     {"GET", "/v1/lab", api_get_lab, NULL, NULL},
-    {"PUT", "/v1/lab", api_put_lab, NULL, CHANGING},
-    {"DELETE", "/v1/lab", api_remove_lab, NULL, CHANGING},
-    {"POST", "/v1/lab/nodes", api_add_lab_node, NULL, CHANGING},
-    {"DELETE", "/v1/lab/nodes/{name}", api_remove_lab_node, NULL, CHANGING},
-    {"POST", "/v1/lab/ports", api_add_lab_port, NULL, CHANGING},
-    {"DELETE", "/v1/lab/ports/{name}", api_remove_lab_port, NULL, CHANGING},
-    {"GET", "/v1/lab/connections", api_list_lab_connections, NULL, WATCHING},
-    {"GET", "/v1/capture", api_get_capture, query_capture, WATCHING},
+    {"PUT", "/v1/lab", api_put_lab, NULL, &changing},
+    {"DELETE", "/v1/lab", api_remove_lab, NULL, &changing},
+    {"POST", "/v1/lab/nodes", api_add_lab_node, NULL, &changing},
+    {"DELETE", "/v1/lab/nodes/{name}", api_remove_lab_node, NULL, &changing},
+    {"POST", "/v1/lab/ports", api_add_lab_port, NULL, &changing},
+    {"DELETE", "/v1/lab/ports/{name}", api_remove_lab_port, NULL, &changing},
+    {"GET", "/v1/lab/connections", api_list_lab_connections, NULL, &watching},
+    {"GET", "/v1/adopted", api_get_adopted, NULL, &adopting},
+    {"POST", "/v1/adopted", api_adopt, NULL, &adopting},
+    {"DELETE", "/v1/adopted", api_release, NULL, &adopting},
+    {"DELETE", "/v1/adopted/{name}", api_release, NULL, &adopting},
+    {"GET", "/v1/capture", api_get_capture, query_capture, &watching},
     {"GET", "/v1/events", api_get_events, query_since, NULL},
 };
 const size_t api_path_count = sizeof(api_paths) / sizeof(api_paths[0]);

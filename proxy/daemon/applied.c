@@ -11,8 +11,8 @@
 
 /* Kinds of carriers. Unix sockets are streams as TCP is, but have no segments to lose: HALF has one
  * at one end, UNIX at both. */
-enum { TCP = 1 << 0, UDP = 1 << 1, HALF = 1 << 2, UNIX = 1 << 3, LAB = 1 << 4 };
-enum { STREAMS = TCP | HALF | UNIX, ANY = TCP | UDP };
+enum { TCP = 1 << 0, UDP = 1 << 1, HALF = 1 << 2, UNIX = 1 << 3, LAB = 1 << 4, ADOPTED = 1 << 5 };
+enum { STREAMS = TCP | HALF | UNIX, ANY = TCP | UDP, PACKETS = LAB | ADOPTED };
 enum { REFUSALS_TEXT_MAX = RULESET_NAME_MAX + 32 };
 
 #define ADVICE "net.core.optmem_max is too small for it"
@@ -41,21 +41,38 @@ static bool route_carries(const struct ruleset_route *route, const char *from, c
     return route->to[0] != '\0' && (upstream || downstream);
 }
 
-/* Are there two different nodes of the lab that the link means? */
-static bool lab_carries(const struct ruleset *ruleset, const struct applied_lab *lab,
-                        const struct ruleset_link *link)
+static unsigned carrier_between(enum applied_place a, enum applied_place b)
 {
+    if (a == APPLIED_IN_LAB && b == APPLIED_IN_LAB)
+        return LAB;
+    return (a == APPLIED_ADOPTED && b >= APPLIED_ADOPTED) ||
+                   (a == APPLIED_BEYOND && b == APPLIED_ADOPTED)
+               ? ADOPTED
+               : 0;
+}
+
+/* Of the packets between any two different nodes that the link means. */
+static unsigned packet_carriers(const struct ruleset *ruleset, const struct applied_lab *lab,
+                                const struct ruleset_link *link)
+{
+    enum applied_place from[RULESET_NODES_MAX], to[RULESET_NODES_MAX];
+    unsigned carriers = 0;
     for (size_t i = 0; i < ruleset->node_count; i++) {
-        const char *from = ruleset->nodes[i].name;
-        if (!end_is(link->from, from) || !lab->has(lab->context, from))
-            continue;
-        for (size_t j = 0; j < ruleset->node_count; j++) {
-            const char *to = ruleset->nodes[j].name;
-            if (i != j && end_is(link->to, to) && lab->has(lab->context, to))
-                return true;
-        }
+        const char *name = ruleset->nodes[i].name;
+        from[i] = end_is(link->from, name) ? lab->place_of(lab->context, name) : APPLIED_ELSEWHERE;
+        to[i] = end_is(link->to, name) ? lab->place_of(lab->context, name) : APPLIED_ELSEWHERE;
     }
-    return false;
+    for (size_t i = 0; i < ruleset->node_count; i++)
+        for (size_t j = 0; j < ruleset->node_count && from[i] != APPLIED_ELSEWHERE; j++)
+            carriers |= i == j ? 0 : carrier_between(from[i], to[j]);
+    return carriers;
+}
+
+static const char *name_packets(unsigned carriers)
+{
+    if (carriers & LAB)
+        return carriers & ADOPTED ? "the lab and adopted nodes" : "the lab";
+    return carriers & ADOPTED ? "adopted nodes" : "";
 }
 
 static bool meets(const struct ruleset_fault *fault, const struct ruleset_route *route)
@@ -105,7 +122,7 @@ static unsigned met_by(const struct ruleset *ruleset, const struct ruleset_fault
         if (meets(fault, &ruleset->routes[i]))
             met |= kind_of(&ruleset->routes[i]);
     if (lab) /* both ways: the same two nodes */
-        return met | (lab_carries(ruleset, lab, link) ? LAB : 0);
+        return met | packet_carriers(ruleset, lab, link);
     return ruleset->route_count > 0 ? met : ANY;
 }
 
@@ -114,7 +131,7 @@ static unsigned can_act(const struct ruleset_fault *fault,
                         const struct applied_mechanisms *mechanisms, const char **why)
 {
     unsigned can = ruleset_fault_acts_on(fault->type, RULESET_TCP) ? STREAMS : 0;
-    can |= ruleset_fault_acts_on(fault->type, RULESET_UDP) ? UDP | LAB : 0;
+    can |= ruleset_fault_acts_on(fault->type, RULESET_UDP) ? UDP | PACKETS : 0;
     *why = "";
     if (!(can & STREAMS))
         *why = "a stream would be corrupted by it";
@@ -122,11 +139,11 @@ static unsigned can_act(const struct ruleset_fault *fault,
         *why = "it is for streams";
     if ((can & STREAMS) && fault->match[0]) {
         *why = "a match is for datagrams";
-        return can & (UDP | LAB);
+        return can & (UDP | PACKETS);
     }
     if (fault->type == RULESET_LOSS && !mechanisms->segment_filters) {
         *why = "loss on tcp routes needs socket filters: see severctl doctor";
-        return can & (UDP | LAB);
+        return can & (UDP | PACKETS);
     }
     if (fault->type == RULESET_LOSS) {
         *why = "a unix socket has no segments to lose";
@@ -158,8 +175,8 @@ static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
         return mechanisms->icmp_unreachable
                    ? "on udp routes: dropped, and answered with ICMP port unreachable"
                    : "on udp routes: dropped without an ICMP answer";
-    if ((acts & LAB) && (fault->spared_ppb || fault->first_connections))
-        return "in the lab a link is one connection";
+    if ((acts & PACKETS) && (fault->spared_ppb || fault->first_connections))
+        return acts & LAB ? "in the lab a link is one connection" : "a link is one connection";
     return "";
 }
 
@@ -169,8 +186,7 @@ static const char *name_carriers(unsigned carriers, char buffer[64])
     bool streams = carriers & STREAMS, datagrams = carriers & UDP;
     snprintf(buffer, 64, "%s%s%s%s%s%s", streams ? "tcp" : "", streams && datagrams ? " and " : "",
              datagrams ? "udp" : "", streams || datagrams ? " routes" : "",
-             (streams || datagrams) && (carriers & LAB) ? " and " : "",
-             carriers & LAB ? "the lab" : "");
+             (streams || datagrams) && (carriers & PACKETS) ? " and " : "", name_packets(carriers));
     return buffer;
 }
 
@@ -202,9 +218,10 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
     else if (acts != met)
         snprintf(buffer, APPLIED_TEXT_MAX, "%s only: %s%s%s", name_carriers(acts, carriers), why,
                  stop, note);
-    else if (acts & LAB)
-        snprintf(buffer, APPLIED_TEXT_MAX, "%sthe lab%s%s",
-                 acts & ~(unsigned)LAB ? "all routes and " : "", stop, note);
+    else if (acts & PACKETS)
+        snprintf(buffer, APPLIED_TEXT_MAX, "%s%s%s%s",
+                 acts & ~(unsigned)PACKETS ? "all routes and " : "", name_packets(acts), stop,
+                 note);
     else
         snprintf(buffer, APPLIED_TEXT_MAX, "%s%s%s", fault->route[0] ? "the route" : "all routes",
                  stop, note);

@@ -20,9 +20,10 @@ struct applied_mechanisms {
     bool icmp_unreachable; /* it can answer a datagram with ICMP port unreachable */
 };
 
-/* Which nodes are in the lab; NULL: there is no lab. */
+/* Which nodes have their packets judged; NULL: there is no lab, and nothing is adopted. */
+enum applied_place { APPLIED_ELSEWHERE, APPLIED_IN_LAB, APPLIED_ADOPTED, APPLIED_BEYOND };
 struct applied_lab {
-    bool (*has)(const void *context, const char *node);
+    enum applied_place (*place_of)(const void *context, const char *node);
     const void *context;
 };
 

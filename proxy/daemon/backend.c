@@ -25,6 +25,7 @@
 #include "proxy/match/match.h"
 
 enum { SLOT_NONE = UINT16_MAX };
+#define CUT_CABLE "a cut cable: every packet is dropped"
 
 /* Everything that a new ruleset needs, before it is in force. */
 struct prepared {
@@ -131,6 +132,9 @@ static struct backend_publication *create_publication(const struct backend *back
     struct backend_publication *made = memory_allocate(sizeof(*made));
     made->publication = *routes_publication(routes);
     made->ports = lab_state_fill(backend->lab, plan, backend->options.workers, &made->publication);
+    made->cables = adoption_cables(backend->adoption, plan);
+    for (unsigned i = 0; i < backend->options.workers; i++)
+        made->publication.shares[i].packet.cables = made->cables;
     made->publication.captures = capture_set_create(backend->captures, ruleset, plan);
     return made;
 }
@@ -139,6 +143,7 @@ static void destroy_publication(struct backend_publication *published)
 {
     if (published) {
         free(published->ports);
+        packet_cables_free(published->cables);
         capture_set_destroy(published->publication.captures);
     }
     free(published);
@@ -153,6 +158,8 @@ static int prepare(struct backend *backend, const struct ruleset *next, const ch
     int result = ruleset_check(&prepared->ruleset, error);
     if (!result)
         result = lab_state_check(backend->lab, &prepared->ruleset, error);
+    if (!result)
+        result = backend_adopt_check(backend, &prepared->ruleset, error);
     if (result)
         goto fail_ruleset;
     result = fault_plan_create(&prepared->ruleset, backend->plan, &prepared->plan, error);
@@ -241,6 +248,8 @@ int backend_create(const struct backend_options *options, const struct ruleset *
     backend->ruleset.version = initial->version > 0 ? initial->version - 1 : 0;
     int result = backend_lab_create(backend, error);
     if (!result)
+        result = backend_adopt_create(backend, error);
+    if (!result)
         result = captures_create(options->workers, 0, &backend->captures, error);
     if (!result)
         result = prepare(backend, initial, "ruleset file", &prepared, error);
@@ -266,6 +275,7 @@ int backend_create(const struct backend_options *options, const struct ruleset *
     return 0;
 
 fail:
+    adoption_destroy(backend->adoption);
     captures_destroy(backend->captures);
     backend_lab_destroy(backend);
     clocks_destroy(backend->clocks);
@@ -278,8 +288,11 @@ void backend_destroy(struct backend *backend)
 {
     if (!backend)
         return;
+    adoption_end_leases(backend->adoption);
     backend_lab_settle(backend);
     workers_destroy(backend->workers);
+    adoption_destroy(backend->adoption);
+    ruleset_free(&backend->brought);
     destroy_publication(backend->published);
     captures_destroy(backend->captures);
     backend_lab_destroy(backend);
@@ -354,9 +367,21 @@ static uint64_t backend_fault_touched(void *context, const char *fault)
     return slot == SLOT_NONE ? 0 : touched_sum(backend, slot) - backend->touched_baseline[slot];
 }
 
-static bool has_lab_node(const void *lab, const char *name)
+bool backend_has_packets(const struct backend *backend, const char *name)
 {
-    return lab_state_has(lab, name);
+    return backend_has_adopted(backend, name) ||
+           (name ? lab_state_has(backend->lab, name) : lab_state_is_up(backend->lab));
+}
+
+static enum applied_place place_of(const void *context, const char *name)
+{
+    const struct backend *backend = context;
+    const struct packet_cables *cables = backend->published->cables;
+    if (cables && cables->adopted[fault_plan_node_slot(backend->plan, name)])
+        return APPLIED_ADOPTED;
+    return lab_state_has(backend->lab, name)    ? APPLIED_IN_LAB
+           : backend_has_adopted(backend, name) ? APPLIED_BEYOND
+                                                : APPLIED_ELSEWHERE;
 }
 
 static bool is_unfiltered(const void *context, const char *route)
@@ -384,10 +409,10 @@ static struct applied_mechanisms mechanisms_of(struct backend *backend)
 static const char *backend_fault_applied(void *context, const struct ruleset_fault *fault)
 {
     struct backend *backend = context;
-    const struct applied_lab lab = {has_lab_node, backend->lab};
+    const struct applied_lab lab = {place_of, backend};
     const struct applied_mechanisms mechanisms = mechanisms_of(backend);
     return applied_describe(&backend->ruleset, fault, &mechanisms,
-                            lab_state_is_up(backend->lab) ? &lab : NULL, backend->applied);
+                            backend_has_packets(backend, NULL) ? &lab : NULL, backend->applied);
 }
 
 static const char *backend_route_listening(void *context, const char *route, char *buffer)
@@ -435,7 +460,8 @@ static void backend_status(void *context, struct api_status *out)
         .sessions_total = totals.sessions_total,
         .cut_tcp = applied_describe_cut(&backend->ruleset, &mechanisms, backend->cut),
         .cut_udp = "drop",
-        .cut_lab = lab_state_is_up(backend->lab) ? "a cut cable: every packet is dropped" : NULL,
+        .cut_lab = lab_state_is_up(backend->lab) ? CUT_CABLE : NULL,
+        .cut_adopted = backend_has_adopted(backend, NULL) ? CUT_CABLE : NULL,
         .lab_nodes = lab_state_node_count(backend->lab),
         .loss_tcp = backend->options.mechanisms.segment_filters,
         .clock_library = backend->options.clock_library,
@@ -460,6 +486,7 @@ static size_t backend_doctor(void *context, struct api_check checks[])
             backend->options.pool_bytes ? backend->options.pool_bytes : WORKERS_POOL_BYTES,
         .directory = backend->options.directory,
         .clock_library = backend->options.clock_library,
+        .adopt_by = backend->options.adopt_by,
     };
     return doctor_examine(&options, checks);
 }
@@ -479,6 +506,7 @@ struct api_backend backend_api(struct backend *backend)
         .route_state = backend_route_state,
         .doctor = backend_doctor,
         .lab = backend_lab_api(),
+        .adoption = backend_adopt_api(),
         .captures = backend_capture_api(),
     };
 }

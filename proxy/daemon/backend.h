@@ -16,6 +16,7 @@ struct backend_options {
     const char *directory;     /* of the clock pages; borrowed */
     bool keep_pages;           /* they stay there, with true time, for the next backend */
     const char *clock_library; /* path of the preload library, "" when not known; borrowed */
+    const char *adopt_by;      /* "ebpf", "nftables"; NULL: what works here */
     struct applied_mechanisms mechanisms; /* what answers about faults say severd can do */
 };
 

@@ -10,7 +10,7 @@ _Static_assert((int)API_CAPTURE_BYTES >= (int)CAPTURE_READ_MIN, "a read has the 
 static int check_node(const struct backend *backend, const char *name, const char *place,
                       struct error *error)
 {
-    if (lab_state_has(backend->lab, name))
+    if (backend_has_packets(backend, name))
         return 0;
     return error_set_at(error, -ENOENT, place, "there is no node '%s' in the lab", name);
 }
@@ -19,7 +19,7 @@ static int check_spec(const struct backend *backend, const struct api_capture_sp
                       struct error *error)
 {
     int result = 0;
-    if (!lab_state_is_up(backend->lab))
+    if (!backend_has_packets(backend, NULL))
         return error_set(error, -ENOENT, "there is no lab: severctl lab up 3 starts one");
     if (spec->node)
         result = check_node(backend, spec->node, "node", error);

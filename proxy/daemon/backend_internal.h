@@ -1,7 +1,8 @@
-/* What backend.c and backend_lab.c share. */
+/* What the files of the backend share. */
 #ifndef SEVER_DAEMON_BACKEND_INTERNAL_H
 #define SEVER_DAEMON_BACKEND_INTERNAL_H
 
+#include "proxy/adopt/adoption.h"
 #include "proxy/capture/capture.h"
 #include "proxy/daemon/backend.h"
 #include "proxy/daemon/clocks.h"
@@ -17,6 +18,7 @@ enum { NODE_SLOTS = RULESET_NODES_MAX + 1 };
 struct backend_publication {
     struct publication publication;
     struct packet_port_spec *ports;
+    struct packet_cables *cables;
 };
 
 struct backend {
@@ -36,6 +38,10 @@ struct backend {
     const char *lab_ended_node;       /* that is told of */
     enum api_lab_event lab_event;     /* of the last step */
     char lab_news[API_NEWS_MAX];
+    struct adoption *adoption;
+    struct ruleset brought;            /* the nodes that are there only because they are adopted */
+    char adopted_by[RULESET_NAME_MAX]; /* who has asked last */
+    struct api *api;                   /* is told of what the adoption changes */
     struct captures *captures;
     struct backend_publication *published; /* what the workers are on */
     struct api_link_state link_baseline[NODE_SLOTS][NODE_SLOTS];
@@ -53,6 +59,20 @@ struct backend {
 int backend_change(void *context, const struct ruleset *next, const char *by, struct error *error);
 /* Publishes what is in force once more, with the ports and captures that there are now. */
 void backend_republish(struct backend *backend);
+/* Whether that node (NULL: any) is of the lab or adopted. */
+bool backend_has_packets(const struct backend *backend, const char *name);
+
+/* backend_adopt.c */
+struct api_adoption backend_adopt_api(void);
+int backend_adopt_create(struct backend *backend, struct error *error);
+bool backend_has_adopted(const struct backend *backend, const char *name); /* NULL: any */
+/* Whether a ruleset leaves the adopted nodes as they must be. */
+int backend_adopt_check(const struct backend *backend, const struct ruleset *ruleset,
+                        struct error *error);
+
+/* backend_connections.c: as api_lab's `connections` */
+int backend_connections(void *context, struct wire_lab_connection *list, size_t *count,
+                        size_t *more, struct error *error);
 
 /* backend_lab.c */
 struct api_lab backend_lab_api(void);

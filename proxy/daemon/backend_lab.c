@@ -53,7 +53,7 @@ static void step_down(void *context)
     change->result = lab_state_leave(backend->lab, NULL, &change->error);
     if (!change->result)
         step_change(backend);
-    if (!change->result)
+    if (!change->result && !backend_has_packets(backend, NULL))
         captures_end(backend->captures);
 }
 
@@ -328,13 +328,6 @@ static const struct api_lab_change *ended(void *context)
     return &((const struct backend *)context)->lab_change;
 }
 
-static int connections(void *context, struct wire_lab_connection *list, size_t *count, size_t *more,
-                       struct error *error)
-{
-    const struct backend *backend = context;
-    return lab_state_connections(backend->lab, backend->plan, list, count, more, error);
-}
-
 struct api_lab backend_lab_api(void)
 {
     return (struct api_lab){
@@ -345,7 +338,7 @@ struct api_lab backend_lab_api(void)
         .waits = waits,
         .step = step,
         .ended = ended,
-        .connections = connections,
+        .connections = backend_connections,
     };
 }
 

@@ -77,6 +77,18 @@ static const struct check checks[] = {
      "labs: large packets wait in rings, and cross more slowly",
      "sysctl -w net.core.rmem_max=1048576, or start severd as root"},
     {"sch_netem", false, doctor_netem, "nothing: severd does not use it", "", ""},
+    {"adopt by eBPF", false, doctor_adopt_ebpf,
+     "containers with any Ethernet device can be adopted",
+     "containers are adopted by nftables, if at all",
+     "start severd as root, on Linux 6.6 or newer"},
+    {"adopt by nftables", false, doctor_adopt_nftables,
+     "containers with a veth can be adopted, rootless ones by their user",
+     "containers are adopted by eBPF, if at all",
+     "Linux 5.19 or newer, with namespaces and CONFIG_NETFILTER_EGRESS; as root: modprobe "
+     "nft_fwd_netdev"},
+    {"container engines", false, doctor_engines, "containers are adopted by their names",
+     "only PIDs and namespaces are adopted",
+     "start severd with DOCKER_HOST=unix://PATH, or with podman in its PATH"},
 };
 #define CHECK_COUNT (sizeof(checks) / sizeof(checks[0]))
 _Static_assert(CHECK_COUNT <= API_CHECKS_MAX, "as many as the API takes");

@@ -13,6 +13,7 @@ struct doctor_options {
     uint64_t pool_bytes;       /* of each worker */
     const char *directory;     /* of the clock pages */
     const char *clock_library; /* "" when not known */
+    const char *adopt_by;      /* NULL: not said */
 };
 
 /* Tries everything, which takes some tenths of a second: 50 timers of a millisecond, and some

@@ -20,15 +20,7 @@
 #include <linux/rtnetlink.h>
 
 #include "proxy/daemon/doctor_probes.h"
-
-/* The thread sanitizer takes clone for a fork in a process with threads, and from then on sees no
- * more of what the calling thread does. glibc's other name for it is not watched. */
-#ifdef __SANITIZE_THREAD__
-int __clone(int (*run)(void *), void *stack, int flags, void *context, ...);
-#define clone __clone
-#endif
-
-enum { STACK_BYTES = 256 * 1024 };
+#include "proxy/io/child.h"
 
 /* "Make a pair of veth devices, call them what you like." */
 struct veth_request {
@@ -88,23 +80,12 @@ static int in_namespace(void *context)
     return 0;
 }
 
-/* Runs in_namespace in a child with these namespaces. */
-static int run_child(int namespaces, struct lab_outcome *outcome)
-{
-    static _Alignas(16) char stack[STACK_BYTES];
-    int child = clone(in_namespace, stack + STACK_BYTES,
-                      CLONE_VM | CLONE_VFORK | SIGCHLD | namespaces, outcome);
-    int result = child < 0 ? -errno : 0;
-    while (child > 0 && waitpid(child, NULL, 0) < 0 && errno == EINTR)
-        ;
-    return result;
-}
-
 void doctor_try_lab(struct lab_outcome *outcome)
 {
     *outcome = (struct lab_outcome){.veth = -ENOTSUP, .packet = -ENOTSUP};
-    outcome->user_namespace = run_child(CLONE_NEWUSER | CLONE_NEWNET, outcome);
-    outcome->network_namespace = run_child(CLONE_NEWNET, outcome); /* has the last word: no less */
+    outcome->user_namespace = child_call(CLONE_NEWUSER | CLONE_NEWNET, in_namespace, outcome);
+    /* This has the last word, and allows no less. */
+    outcome->network_namespace = child_call(CLONE_NEWNET, in_namespace, outcome);
 }
 
 bool doctor_namespaces(const struct doctor *doctor, char *found)

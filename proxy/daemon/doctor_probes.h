@@ -47,6 +47,11 @@ bool doctor_receive_queue(const struct doctor *doctor, char *found);
 bool doctor_ipv6(const struct doctor *doctor, char *found);
 bool doctor_reuse_port(const struct doctor *doctor, char *found);
 
+/* doctor_adopt.c */
+bool doctor_adopt_ebpf(const struct doctor *doctor, char *found);
+bool doctor_adopt_nftables(const struct doctor *doctor, char *found);
+bool doctor_engines(const struct doctor *doctor, char *found);
+
 /* doctor_lab.c */
 void doctor_try_lab(struct lab_outcome *outcome);
 bool doctor_namespaces(const struct doctor *doctor, char *found);

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -132,4 +133,31 @@ int lab_connections_list(int fd, lab_connection_fn fn, void *context, struct err
             return error_set(error, result, "sock_diag: %s", strerror(-result));
     }
     return 0;
+}
+
+static enum wire_lab_cut find_cut(const struct fault_plan *plan, const char *node, const char *to)
+{
+    uint16_t near = fault_plan_node_slot(plan, node), far = fault_plan_node_slot(plan, to);
+    unsigned cut = (fault_plan_is_cut(plan, near, far) ? WIRE_LAB_CUT_OUT : 0) |
+                   (fault_plan_is_cut(plan, far, near) ? WIRE_LAB_CUT_IN : 0);
+    return (enum wire_lab_cut)cut;
+}
+
+void lab_connections_note(struct lab_connections *table, const char *node, const char *to,
+                          const struct lab_connection *connection)
+{
+    enum wire_lab_cut cut = find_cut(table->plan, node, to);
+    if ((cut != WIRE_LAB_CUT_NONE && strcmp(connection->state, "time-wait") != 0) != table->held)
+        return;
+    if (table->count == WIRE_LAB_CONNECTIONS_MAX) {
+        table->more++;
+        return;
+    }
+    struct wire_lab_connection *out = &table->list[table->count++];
+    *out = (struct wire_lab_connection){
+        .state = connection->state, .retransmits = connection->retransmits, .cut = cut};
+    snprintf(out->node, sizeof(out->node), "%s", node);
+    address_format(&connection->local, out->local);
+    address_format(&connection->remote, out->remote);
+    snprintf(out->to, sizeof(out->to), "%s", to);
 }

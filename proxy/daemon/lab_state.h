@@ -24,6 +24,7 @@
 #include <stddef.h>
 
 #include "proxy/base/error.h"
+#include "proxy/daemon/lab_connections.h"
 #include "proxy/daemon/worker.h"
 #include "proxy/fault/plan.h"
 #include "proxy/fault/ruleset.h"
@@ -109,10 +110,8 @@ int lab_state_describe_node(const struct lab_state *state, const char *name,
 void lab_state_end_node(struct lab_state *state, const char *name, char *text, size_t size);
 void lab_state_bury(struct lab_state *state);
 
-/* The TCP connections of all nodes, as the kernel has them now, first those that a cut holds; see
- * struct api_lab. */
-int lab_state_connections(const struct lab_state *state, const struct fault_plan *plan,
-                          struct wire_lab_connection *list, size_t *count, size_t *more,
+/* Notes the TCP connections of all nodes, as the kernel has them now. */
+int lab_state_connections(const struct lab_state *state, struct lab_connections *table,
                           struct error *error);
 
 #endif

@@ -58,11 +58,8 @@ int lab_state_describe_node(const struct lab_state *state, const char *name,
 
 struct dump {
     const struct lab_state *state;
-    const struct fault_plan *plan;
     const struct lab_entry *entry;
-    struct wire_lab_connection *list;
-    size_t *count, *more;
-    bool held; /* what a cut holds is noted, else all others */
+    struct lab_connections *table;
 };
 
 static const struct lab_entry *find_by_address(const struct lab_state *state,
@@ -75,15 +72,6 @@ static const struct lab_entry *find_by_address(const struct lab_state *state,
     return NULL;
 }
 
-static enum wire_lab_cut find_cut(const struct dump *dump, const struct lab_entry *to)
-{
-    uint16_t near = fault_plan_node_slot(dump->plan, dump->entry->node.name);
-    uint16_t far = fault_plan_node_slot(dump->plan, to->node.name);
-    unsigned cut = (fault_plan_is_cut(dump->plan, near, far) ? WIRE_LAB_CUT_OUT : 0) |
-                   (fault_plan_is_cut(dump->plan, far, near) ? WIRE_LAB_CUT_IN : 0);
-    return (enum wire_lab_cut)cut;
-}
-
 static void note_connection(void *context, const struct lab_connection *connection)
 {
     struct dump *dump = context;
@@ -91,44 +79,18 @@ static void note_connection(void *context, const struct lab_connection *connecti
         find_by_address(dump->state, &connection->local) != dump->entry)
         return; /* the host's own */
     const struct lab_entry *to = find_by_address(dump->state, &connection->remote);
-    enum wire_lab_cut cut = to ? find_cut(dump, to) : WIRE_LAB_CUT_NONE;
-    if ((cut != WIRE_LAB_CUT_NONE && strcmp(connection->state, "time-wait") != 0) != dump->held)
-        return;
-    if (*dump->count == WIRE_LAB_CONNECTIONS_MAX) {
-        ++*dump->more;
-        return;
-    }
-    struct wire_lab_connection *out = &dump->list[(*dump->count)++];
-    *out = (struct wire_lab_connection){
-        .state = connection->state, .retransmits = connection->retransmits, .cut = cut};
-    snprintf(out->node, sizeof(out->node), "%s", dump->entry->node.name);
-    address_format(&connection->local, out->local);
-    address_format(&connection->remote, out->remote);
-    snprintf(out->to, sizeof(out->to), "%s", to ? to->node.name : "");
+    lab_connections_note(dump->table, dump->entry->node.name, to ? to->node.name : "", connection);
 }
 
-static int note_all(struct dump *dump, struct error *error)
-{
-    const struct lab_state *state = dump->state;
-    int result = 0;
-    for (size_t i = 0; i < state->count && result == 0; i++) {
-        dump->entry = state->entries[i];
-        if (dump->entry->running && dump->entry->node.diagnosis >= 0)
-            result =
-                lab_connections_list(dump->entry->node.diagnosis, note_connection, dump, error);
-    }
-    return result;
-}
-
-int lab_state_connections(const struct lab_state *state, const struct fault_plan *plan,
-                          struct wire_lab_connection *list, size_t *count, size_t *more,
+int lab_state_connections(const struct lab_state *state, struct lab_connections *table,
                           struct error *error)
 {
-    struct dump dump = {
-        .state = state, .plan = plan, .list = list, .count = count, .more = more, .held = true};
-    if (!state->up)
-        return lab_state_no_lab(error);
-    int result = note_all(&dump, error);
-    dump.held = false;
-    return result ? result : note_all(&dump, error);
+    int result = state->up ? 0 : lab_state_no_lab(error);
+    for (size_t i = 0; i < state->count && result == 0; i++) {
+        struct dump dump = {state, state->entries[i], table};
+        if (dump.entry->running && dump.entry->node.diagnosis >= 0)
+            result =
+                lab_connections_list(dump.entry->node.diagnosis, note_connection, &dump, error);
+    }
+    return result;
 }

@@ -199,6 +199,7 @@ static int run(struct daemon *daemon, struct error *error)
     struct backend_options backend = {.workers = options->workers,
                                       .pool_bytes = options->memory_bytes,
                                       .mechanisms = daemon->mechanisms,
+                                      .adopt_by = options->adopt_by,
                                       .directory = daemon->directory.path,
                                       .keep_pages = !daemon->directory.made,
                                       .clock_library = daemon->clock_library};

@@ -30,6 +30,7 @@ static const char help_text[] =
     "[1GiB]\n"
     "      --stall-only         no socket filters: a cut on a TCP route only stalls, loss does "
     "nothing\n"
+    "      --adopt-by WAY       ebpf or nftables: how containers are adopted [what works here]\n"
     "  -s, --seed N             seed of every random decision [the ruleset's, else a random one]\n"
     "  -d, --run-dir DIRECTORY  where the clock pages are [a new one in /tmp, removed at the end]\n"
     "      --die-with-parent[=PID]  end when the process that started severd (PID) ends\n"
@@ -66,6 +67,7 @@ enum {
     OPTION_TOKEN_FILE,
     OPTION_NO_TOKEN,
     OPTION_STALL_ONLY,
+    OPTION_ADOPT_BY,
     OPTION_HEALTHCHECK,
     OPTION_HOST,
     OPTION_PORT,
@@ -80,6 +82,7 @@ static const struct option long_options[] = {
     {"workers", required_argument, NULL, 'w'},
     {"memory", required_argument, NULL, 'm'},
     {"stall-only", no_argument, NULL, OPTION_STALL_ONLY},
+    {"adopt-by", required_argument, NULL, OPTION_ADOPT_BY},
     {"seed", required_argument, NULL, 's'},
     {"run-dir", required_argument, NULL, 'd'},
     {"die-with-parent", optional_argument, NULL, OPTION_DIE},
@@ -208,6 +211,11 @@ static int take_option(struct options *options, int option, const char *value, s
         if (result && error)
             error_prefix_place(error, "--memory");
         return result;
+    case OPTION_ADOPT_BY:
+        options->adopt_by = value;
+        if (!value || (strcmp(value, "ebpf") != 0 && strcmp(value, "nftables") != 0))
+            return error_set_at(error, -EINVAL, "--adopt-by", "write ebpf or nftables");
+        return 0;
     case OPTION_STALL_ONLY:
         options->stall_only = true;
         return 0;

@@ -29,7 +29,8 @@ struct worker {
     struct datagram_plane *datagram;
     struct packet_plane *packet;
     struct fault_counters *counters;
-    uint64_t taken; /* sequence of the publication that it is on */
+    uint64_t taken;     /* sequence of the publication that it is on */
+    atomic_bool called; /* and has not answered yet */
 };
 
 struct workers {
@@ -62,6 +63,7 @@ static void worker_turn_start(void *context)
 {
     struct worker *worker = context;
     struct workers *workers = worker->workers;
+    atomic_store_explicit(&worker->called, false, memory_order_relaxed);
     if (atomic_load(&workers->stopping)) {
         loop_stop(worker->loop);
         return;
@@ -213,6 +215,16 @@ void workers_publish(struct workers *workers, const struct publication *publicat
     while (workers->settled < sequence)
         pthread_cond_wait(&workers->changed, &workers->lock);
     pthread_mutex_unlock(&workers->lock);
+}
+
+bool workers_call_roll(struct workers *workers)
+{
+    bool all = true;
+    for (unsigned i = 0; i < workers->count; i++) {
+        all &= !atomic_exchange(&workers->list[i].called, true);
+        loop_wake(workers->list[i].loop);
+    }
+    return all;
 }
 
 unsigned workers_count(const struct workers *workers)

@@ -75,6 +75,9 @@ void workers_destroy(struct workers *workers);
  * has returned, or workers_destroy. */
 void workers_publish(struct workers *workers, const struct publication *publication);
 
+/* Whether each has taken a turn since the last call; wakes them for the next. */
+bool workers_call_roll(struct workers *workers);
+
 unsigned workers_count(const struct workers *workers);
 const struct fault_counters *workers_counters(const struct workers *workers, unsigned index);
 

@@ -8,32 +8,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include <linux/if_ether.h>
-
-#include "proxy/packet/bytes.h"
 #include "proxy/packet/internal.h"
 #include "proxy/packet/neighbour.h"
-
-enum {
-    ETHERTYPE = 12,
-    IPV6_NEXT_HEADER = FRAME_HEADER + 6,
-    ICMPV6 = 58,
-    ICMPV6_TYPE = FRAME_HEADER + 40,
-    SOLICITATION = 135,
-    ADVERTISEMENT = 136,
-};
-
-/* Whether it may say or ask who has an address; fast for what does not. */
-static bool is_about_neighbours(const struct packet_frame *frame)
-{
-    const unsigned char *bytes = frame->bytes;
-    uint16_t ethertype = bytes_get16(bytes + ETHERTYPE);
-    if (ethertype == ETH_P_ARP)
-        return true;
-    return ethertype == ETH_P_IPV6 && frame->length > ICMPV6_TYPE &&
-           bytes[IPV6_NEXT_HEADER] == ICMPV6 &&
-           (bytes[ICMPV6_TYPE] == SOLICITATION || bytes[ICMPV6_TYPE] == ADVERTISEMENT);
-}
 
 /* Which of the node's addresses it is; -1: none. */
 static int find_address(const struct packet_port_spec *spec, const unsigned char *address,
@@ -148,7 +124,7 @@ bool packet_answer_neighbour(struct packet_node *node, const struct packet_frame
     } answer = {.header = {0}};
     struct packet_plane *plane = node->plane;
     unsigned char mac[FRAME_MAC];
-    if (!is_about_neighbours(frame))
+    if (!neighbour_is_concerned(frame->bytes, frame->length))
         return false;
     take_claim(node, frame);
     struct question question = {node, mac};
@@ -170,6 +146,6 @@ bool packet_answer_neighbour(struct packet_node *node, const struct packet_frame
     view.header = &answer.header;
     view.bytes = answer.bytes;
     view.length = length;
-    packet_say(plane, fate.to, node->slot, &view, UINT16_MAX);
+    packet_say(plane, node->spec->port, fate.to, node->slot, &view, UINT16_MAX);
     return true;
 }

@@ -24,6 +24,7 @@ struct packet_view {
     uint32_t wire_bytes; /* of these, without their Ethernet headers */
     bool can_be_cut;     /* into these, which are several */
     bool searching;      /* a copy for who may have the address: nobody refuses in his place */
+    const struct packet_tap *tap; /* where it goes on; NULL in a lab */
 };
 
 struct packet_bytes {
@@ -36,6 +37,7 @@ struct packet_super {
     struct segmenter segmenter; /* of these bytes */
     uint32_t references;        /* units */
     bool searching;
+    const struct packet_tap *tap;
     struct packet_bytes bytes;
 };
 
@@ -51,10 +53,11 @@ struct packet_unit {
     uint32_t index;             /* of the segment */
     struct packet_super *super; /* NULL: the bytes are its own */
     struct packet_bytes *own;   /* NULL: it is a segment */
-    bool searching;             /* as its view */
+    bool searching;             /* as its view, like the next */
+    const struct packet_tap *tap;
 };
 
-/* From one node to another; open while both have a port and this worker reads the first one's. */
+/* From one node to another; open in the worker that judges its packets. */
 struct packet_link {
     struct packet_plane *plane; /* NULL: not open */
     struct fault_link_counters *counters;
@@ -74,18 +77,45 @@ struct packet_link {
 
 struct packet_watch {
     struct loop_watch watch;
-    struct packet_node *node;
+    struct packet_reader *reader;
 };
 
+/* Does something with each frame of a batch (packet_reader_frame). */
+typedef void (*packet_take_fn)(struct packet_reader *reader, unsigned count);
+
+/* A port that this worker reads. */
+struct packet_reader {
+    struct packet_plane *plane;
+    struct packet_port *port;
+    packet_take_fn take;
+    uint16_t slot; /* of its node */
+    uint64_t lost; /* as counted */
+    struct packet_watch watches[PACKET_RINGS];
+    struct loop_timer lost_timer;  /* asks the port what it lost */
+    struct loop_timer watch_timer; /* tries again what could not be watched */
+};
+
+/* Of a lab. */
 struct packet_node {
     struct packet_plane *plane;
     const struct packet_port_spec *spec; /* NULL: there is none in this slot */
     uint64_t serial;
-    uint64_t lost; /* as counted */
     uint16_t slot;
     bool seen;
     struct answer_limit outside; /* of what it is told of packets for no address of the lab */
-    struct packet_watch watches[PACKET_RINGS]; /* of a port that this worker reads */
+    struct packet_reader reader; /* zero: another worker reads its port */
+};
+
+/* One direction of an adopted node's cable. */
+struct packet_tap {
+    struct packet_reader reader;
+    const struct packet_cable_spec *spec;
+    enum packet_direction direction;
+};
+
+struct packet_cable {
+    uint64_t serial; /* 0: not in use */
+    struct packet_tap taps[PACKET_DIRECTIONS];
 };
 
 /* On its way to its receiver: a frame of the port, a unit, or several units that are segments side
@@ -122,13 +152,15 @@ struct packet_plane {
     uint16_t present[RULESET_NODES_MAX];         /* the slots in use */
     unsigned present_count;
     struct packet_mac macs[PACKET_MAC_BUCKETS];
-    struct packet_link *links;        /* [from][to] */
-    struct fault_pipeline *pipelines; /* the same, untouched until a fault is met */
-    struct loop_timer lost_timer;     /* asks the ports what they lost */
-    struct loop_timer watch_timer;    /* tries again what could not be watched */
+    struct packet_link *links;          /* [from][to] */
+    struct fault_pipeline *pipelines;   /* the same, untouched until a fault is met */
+    const struct packet_cables *cables; /* NULL: nothing is adopted */
+    struct packet_cable open_cables[PACKET_CABLES_MAX];
 
     /* The callback in hand. */
     struct packet_frame frames[PACKET_BATCH];
+    uint64_t taken_ns; /* when they were taken, by both clocks */
+    int64_t taken_wall_ns;
     uint64_t arrived_ns; /* of the frame in hand */
     struct packet_leaving leaving[PACKET_BATCH];
     unsigned leaving_count;
@@ -160,15 +192,29 @@ void packet_node_learn(struct packet_node *node, const unsigned char *mac);
 
 /* port.c */
 
-void packet_node_open(struct packet_node *node);
-void packet_node_close(struct packet_node *node);
-/* Counts what its port had no room for. */
-void packet_node_count_lost(struct packet_node *node);
-/* Counts what its port still has. */
-void packet_node_drop_unread(struct packet_node *node);
-/* Tries again what could not be watched. */
-void packet_watch_on_timer(struct loop_timer *timer);
-void packet_lost_on_timer(struct loop_timer *timer);
+void packet_reader_open(struct packet_reader *reader, struct packet_plane *plane,
+                        struct packet_port *port, uint16_t slot, packet_take_fn take);
+void packet_reader_close(struct packet_reader *reader);
+/* Takes that frame of the batch in hand. NULL: it can't be read, and is dropped. */
+const struct packet_frame *packet_reader_frame(const struct packet_reader *reader, unsigned index);
+/* Counts what its port still has, and what it had no room for. */
+void packet_reader_drop_unread(struct packet_reader *reader);
+void packet_count_lost(const struct packet_reader *reader, uint64_t frames);
+/* What it stands for on the wire. */
+struct packet_view packet_view_of(const struct packet_frame *frame);
+
+/* switch.c */
+
+void packet_switch_frames(struct packet_reader *reader, unsigned count);
+
+/* cable.c */
+
+/* Ends what `next` has no more (NULL: all); and begins what is new. */
+void packet_cables_close(struct packet_plane *plane, const struct packet_cables *next);
+void packet_cables_open(struct packet_plane *plane, const struct packet_cables *cables);
+/* Where to send the answer to a frame of this tap, which is addressed for that way. */
+const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsigned char *answer,
+                                              uint32_t length);
 
 /* address.c */
 
@@ -178,12 +224,11 @@ bool packet_answer_neighbour(struct packet_node *node, const struct packet_frame
 /* link.c */
 
 struct packet_link *packet_link_at(struct packet_plane *plane, uint16_t from, uint16_t to);
-void packet_link_begin(struct packet_plane *plane, uint16_t from, uint16_t to);
-void packet_link_apply(struct packet_link *link);
-/* What it meets, for the log, if that is something else than before. */
-void packet_link_tell(struct packet_link *link);
+/* Begins it unless it is open, and has it take over the plan. */
+void packet_link_open(struct packet_plane *plane, uint16_t from, uint16_t to);
 /* Drops what it holds. */
 void packet_link_end(struct packet_link *link);
+void packet_links_end(struct packet_plane *plane, uint16_t slot); /* from and to this node */
 /* Sends, holds or drops a frame that has arrived. Its bytes stay until packet_plane_settle. */
 void packet_link_take(struct packet_link *link, const struct packet_view *view);
 /* What every callback ends with: all that was delivered is sent, timers stand right, and pipelines
@@ -222,8 +267,11 @@ void packet_leave_unit(struct packet_link *link, struct packet_unit *unit);
 void packet_leave_flush(struct packet_plane *plane);
 /* Sends what severd says itself, in the place of the node in slot `from`, to the one in slot `to`.
  * fault_slot: whose answer it is, or UINT16_MAX. */
-void packet_say(struct packet_plane *plane, uint16_t from, uint16_t to,
-                const struct packet_view *view, uint16_t fault_slot);
+void packet_say(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
+                uint16_t to, const struct packet_view *view, uint16_t fault_slot);
+/* Counts the frame in hand as dropped, and tells the captures. */
+void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
+                 const struct packet_view *view, enum fault_cause cause);
 void packet_count_drop(struct packet_link *link, enum fault_cause cause, uint64_t packets);
 /* Tells the captures, if there are any. */
 void packet_note(struct packet_plane *plane, const struct packet_view *view,

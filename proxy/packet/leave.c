@@ -34,11 +34,24 @@ void packet_note(struct packet_plane *plane, const struct packet_view *view,
     capture_note(plane->captures, plane->worker, &packet);
 }
 
-void packet_say(struct packet_plane *plane, uint16_t from, uint16_t to,
-                const struct packet_view *view, uint16_t fault_slot)
+void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
+                 const struct packet_view *view, enum fault_cause cause)
+{
+    struct packet_fate fate = {.from = from,
+                               .to = to,
+                               .arrived_ns = plane->arrived_ns,
+                               .cause = cause,
+                               .fault_slot = UINT16_MAX};
+    fault_counter_add(&fault_counters_link(plane->counters, from, to)->dropped[cause],
+                      view->segments);
+    packet_note(plane, view, &fate);
+}
+
+void packet_say(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
+                uint16_t to, const struct packet_view *view, uint16_t fault_slot)
 {
     const struct packet_parts parts = {.header = view->header, .length = view->length};
-    bool taken = packet_port_send(plane->nodes[to].spec->port, &parts, 1) == 1;
+    bool taken = packet_port_send(port, &parts, 1) == 1;
     struct packet_fate fate = {.from = from,
                                .to = to,
                                .arrived_ns = loop_now_ns(plane->loop),
@@ -106,11 +119,13 @@ static struct packet_parts parts_of(struct packet_leaving *leaving)
     return parts;
 }
 
-/* All of one link. */
+/* All of one link and tap. */
 static void send_group(struct packet_leaving *const *group, unsigned count)
 {
     const struct packet_link *link = group[0]->link;
-    const struct packet_port *port = link->plane->nodes[link->to].spec->port;
+    const struct packet_tap *tap = group[0]->view.tap;
+    const struct packet_port *port =
+        tap ? tap->reader.port : link->plane->nodes[link->to].spec->port;
     struct packet_parts parts[PACKET_BATCH];
     for (unsigned i = 0; i < count; i++)
         parts[i] = parts_of(group[i]);
@@ -134,7 +149,8 @@ void packet_leave_flush(struct packet_plane *plane)
         if (!link)
             continue; /* went with those of its link */
         for (unsigned i = first; i < plane->leaving_count; i++)
-            if (plane->leaving[i].link == link)
+            if (plane->leaving[i].link == link &&
+                plane->leaving[i].view.tap == plane->leaving[first].view.tap)
                 group[count++] = &plane->leaving[i];
         send_group(group, count);
         for (unsigned i = 0; i < count; i++)
@@ -187,6 +203,7 @@ void packet_leave_unit(struct packet_link *link, struct packet_unit *unit)
         struct packet_view view = {.segments = 1, .wire_bytes = unit->wire_bytes};
         if (!unit->super)
             view = packet_unit_view(link->plane, unit);
+        view.tap = unit->tap;
         leaving = add(link, &view, unit->arrived_ns);
         leaving->first = unit;
     }

@@ -28,13 +28,7 @@
 static void drop_view(struct packet_link *link, const struct packet_view *view,
                       enum fault_cause cause)
 {
-    struct packet_fate fate = {.from = link->from,
-                               .to = link->to,
-                               .arrived_ns = link->plane->arrived_ns,
-                               .cause = cause,
-                               .fault_slot = UINT16_MAX};
-    packet_count_drop(link, cause, view->segments);
-    packet_note(link->plane, view, &fate);
+    packet_drop(link->plane, link->from, link->to, view, cause);
 }
 
 /* The sink of the pipeline. */
@@ -82,15 +76,16 @@ static void sink_deliver(void *context, struct fault_unit *fault_unit)
 }
 
 /* Says it in the receiver's place, unless the way back is cut, or there are too many. */
-static void tell_sender(struct packet_link *link, enum fault_answer kind,
-                        const struct packet_view *answer, uint16_t fault_slot)
+static void tell_sender(struct packet_link *link, const struct packet_port *port,
+                        enum fault_answer kind, const struct packet_view *answer,
+                        uint16_t fault_slot)
 {
     struct packet_plane *plane = link->plane;
     if (fault_plan_is_cut(plane->plan, link->to, link->from))
         return;
     unsigned burst = kind == FAULT_ANSWER_RESET ? ANSWER_LIMIT_RESETS : ANSWER_LIMIT_BURST;
     if (answer_limit_allow(&link->limits[kind], burst, loop_now_ns(plane->loop)))
-        packet_say(plane, link->to, link->from, answer, fault_slot);
+        packet_say(plane, port, link->to, link->from, answer, fault_slot);
     else
         fault_counter_add(&link->counters->untold[kind], 1);
 }
@@ -105,16 +100,20 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, uint
     struct packet_view view = packet_unit_view(link->plane, unit);
     struct frame frame;
     bool tells = !unit->searching;
+    const struct packet_tap *tap = unit->tap;
     frame_parse(view.bytes, view.length, &frame);
     view = (struct packet_view){.header = &answer.header,
                                 .bytes = answer.frame,
                                 .length = answer_reject(view.bytes, &frame, answer.frame),
                                 .network = frame.network};
     drop_unit(link, unit, FAULT_CAUSE_REJECT, fault_slot);
-    if (view.length && tells)
-        tell_sender(link,
-                    frame.protocol == IPPROTO_TCP ? FAULT_ANSWER_RESET : FAULT_ANSWER_UNREACHABLE,
-                    &view, fault_slot);
+    if (!view.length || !tells)
+        return;
+    const struct packet_port *port = tap ? packet_tap_way_back(tap, answer.frame, view.length)
+                                         : link->plane->nodes[link->from].spec->port;
+    tell_sender(link, port,
+                frame.protocol == IPPROTO_TCP ? FAULT_ANSWER_RESET : FAULT_ANSWER_UNREACHABLE,
+                &view, fault_slot);
 }
 
 static void sink_drop(void *context, struct fault_unit *fault_unit, enum fault_cause cause,
@@ -230,7 +229,7 @@ struct packet_link *packet_link_at(struct packet_plane *plane, uint16_t from, ui
     return &plane->links[from * RULESET_NODES_MAX + to];
 }
 
-void packet_link_begin(struct packet_plane *plane, uint16_t from, uint16_t to)
+static void link_begin(struct packet_plane *plane, uint16_t from, uint16_t to)
 {
     struct packet_link *link = packet_link_at(plane, from, to);
     *link = (struct packet_link){.plane = plane,
@@ -268,7 +267,7 @@ static bool keeps_whole(const struct ruleset_fault *spec)
     return !type->on_datagrams || (type->takes_whole && type->takes_whole(spec) && !spec->match[0]);
 }
 
-void packet_link_apply(struct packet_link *link)
+static void link_apply(struct packet_link *link)
 {
     struct packet_plane *plane = link->plane;
     struct fault_entry entries[FAULT_CHAIN_MAX];
@@ -291,7 +290,8 @@ void packet_link_apply(struct packet_link *link)
     packet_plane_settle(plane);
 }
 
-void packet_link_tell(struct packet_link *link)
+/* What it meets, for the log, if that is something else than before. */
+static void link_tell(struct packet_link *link)
 {
     char meets[FAULT_MEETS_MAX], place[FAULT_PLACE_MAX];
     if (!fault_pipeline_tell(link->pipeline_ready ? link->pipeline : NULL, link->cut, &link->told,
@@ -304,6 +304,16 @@ void packet_link_tell(struct packet_link *link)
              meets);
 }
 
+void packet_link_open(struct packet_plane *plane, uint16_t from, uint16_t to)
+{
+    struct packet_link *link = packet_link_at(plane, from, to);
+    if (!link->plane)
+        link_begin(plane, from, to);
+    link_apply(link);
+    if (log_shows(LOG_LEVEL_DEBUG))
+        link_tell(link);
+}
+
 void packet_link_end(struct packet_link *link)
 {
     if (link->pipeline_ready)
@@ -313,6 +323,14 @@ void packet_link_end(struct packet_link *link)
         log_tell(link->number, "has ended");
     assert(link->charge == 0); /* every block has come back */
     link->plane = NULL;
+}
+
+void packet_links_end(struct packet_plane *plane, uint16_t slot)
+{
+    for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
+        packet_link_end(packet_link_at(plane, slot, other));
+        packet_link_end(packet_link_at(plane, other, slot));
+    }
 }
 
 static void unit_push(struct packet_link *link, struct packet_unit *unit)

@@ -26,6 +26,7 @@ static const unsigned char arp_kind[ARP_OPERATION] = {0, 1, 8, 0, 6, 4};
 /* Neighbour discovery (RFC 4861, 4.3 and 4.4). */
 enum {
     IPV6_HEADER = 40,
+    IPV6_NEXT_HEADER = 6,
     IPV6_SOURCE = 8,
     IPV6_DESTINATION = 24,
     HOP_LIMIT = 255,
@@ -44,6 +45,28 @@ static bool is_zero(const unsigned char *bytes, size_t size)
 {
     static const unsigned char zero[16];
     return memcmp(bytes, zero, size) == 0;
+}
+
+bool neighbour_is_concerned(const unsigned char *bytes, uint32_t length)
+{
+    const unsigned char *ip = bytes + FRAME_HEADER;
+    uint16_t ethertype = bytes_get16(bytes + 2 * FRAME_MAC);
+    if (ethertype == ETH_P_ARP)
+        return true;
+    return ethertype == ETH_P_IPV6 && length > FRAME_HEADER + IPV6_HEADER &&
+           ip[IPV6_NEXT_HEADER] == IPPROTO_ICMPV6 &&
+           (ip[IPV6_HEADER] == SOLICITATION || ip[IPV6_HEADER] == ADVERTISEMENT);
+}
+
+bool neighbour_is_resolution(const unsigned char *bytes, uint32_t length)
+{
+    const unsigned char *packet = bytes + FRAME_HEADER;
+    if (!neighbour_is_concerned(bytes, length))
+        return false;
+    if (bytes_get16(bytes + 2 * FRAME_MAC) == ETH_P_IPV6)
+        return packet[IPV6_HEADER] == SOLICITATION || !frame_is_group(bytes);
+    return length >= FRAME_HEADER + ARP_BYTES &&
+           memcmp(packet + ARP_SENDER, packet + ARP_TARGET, 4) != 0;
 }
 
 /* The node to answer for; NULL also when it is the one who asks. */

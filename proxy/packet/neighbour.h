@@ -15,6 +15,12 @@
 
 enum { NEIGHBOUR_ANSWER_MAX = FRAME_HEADER + 40 + 32 };
 
+/* Whether a frame, with its Ethernet header at least, may say or ask who has an address; fast for
+ * what does not. */
+bool neighbour_is_concerned(const unsigned char *bytes, uint32_t length);
+/* Whether it asks that, or answers; an announcement does neither. */
+bool neighbour_is_resolution(const unsigned char *bytes, uint32_t length);
+
 /* The Ethernet address (FRAME_MAC bytes) of the node that has this IPv4 (size 4) or IPv6 (size 16)
  * address; NULL when no node has it. */
 typedef const unsigned char *neighbour_lookup(const void *context, const unsigned char *address,

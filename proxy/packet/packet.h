@@ -1,4 +1,5 @@
-/* The packet plane: the switch between the nodes of a lab, as one worker sees it.
+/* The packet plane: the switch between the nodes of a lab, as one worker sees it. Adopted nodes
+ * have the same links, but no switch of ours (cable.h).
  *
  * Threading as in the other planes. Each node has a port (ring.h), which one worker reads; a packet
  * from node n1 to node n2 is on the link n1->n2 of the plan, and the worker that reads n1's port
@@ -37,6 +38,7 @@
 #include "proxy/io/loop.h"
 #include "proxy/io/pool.h"
 #include "proxy/match/match.h"
+#include "proxy/packet/cable.h"
 #include "proxy/packet/ring.h"
 
 enum { PACKET_ADDRESSES_MAX = 4 };
@@ -60,6 +62,7 @@ struct packet_port_spec {
 struct packet_table {
     const struct packet_port_spec *ports;
     size_t port_count;
+    const struct packet_cables *cables; /* of adopted nodes; NULL: there are none */
 };
 
 struct packet_options {

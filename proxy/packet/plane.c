@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proxy/base/log.h"
 #include "proxy/base/random.h"
 #include "proxy/io/sparse.h"
 #include "proxy/packet/internal.h"
@@ -35,8 +34,6 @@ int packet_plane_create(const struct packet_options *options, struct packet_plan
     plane->states = options->states;
     plane->link_bytes_max = options->link_bytes_max ? options->link_bytes_max : DEFAULT_LINK_BYTES;
     plane->worker = options->worker;
-    plane->lost_timer.fn = packet_lost_on_timer;
-    plane->watch_timer.fn = packet_watch_on_timer;
     *out = plane;
     return 0;
 }
@@ -44,11 +41,8 @@ int packet_plane_create(const struct packet_options *options, struct packet_plan
 /* Its links, both ways, and its watches end. */
 static void close_node(struct packet_plane *plane, struct packet_node *node)
 {
-    for (unsigned other = 0; other < RULESET_NODES_MAX; other++) {
-        packet_link_end(packet_link_at(plane, node->slot, (uint16_t)other));
-        packet_link_end(packet_link_at(plane, (uint16_t)other, node->slot));
-    }
-    packet_node_close(node);
+    packet_links_end(plane, node->slot);
+    packet_reader_close(&node->reader);
     node->spec = NULL;
 }
 
@@ -58,10 +52,7 @@ void packet_plane_destroy(struct packet_plane *plane)
         return;
     for (unsigned i = 0; i < plane->present_count; i++)
         close_node(plane, &plane->nodes[plane->present[i]]);
-    if (plane->loop) {
-        loop_timer_cancel(&plane->lost_timer);
-        loop_timer_cancel(&plane->watch_timer);
-    }
+    packet_cables_close(plane, NULL);
     sparse_free(plane->links);
     sparse_free(plane->pipelines);
     free(plane);
@@ -129,10 +120,8 @@ static void close_nodes(struct packet_plane *plane, const struct packet_table *t
     for (unsigned i = 0; i < plane->present_count; i++)
         if (!plane->nodes[plane->present[i]].seen) {
             struct packet_node *node = &plane->nodes[plane->present[i]];
-            if (node->spec->mine) {
-                packet_node_drop_unread(node);
-                packet_node_count_lost(node);
-            }
+            if (node->spec->mine)
+                packet_reader_drop_unread(&node->reader);
             close_node(plane, node);
         }
 }
@@ -151,7 +140,8 @@ static void open_nodes(struct packet_plane *plane, const struct packet_table *ta
             continue;
         *node = (struct packet_node){
             .plane = plane, .spec = spec, .serial = spec->serial, .slot = spec->node};
-        packet_node_open(node);
+        if (spec->mine)
+            packet_reader_open(&node->reader, plane, spec->port, spec->node, packet_switch_frames);
     }
 }
 
@@ -159,17 +149,9 @@ static void apply_links(struct packet_plane *plane)
 {
     for (unsigned i = 0; i < plane->present_count; i++) {
         uint16_t from = plane->present[i];
-        for (unsigned j = 0; j < plane->present_count && plane->nodes[from].spec->mine; j++) {
-            uint16_t to = plane->present[j];
-            struct packet_link *link = packet_link_at(plane, from, to);
-            if (from == to)
-                continue;
-            if (!link->plane)
-                packet_link_begin(plane, from, to);
-            packet_link_apply(link);
-            if (log_shows(LOG_LEVEL_DEBUG))
-                packet_link_tell(link);
-        }
+        for (unsigned j = 0; j < plane->present_count && plane->nodes[from].spec->mine; j++)
+            if (i != j)
+                packet_link_open(plane, from, plane->present[j]);
     }
 }
 
@@ -182,6 +164,8 @@ void packet_plane_apply(struct packet_plane *plane, const struct fault_plan *pla
     plane->matches = matches;
     plane->captures = captures;
     close_nodes(plane, table);
+    packet_cables_close(plane, table->cables);
     open_nodes(plane, table);
     apply_links(plane);
+    packet_cables_open(plane, table->cables);
 }

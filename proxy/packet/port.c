@@ -13,29 +13,29 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/io/arrival.h"
 #include "proxy/io/socket.h"
-#include "proxy/packet/answer.h"
 #include "proxy/packet/internal.h"
 
 enum { ETHERTYPE = 12 };
 #define WATCH_RETRY_NS (100 * NS_PER_MS)
 #define LOST_AFTER_NS (100 * NS_PER_MS)
 
-void packet_node_count_lost(struct packet_node *node)
+void packet_count_lost(const struct packet_reader *reader, uint64_t frames)
 {
-    uint64_t lost = packet_port_lost(node->spec->port);
-    struct fault_counters *counters = node->plane->counters;
-    fault_counter_add(
-        &fault_counters_link(counters, node->slot, FAULT_NO_NODE)->dropped[FAULT_CAUSE_QUEUE],
-        lost - node->lost);
-    node->lost = lost;
+    struct fault_link_counters *counters =
+        fault_counters_link(reader->plane->counters, reader->slot, FAULT_NO_NODE);
+    fault_counter_add(&counters->dropped[FAULT_CAUSE_QUEUE], frames);
 }
 
-void packet_lost_on_timer(struct loop_timer *timer)
+static void ask_for_lost(struct packet_reader *reader)
 {
-    struct packet_plane *plane = loop_container(timer, struct packet_plane, lost_timer);
-    for (unsigned i = 0; i < plane->present_count; i++)
-        if (plane->nodes[plane->present[i]].spec->mine)
-            packet_node_count_lost(&plane->nodes[plane->present[i]]);
+    uint64_t lost = packet_port_lost(reader->port);
+    packet_count_lost(reader, lost - reader->lost);
+    reader->lost = lost;
+}
+
+static void on_lost_timer(struct loop_timer *timer)
+{
+    ask_for_lost(loop_container(timer, struct packet_reader, lost_timer));
 }
 
 static bool has_ethertype(const unsigned char *bytes, unsigned char high, unsigned char low)
@@ -43,8 +43,7 @@ static bool has_ethertype(const unsigned char *bytes, unsigned char high, unsign
     return bytes[ETHERTYPE] == high && bytes[ETHERTYPE + 1] == low;
 }
 
-/* What it stands for on the wire. */
-static struct packet_view view_of(const struct packet_frame *frame)
+struct packet_view packet_view_of(const struct packet_frame *frame)
 {
     struct packet_view view = {.header = frame->header,
                                .bytes = frame->bytes,
@@ -68,24 +67,8 @@ static struct packet_view view_of(const struct packet_frame *frame)
     return view;
 }
 
-/* What is on no link: for an address that no node has (discard), or lost at its port (queue). */
-static void drop_stray(struct packet_node *node, const struct packet_view *view,
-                       enum fault_cause cause)
-{
-    struct packet_plane *plane = node->plane;
-    struct packet_fate fate = {.from = node->slot,
-                               .to = FAULT_NO_NODE,
-                               .arrived_ns = plane->arrived_ns,
-                               .cause = cause,
-                               .fault_slot = UINT16_MAX};
-    fault_counter_add(
-        &fault_counters_link(plane->counters, node->slot, FAULT_NO_NODE)->dropped[cause],
-        view->segments);
-    packet_note(plane, view, &fate);
-}
-
 /* Without its end, or without even an Ethernet header: nobody looks into it. */
-static void drop_unreadable(struct packet_node *node, const struct packet_frame *frame)
+static void drop_unreadable(const struct packet_reader *reader, const struct packet_frame *frame)
 {
     bool has_header = frame->length >= FRAME_HEADER;
     struct packet_view view = {.header = frame->header,
@@ -93,161 +76,111 @@ static void drop_unreadable(struct packet_node *node, const struct packet_frame 
                                .length = frame->length,
                                .network = has_header ? FRAME_HEADER : frame->length,
                                .segments = 1};
-    drop_stray(node, &view, frame->is_partial ? FAULT_CAUSE_QUEUE : FAULT_CAUSE_DISCARD);
+    packet_drop(reader->plane, reader->slot, FAULT_NO_NODE, &view,
+                frame->is_partial ? FAULT_CAUSE_QUEUE : FAULT_CAUSE_DISCARD);
 }
 
-static void refuse_outside(struct packet_node *node, const struct packet_frame *frame)
+const struct packet_frame *packet_reader_frame(const struct packet_reader *reader, unsigned index)
 {
-    struct {
-        struct virtio_net_hdr header;
-        unsigned char bytes[ANSWER_BYTES_MAX];
-    } answer = {.header = {0}};
-    struct frame parsed;
-    frame_parse(frame->bytes, frame->length, &parsed);
-    struct packet_view view = {.header = &answer.header,
-                               .bytes = answer.bytes,
-                               .length = answer_outside(frame->bytes, &parsed, answer.bytes),
-                               .network = parsed.network};
-    uint64_t now_ns = loop_now_ns(node->plane->loop);
-    if (view.length && answer_limit_allow(&node->outside, ANSWER_LIMIT_RESETS, now_ns))
-        packet_say(node->plane, FAULT_NO_NODE, node->slot, &view, UINT16_MAX);
+    struct packet_plane *plane = reader->plane;
+    const struct packet_frame *frame = &plane->frames[index];
+    /* What it has waited at the port is part of its delay. */
+    plane->arrived_ns = arrival_time(frame->arrived_ns, plane->taken_wall_ns, plane->taken_ns);
+    if (!frame->is_partial && frame->length >= FRAME_HEADER)
+        return frame;
+    drop_unreadable(reader, frame);
+    return NULL;
 }
 
-static void flood(struct packet_node *node, const struct packet_view *view)
+static unsigned take_batch(const struct packet_reader *reader)
 {
-    struct packet_plane *plane = node->plane;
-    for (unsigned i = 0; i < plane->present_count; i++)
-        if (plane->present[i] != node->slot)
-            packet_link_take(packet_link_at(plane, node->slot, plane->present[i]), view);
+    struct packet_plane *plane = reader->plane;
+    unsigned count = packet_port_take(reader->port, plane->frames, PACKET_BATCH);
+    if (count > 0)
+        plane->taken_ns = arrival_read_clocks(plane->loop, &plane->taken_wall_ns);
+    return count;
 }
 
-/* For an address that nobody has shown to have, or not for long: it may be that of somebody silent
- * behind a node which has shown to have more than its own. False: there is no such node. */
-static bool search(struct packet_node *node, struct packet_view *view)
+static void on_event(struct loop_watch *watch, uint32_t events)
 {
-    struct packet_plane *plane = node->plane;
-    view->searching = true;
-    bool any = false;
-    for (unsigned i = 0; i < plane->present_count; i++) {
-        const struct packet_node *other = &plane->nodes[plane->present[i]];
-        if (other == node || !learned_any(packet_port_learned(other->spec->port)))
-            continue;
-        packet_link_take(packet_link_at(plane, node->slot, other->slot), view);
-        any = true;
-    }
-    return any;
-}
-
-static void node_take(struct packet_node *node, const struct packet_frame *frame)
-{
-    struct packet_plane *plane = node->plane;
-    if (frame->is_partial || frame->length < FRAME_HEADER) {
-        drop_unreadable(node, frame);
-        return;
-    }
-    if (memcmp(frame_source(frame->bytes), node->spec->mac, FRAME_MAC) != 0)
-        packet_node_learn(node, frame_source(frame->bytes));
-    if (packet_answer_neighbour(node, frame))
-        return;
-    struct packet_view view = view_of(frame);
-    if (frame_is_group(frame->bytes)) {
-        flood(node, &view);
-        return;
-    }
-    const struct packet_node *to = packet_node_find(plane, frame->bytes, node);
-    bool outside = !to && memcmp(frame->bytes, PACKET_OUTSIDE_MAC, FRAME_MAC) == 0;
-    if (to && to != node)
-        packet_link_take(packet_link_at(plane, node->slot, to->slot), &view);
-    else if (to || outside || !search(node, &view))
-        drop_stray(node, &view, FAULT_CAUSE_DISCARD);
-    if (outside)
-        refuse_outside(node, frame);
-}
-
-static void node_on_event(struct loop_watch *watch, uint32_t events)
-{
-    struct packet_node *node = loop_container(watch, struct packet_watch, watch)->node;
-    struct packet_plane *plane = node->plane;
-    struct packet_port *port = node->spec->port;
-    unsigned count = packet_port_take(port, plane->frames, PACKET_BATCH);
+    struct packet_reader *reader = loop_container(watch, struct packet_watch, watch)->reader;
+    struct packet_plane *plane = reader->plane;
+    unsigned count = take_batch(reader);
     if (count == 0 && (events & EPOLLERR))
         socket_take_error(watch->fd); /* its device is gone, or down: not to spin on it */
     if (count == 0)
         return;
-    int64_t wall_ns = 0;
-    uint64_t now_ns = arrival_read_clocks(plane->loop, &wall_ns);
-    for (unsigned i = 0; i < count; i++) {
-        /* What it has waited at the port is part of its delay. */
-        plane->arrived_ns = arrival_time(plane->frames[i].arrived_ns, wall_ns, now_ns);
-        node_take(node, &plane->frames[i]);
-    }
+    reader->take(reader, count);
     packet_plane_settle(plane);
-    packet_port_release(port);
+    packet_port_release(reader->port);
     loop_linger(plane->loop);
-    if (!plane->lost_timer.loop)
-        loop_timer_set(plane->loop, &plane->lost_timer, loop_now_ns(plane->loop) + LOST_AFTER_NS);
+    if (!reader->lost_timer.loop)
+        loop_timer_set(plane->loop, &reader->lost_timer, loop_now_ns(plane->loop) + LOST_AFTER_NS);
 }
 
-static void node_watch(struct packet_node *node, enum packet_ring_kind kind)
+static void watch_ring(struct packet_reader *reader, enum packet_ring_kind kind)
 {
-    struct packet_plane *plane = node->plane;
-    struct packet_watch *watch = &node->watches[kind];
-    watch->node = node;
-    int result = loop_watch_add(plane->loop, &watch->watch, packet_port_fd(node->spec->port, kind),
-                                EPOLLIN, node_on_event);
+    struct loop *loop = reader->plane->loop;
+    struct packet_watch *watch = &reader->watches[kind];
+    watch->reader = reader;
+    int result =
+        loop_watch_add(loop, &watch->watch, packet_port_fd(reader->port, kind), EPOLLIN, on_event);
     if (result == 0)
         return;
-    log_warn("cannot watch the port of node slot %u: %s; trying again", node->slot,
+    log_warn("cannot watch the port of node slot %u: %s; trying again", reader->slot,
              strerror(-result));
-    loop_timer_set(plane->loop, &plane->watch_timer, loop_now_ns(plane->loop) + WATCH_RETRY_NS);
+    loop_timer_set(loop, &reader->watch_timer, loop_now_ns(loop) + WATCH_RETRY_NS);
 }
 
-void packet_watch_on_timer(struct loop_timer *timer)
+static void watch_rings(struct loop_timer *timer)
 {
-    struct packet_plane *plane = loop_container(timer, struct packet_plane, watch_timer);
-    for (unsigned i = 0; i < plane->present_count; i++) {
-        struct packet_node *node = &plane->nodes[plane->present[i]];
-        for (int kind = 0; kind < PACKET_RINGS && node->spec->mine; kind++)
-            if (!node->watches[kind].watch.loop)
-                node_watch(node, (enum packet_ring_kind)kind);
-    }
+    struct packet_reader *reader = loop_container(timer, struct packet_reader, watch_timer);
+    for (int kind = 0; kind < PACKET_RINGS; kind++)
+        if (!reader->watches[kind].watch.loop)
+            watch_ring(reader, (enum packet_ring_kind)kind);
 }
 
-void packet_node_open(struct packet_node *node)
+void packet_reader_open(struct packet_reader *reader, struct packet_plane *plane,
+                        struct packet_port *port, uint16_t slot, packet_take_fn take)
 {
-    for (int kind = 0; kind < PACKET_RINGS && node->spec->mine; kind++)
-        node_watch(node, (enum packet_ring_kind)kind);
+    *reader = (struct packet_reader){.plane = plane,
+                                     .port = port,
+                                     .slot = slot,
+                                     .take = take,
+                                     .lost_timer.fn = on_lost_timer,
+                                     .watch_timer.fn = watch_rings};
+    watch_rings(&reader->watch_timer);
 }
 
-static void drop_unread(struct packet_node *node, const struct packet_frame *frame)
+static void drop_unread(const struct packet_reader *reader, unsigned index)
 {
-    if (frame->is_partial || frame->length < FRAME_HEADER) {
-        drop_unreadable(node, frame);
-    } else {
-        struct packet_view view = view_of(frame);
-        drop_stray(node, &view, FAULT_CAUSE_QUEUE);
-    }
+    const struct packet_frame *frame = packet_reader_frame(reader, index);
+    if (!frame)
+        return;
+    struct packet_view view = packet_view_of(frame);
+    packet_drop(reader->plane, reader->slot, FAULT_NO_NODE, &view, FAULT_CAUSE_QUEUE);
 }
 
 /* What came until now, and some more: who goes on sending does not keep us here. */
-void packet_node_drop_unread(struct packet_node *node)
+void packet_reader_drop_unread(struct packet_reader *reader)
 {
-    struct packet_plane *plane = node->plane;
     uint64_t now_ns = (uint64_t)wall_now_ns(), last_ns = 0;
-    plane->arrived_ns = loop_now_ns(plane->loop);
     while (last_ns <= now_ns) {
-        unsigned count = packet_port_take(node->spec->port, plane->frames, PACKET_BATCH);
+        unsigned count = take_batch(reader);
         for (unsigned i = 0; i < count; i++)
-            drop_unread(node, &plane->frames[i]);
-        packet_port_release(node->spec->port);
+            drop_unread(reader, i);
+        packet_port_release(reader->port);
         if (count == 0)
             break;
-        last_ns = plane->frames[count - 1].arrived_ns;
+        last_ns = reader->plane->frames[count - 1].arrived_ns;
     }
+    ask_for_lost(reader);
 }
 
-void packet_node_close(struct packet_node *node)
+void packet_reader_close(struct packet_reader *reader)
 {
     for (int kind = 0; kind < PACKET_RINGS; kind++)
-        loop_watch_remove(&node->watches[kind].watch);
+        loop_watch_remove(&reader->watches[kind].watch);
+    loop_timer_cancel(&reader->lost_timer);
+    loop_timer_cancel(&reader->watch_timer);
 }

@@ -128,6 +128,7 @@ struct packet_port {
     struct ring rings[PACKET_RINGS]; /* the large one has no memory when there is a queue */
     struct queue queue;
     struct learned learned;
+    int sender;
 };
 
 static int set_option(int fd, int level, int name, const void *value, socklen_t size)
@@ -140,11 +141,14 @@ static int set_number(int fd, int name, int value)
     return set_option(fd, SOL_PACKET, name, &value, sizeof(value));
 }
 
-/* All of a frame up to PACKET_SMALL_BYTES, or all of one above. */
-static int attach_filter(int fd, enum packet_ring_kind kind)
+/* All of a frame up to PACKET_SMALL_BYTES, or all of one above. mark: 0 for any. */
+static int attach_filter(int fd, enum packet_ring_kind kind, uint32_t mark)
 {
     uint32_t above = kind == PACKET_RING_SMALL ? 0 : UINT32_MAX;
     struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_MARK)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, mark, 1, mark == 0),
+        BPF_STMT(BPF_RET | BPF_K, 0),
         BPF_STMT(BPF_LD | BPF_W | BPF_LEN, 0),
         BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, PACKET_SMALL_BYTES, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, above),
@@ -170,14 +174,12 @@ static int make_ring(int fd, enum packet_ring_kind kind, uint64_t ring_bytes)
 }
 
 /* The socket takes nothing before it is bound, and then only what is for it. */
-static int open_socket(int device_index, enum packet_ring_kind kind, uint64_t ring_bytes)
+static int prepare_socket(int fd, int device_index, enum packet_ring_kind kind, uint32_t mark,
+                          uint64_t ring_bytes)
 {
     struct sockaddr_ll address = {
         .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL), .sll_ifindex = device_index};
-    int on = 1, fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0)
-        return -errno;
-    int result = attach_filter(fd, kind);
+    int on = 1, result = attach_filter(fd, kind, mark);
     if (result == 0)
         result = set_number(fd, PACKET_VNET_HDR, 1);
     if (result == 0)
@@ -191,6 +193,25 @@ static int open_socket(int device_index, enum packet_ring_kind kind, uint64_t ri
                                                 : make_ring(fd, kind, ring_bytes);
     if (result == 0 && bind(fd, (const struct sockaddr *)&address, sizeof(address)))
         result = -errno;
+    return result;
+}
+
+int packet_sockets_prepare(const int fds[PACKET_RINGS], int device_index, uint32_t mark,
+                           uint64_t ring_bytes)
+{
+    int result = 0;
+    for (int kind = 0; kind < PACKET_RINGS && result == 0; kind++)
+        result =
+            prepare_socket(fds[kind], device_index, (enum packet_ring_kind)kind, mark, ring_bytes);
+    return result;
+}
+
+static int open_socket(int device_index, enum packet_ring_kind kind, uint64_t ring_bytes)
+{
+    int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return -errno;
+    int result = prepare_socket(fd, device_index, kind, 0, ring_bytes);
     if (result == 0)
         return fd;
     close(fd);
@@ -254,6 +275,7 @@ int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct 
     }
     for (int kind = 0; kind < PACKET_RINGS; kind++)
         port->rings[kind].fd = fds[kind];
+    port->sender = fds[PACKET_RING_SMALL];
     *out = port;
     return 0;
 }
@@ -271,6 +293,11 @@ void packet_port_destroy(struct packet_port *port)
     }
     free(port->queue.buffers);
     free(port);
+}
+
+void packet_port_send_by(struct packet_port *port, int fd)
+{
+    port->sender = fd;
 }
 
 int packet_port_fd(const struct packet_port *port, enum packet_ring_kind kind)
@@ -561,7 +588,7 @@ static void forget_error(int fd)
 unsigned packet_port_send(const struct packet_port *port, const struct packet_parts *parts,
                           unsigned count)
 {
-    int fd = port->rings[PACKET_RING_SMALL].fd;
+    int fd = port->sender;
     unsigned sent = 0;
     while (sent < count) {
         unsigned some = count - sent < SEND_MAX ? count - sent : SEND_MAX;

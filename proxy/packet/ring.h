@@ -38,6 +38,10 @@ enum { PACKET_QUEUE_BYTES = 2 << 20 };
 int packet_sockets_open(int device_index, uint64_t ring_bytes, int fds[PACKET_RINGS],
                         struct error *error);
 
+/* The same of two packet sockets that are there, of protocol 0, for frames with this mark. */
+int packet_sockets_prepare(const int fds[PACKET_RINGS], int device_index, uint32_t mark,
+                           uint64_t ring_bytes);
+
 struct packet_port;
 
 /* Has what is needed to read from sockets that packet_sockets_open made with the same ring_bytes,
@@ -45,6 +49,8 @@ struct packet_port;
 int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct packet_port **port,
                        struct error *error);
 void packet_port_destroy(struct packet_port *port); /* NULL is fine */
+/* From now on it sends by that packet socket, which is borrowed and takes virtio-net headers. */
+void packet_port_send_by(struct packet_port *port, int fd);
 int packet_port_fd(const struct packet_port *port, enum packet_ring_kind kind);
 /* What is known of the node behind it, as long as the port is there. */
 struct learned *packet_port_learned(struct packet_port *port);

@@ -62,7 +62,8 @@ struct packet_unit *packet_unit_hold(struct packet_link *link, const struct pack
                                  .wire_bytes = view->wire_bytes,
                                  .network = view->network,
                                  .own = behind(unit),
-                                 .searching = view->searching};
+                                 .searching = view->searching,
+                                 .tap = view->tap};
     memcpy(unit->own, view->header, sizeof(*unit->own) + view->length);
     return unit;
 }
@@ -74,6 +75,7 @@ struct packet_super *packet_super_hold(struct packet_link *link, const struct pa
         return NULL;
     super->references = 0;
     super->searching = view->searching;
+    super->tap = view->tap;
     memcpy(&super->bytes, view->header, sizeof(super->bytes) + view->length);
     segment_begin(&super->segmenter, &super->bytes.header, super->bytes.frame, view->length);
     return super;
@@ -96,7 +98,8 @@ struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct pa
                                  .network = frame->network,
                                  .index = index,
                                  .super = super,
-                                 .searching = super->searching};
+                                 .searching = super->searching,
+                                 .tap = super->tap};
     super->references++;
     return unit;
 }

@@ -80,4 +80,7 @@ int wire_decode_clock(json_t *json, const char *node, struct ruleset_clock *out,
 /* out->values is the caller's to free. */
 int wire_decode_table(json_t *json, struct ruleset_table *out, struct error *error);
 
+/* POST /v1/adopted. *targets: an array of texts, borrowed from json. error: not NULL. */
+int wire_decode_targets(json_t *json, json_t **targets, struct error *error);
+
 #endif

@@ -340,3 +340,19 @@ int wire_decode_ruleset(json_t *json, struct ruleset *out, struct error *error)
     *out = ruleset;
     return 0;
 }
+
+int wire_decode_targets(json_t *json, json_t **targets, struct error *error)
+{
+    static const char *const keys[] = {"targets", NULL}, *const ignored[] = {NULL};
+    struct reader reader;
+    reader_open(&reader, json, keys, ignored, error);
+    json_t *list = reader_array(&reader, "targets");
+    size_t texts = 0;
+    while (json_is_string(json_array_get(list, texts)))
+        texts++;
+    if (texts == 0 || texts < json_array_size(list))
+        reader_fail(&reader, "targets", "write a list of texts, such as [\"web\", \"db=4711\"]");
+    if (reader.code == 0)
+        *targets = list;
+    return reader.code;
+}

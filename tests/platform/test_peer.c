@@ -57,7 +57,7 @@ static void close_ends(const struct ends *ends)
 static enum api_peer peer_at(const char *listen, uid_t user, bool mark)
 {
     struct ends ends = open_ends(listen, user, mark);
-    enum api_peer peer = api_peer_of(ends.server);
+    enum api_peer peer = api_peer_of(ends.server, &(uid_t){0});
     close_ends(&ends);
     return peer;
 }
@@ -105,7 +105,7 @@ static void who_has_closed_is_nobody(void **state)
         struct ends ends = open_ends(hosts[i], geteuid(), false);
         close(ends.client);
         ends.client = -1;
-        assert_int_equal(api_peer_of(ends.server), API_PEER_UNKNOWN);
+        assert_int_equal(api_peer_of(ends.server, &(uid_t){0}), API_PEER_UNKNOWN);
         close_ends(&ends);
     }
 }

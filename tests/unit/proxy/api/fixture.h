@@ -50,7 +50,7 @@ struct fixture {
     _Atomic int fail_code;       /* the next change fails with this */
     const char *fail_place;      /* and there; NULL: nowhere */
     struct wire_lab lab;
-    int news_fd;
+    int news_fd, adoption_fd;
     struct capture captures[FIXTURE_CAPTURES_MAX];
     int wake_fd;
     _Atomic bool has_news;     /* one node has ended */
@@ -379,6 +379,60 @@ static inline struct api_lab fixture_lab(void)
                             .connections = fixture_lab_connections};
 }
 
+/* --- adoption: there is never anything to adopt --- */
+
+static inline json_t *fixture_adoption_describe(void *context)
+{
+    (void)context;
+    return json_pack("{s:[]}", "nodes");
+}
+
+static inline bool fixture_adoption_has(void *context, const char *name)
+{
+    (void)context, (void)name;
+    return false;
+}
+
+static inline bool fixture_adoption_admits(uid_t user)
+{
+    (void)user;
+    return false;
+}
+
+static inline void fixture_adoption_begin(void *context, json_t *targets, const char *node,
+                                          const char *by)
+{
+    (void)targets, (void)node, (void)by;
+    eventfd_write(((struct fixture *)context)->adoption_fd, 1);
+}
+
+static inline int fixture_adoption_fd(void *context)
+{
+    return ((struct fixture *)context)->adoption_fd;
+}
+
+static inline uint64_t fixture_adoption_due_ns(void *context)
+{
+    (void)context;
+    return UINT64_MAX;
+}
+
+static inline int fixture_adoption_run(void *context, struct api *api, struct error *error)
+{
+    eventfd_t count;
+    (void)api;
+    eventfd_read(fixture_adoption_fd(context), &count);
+    return error_set(error, -ENOENT, "nothing has this name");
+}
+
+static inline struct api_adoption fixture_adoption(void)
+{
+    return (struct api_adoption){fixture_adoption_describe, fixture_adoption_has,
+                                 fixture_adoption_admits,   fixture_adoption_begin,
+                                 fixture_adoption_fd,       fixture_adoption_due_ns,
+                                 fixture_adoption_run};
+}
+
 /* --- captures --- */
 
 static inline int fixture_capture_open(void *context, const struct api_capture_spec *spec,
@@ -489,6 +543,7 @@ static inline struct api_backend fixture_backend(struct fixture *fixture)
                                 .route_state = fixture_route_state,
                                 .doctor = fixture_doctor,
                                 .lab = fixture_lab(),
+                                .adoption = fixture_adoption(),
                                 .captures = fixture_captures()};
 }
 
@@ -540,6 +595,7 @@ static inline struct fixture *fixture_create(const char *listen)
     fixture->ruleset.version = 1;
     fixture->news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     assert_compare(fixture->news_fd, >=, 0);
+    fixture->adoption_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     fixture->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     assert_compare(fixture->wake_fd, >=, 0);
     fixture->doctor_fd = eventfd(0, EFD_CLOEXEC);
@@ -571,6 +627,7 @@ static inline void fixture_free(struct fixture *fixture)
     api_destroy(fixture->api);
     ruleset_free(&fixture->ruleset);
     close(fixture->news_fd);
+    close(fixture->adoption_fd);
     close(fixture->wake_fd);
     close(fixture->doctor_fd);
     free(fixture);

@@ -160,10 +160,10 @@ static void what_acts_otherwise_is_noted(void **state)
            "all routes; on udp routes: dropped, and answered with ICMP port unreachable");
 }
 
-static bool is_in_lab(const void *context, const char *node)
+static enum applied_place is_in_lab(const void *context, const char *node)
 {
     (void)context;
-    return node[0] == 'L';
+    return node[0] == 'L' ? APPLIED_IN_LAB : APPLIED_ELSEWHERE;
 }
 
 static void in_a_lab(void **state)

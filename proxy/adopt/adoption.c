@@ -1,0 +1,117 @@
+/* The adoption's life, and its turn on the control thread. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "proxy/adopt/internal.h"
+
+/* A worker that hangs is noticed one of these later, and then a lease still has to run out. */
+#define RENEW_NS (100 * NS_PER_MS)
+_Static_assert(RENEW_NS + GATE_LEASE_NS < NS_PER_S, "the cable is whole within a second");
+
+int adoption_create(const struct adoption_options *options, struct adoption **out,
+                    struct error *error)
+{
+    int wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (wake < 0)
+        return error_set(error, -errno, "eventfd: %s", strerror(errno));
+    struct adoption *adoption = memory_allocate_zeroed(1, sizeof(*adoption));
+    adoption->options = *options;
+    adoption->wake = wake;
+    pthread_mutex_init(&adoption->lock, NULL);
+    pthread_cond_init(&adoption->changed, NULL);
+    *out = adoption;
+    return 0;
+}
+
+void adoption_destroy(struct adoption *adoption)
+{
+    if (!adoption)
+        return;
+    adoption_request_cancel(adoption);
+    pthread_mutex_lock(&adoption->lock);
+    for (size_t i = 0; i < adoption->count; i++) {
+        for (struct adopted_device *device = adoption->nodes[i]->devices; device;
+             device = device->next)
+            device->published = false;
+        adopted_stop(adoption->nodes[i]);
+    }
+    pthread_cond_broadcast(&adoption->changed);
+    pthread_mutex_unlock(&adoption->lock);
+    for (size_t i = 0; i < adoption->count; i++)
+        adopted_destroy(adoption->nodes[i]);
+    pthread_cond_destroy(&adoption->changed);
+    pthread_mutex_destroy(&adoption->lock);
+    close(adoption->wake);
+    json_decref(adoption->news);
+    free(adoption->host);
+    free(adoption);
+}
+
+int adoption_fd(const struct adoption *adoption)
+{
+    return adoption->wake;
+}
+
+uint64_t adoption_due_ns(const struct adoption *adoption)
+{
+    return adoption->count > 0 ? adoption->renew_ns : UINT64_MAX;
+}
+
+static void tell_state(struct adopted *node)
+{
+    enum adopted_state state = adopted_state_of(node);
+    const char *name = node->target.node;
+    if (!node->member || state == node->told || state == ADOPTED_JOINING)
+        return;
+    node->told = state;
+    if (state == ADOPTED_FAILED)
+        adoption_tell(node->adoption, "%s can't be adopted again: %s", name, node->problem.message);
+    else
+        adoption_tell(node->adoption, "%s %s", name,
+                      state == ADOPTED_STOPPED ? "has stopped" : "is adopted again");
+}
+
+/* False: nothing is left of it. */
+static bool look_after(struct adopted *node)
+{
+    struct error ignored; /* it is tried again */
+    pthread_mutex_lock(&node->adoption->lock);
+    bool gone = node->gone, ended = node->ended;
+    tell_state(node);
+    pthread_mutex_unlock(&node->adoption->lock);
+    if (gone && node->member)
+        adoption_dismiss(node->adoption, node, &ignored);
+    return !(ended && node->stopped);
+}
+
+static void remove_node(struct adoption *adoption, size_t index)
+{
+    adopted_destroy(adoption->nodes[index]);
+    adoption->count--;
+    for (size_t i = index; i < adoption->count; i++)
+        adoption->nodes[i] = adoption->nodes[i + 1];
+}
+
+void adoption_run(struct adoption *adoption)
+{
+    eventfd_t ignored;
+    eventfd_read(adoption->wake, &ignored);
+    pthread_mutex_lock(&adoption->lock);
+    bool stale = adoption->stale;
+    pthread_mutex_unlock(&adoption->lock);
+    if (stale)
+        adoption_rewire(adoption, false, NULL);
+    for (size_t i = adoption->count; i-- > 0;)
+        if (!look_after(adoption->nodes[i]))
+            remove_node(adoption, i);
+    adoption_request_step(adoption);
+    uint64_t now_ns = monotonic_now_ns();
+    if (now_ns < adoption_due_ns(adoption))
+        return;
+    adoption->renew_ns = now_ns + RENEW_NS;
+    if (adoption->options.workers_live(adoption->options.context))
+        adoption_renew(adoption);
+}

@@ -1,0 +1,134 @@
+#include "proxy/adopt/cable.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+
+#include "proxy/adopt/space.h"
+
+/* More than TCP has on its way by default (tcp_wmem, 4 MiB). A container's sender meets no queue
+ * but this one, and fills it until it loses: with a lab's 2 MiB, thousands of segments a second. */
+#define RING_BYTES (UINT64_C(12) << 20)
+enum { SEND_BYTES = 4 << 20 };
+
+static int set_number(int fd, int level, int name, uint32_t value)
+{
+    return setsockopt(fd, level, name, &value, sizeof(value)) ? -errno : 0;
+}
+
+static int open_socket(const struct gate_place *place)
+{
+    return space_socket(place->space, AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0);
+}
+
+static int open_sender(struct cable *cable, enum packet_direction direction)
+{
+    const struct gate_place *place = &cable->gate->places[direction];
+    const struct sockaddr_ll address = {.sll_family = AF_PACKET, .sll_ifindex = place->sent_by};
+    int fd = cable->senders[direction] = open_socket(place);
+    if (fd < 0)
+        return fd;
+    if (bind(fd, (const struct sockaddr *)&address, sizeof(address)))
+        return -errno;
+    if (set_number(fd, SOL_SOCKET, SO_SNDBUFFORCE, SEND_BYTES))
+        set_number(fd, SOL_SOCKET, SO_SNDBUF, SEND_BYTES);
+    int result = set_number(fd, SOL_PACKET, PACKET_VNET_HDR, 1);
+    return result ? result
+                  : set_number(fd, SOL_SOCKET, SO_MARK,
+                               gate_mark(place->sent_by, direction, GATE_PASSED));
+}
+
+static int no_socket(int result, struct error *error)
+{
+    return error_set(error, result, "no packet socket in its namespace: %s", strerror(-result));
+}
+
+int cable_open(struct cable *cable, const struct gate_way *way, const struct gate_request *request,
+               struct error *error)
+{
+    *cable = (struct cable){.senders = {-1, -1}};
+    int result = way->create(request, &cable->gate, error);
+    if (result)
+        return result;
+    if ((result = open_sender(cable, PACKET_OUT)) || (result = open_sender(cable, PACKET_IN)))
+        return no_socket(result, error);
+    if (request->at_once)
+        cable_renew(cable);
+    return 0;
+}
+
+static int add_port(struct cable *cable, enum packet_direction direction)
+{
+    const struct gate_place *place = &cable->gate->places[direction];
+    int fds[PACKET_RINGS] = {open_socket(place), open_socket(place)};
+    int result = fds[0] < 0 ? fds[0] : fds[1];
+    if (result >= 0)
+        result = packet_sockets_prepare(
+            fds, place->shown_on, gate_mark(place->sent_by, direction, GATE_TAKEN), RING_BYTES);
+    if (result == 0)
+        result = packet_port_create(fds, RING_BYTES, &cable->ports[direction], NULL);
+    if (result) {
+        space_close_fd(&fds[0]);
+        space_close_fd(&fds[1]);
+        return result;
+    }
+    packet_port_send_by(cable->ports[direction], cable->senders[direction]);
+    return 0;
+}
+
+int cable_add_ports(struct cable *cable, struct error *error)
+{
+    int result = add_port(cable, PACKET_OUT);
+    if (result == 0)
+        result = add_port(cable, PACKET_IN);
+    return result ? no_socket(result, error) : 0;
+}
+
+void cable_close(struct cable *cable)
+{
+    if (cable->gate)
+        cable->gate->way->destroy(cable->gate);
+    for (int i = 0; i < PACKET_DIRECTIONS; i++) {
+        packet_port_destroy(cable->ports[i]);
+        space_close_fd(&cable->senders[i]);
+    }
+}
+
+/* An empty frame, which the gate drops: that it did is told as ENOBUFS. */
+static bool signal_gate(const struct cable *cable, enum packet_direction direction,
+                        enum gate_mark kind)
+{
+    uint32_t mark = gate_mark(cable->gate->places[direction].sent_by, direction, kind);
+    unsigned char frame[sizeof(struct virtio_net_hdr) + ETH_ZLEN] = {0};
+    union {
+        struct cmsghdr header;
+        char room[CMSG_SPACE(sizeof(mark))];
+    } control = {.header = {.cmsg_len = CMSG_LEN(sizeof(mark)),
+                            .cmsg_level = SOL_SOCKET,
+                            .cmsg_type = SO_MARK}};
+    const struct msghdr message = {.msg_iov = &(struct iovec){frame, sizeof(frame)},
+                                   .msg_iovlen = 1,
+                                   .msg_control = &control,
+                                   .msg_controllen = sizeof(control)};
+    memcpy(CMSG_DATA(&control.header), &mark, sizeof(mark));
+    return sendmsg(cable->senders[direction], &message, MSG_DONTWAIT) < 0 && errno == ENOBUFS;
+}
+
+bool cable_renew(struct cable *cable)
+{
+    uint64_t before_ns = cable->renewed_ns, now_ns = monotonic_now_ns();
+    bool in = signal_gate(cable, PACKET_IN, GATE_RENEW);
+    if (!signal_gate(cable, PACKET_OUT, GATE_RENEW) || !in)
+        return true; /* its device is down, or gone: the next that succeeds tells */
+    cable->renewed_ns = now_ns;
+    return before_ns == 0 || monotonic_now_ns() < before_ns + GATE_LEASE_NS;
+}
+
+void cable_end_lease(struct cable *cable)
+{
+    signal_gate(cable, PACKET_OUT, GATE_END);
+    signal_gate(cable, PACKET_IN, GATE_END);
+    cable->renewed_ns = 0;
+}

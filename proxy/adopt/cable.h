@@ -1,0 +1,26 @@
+/* One adopted device: its gate, and a port for each direction. Making ports and closing anything
+ * takes tens of milliseconds, for the kernel waits for all processors; a lease takes no time. */
+#ifndef SEVER_ADOPT_CABLE_H
+#define SEVER_ADOPT_CABLE_H
+
+#include "proxy/adopt/gate.h"
+
+struct cable {
+    struct gate *gate;
+    int senders[PACKET_DIRECTIONS];
+    struct packet_port *ports[PACKET_DIRECTIONS];
+    uint64_t renewed_ns; /* 0: it has no lease */
+};
+
+/* With request->at_once frames are lost from now until there are ports; else they pass until the
+ * first lease. To be closed after a failure, too. */
+int cable_open(struct cable *cable, const struct gate_way *way, const struct gate_request *request,
+               struct error *error);
+int cable_add_ports(struct cable *cable, struct error *error);
+void cable_close(struct cable *cable);
+
+/* False: the lease before had run out. */
+bool cable_renew(struct cable *cable);
+void cable_end_lease(struct cable *cable);
+
+#endif

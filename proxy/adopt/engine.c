@@ -1,0 +1,176 @@
+/* Questions to an engine. HTTP/1.0 has neither chunks nor a second request, so the answer is all
+ * that comes: severd needs no library of a client for it. */
+#include "proxy/adopt/engine.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proxy/adopt/space.h"
+#include "proxy/base/address.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+enum { ANSWER_MAX = 64 << 20, ANSWER_S = 30, LOOK_MS = 1000 };
+
+static int send_request(struct engine_call *call, const char *engine, const char *container)
+{
+    struct address address;
+    int result = address_parse(engine, &address, NULL);
+    if (result)
+        return result;
+    call->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (call->fd < 0 || connect(call->fd, (struct sockaddr *)&address.storage, address.length) ||
+        dprintf(call->fd, "GET /containers/%s%sjson HTTP/1.0\r\nHost: engine\r\n\r\n",
+                container ? container : "", container ? "/" : "") < 0)
+        return -errno;
+    return 0;
+}
+
+static int spawn(struct engine_call *call, const char *const *words)
+{
+    sigset_t none;
+    posix_spawnattr_t attributes;
+    posix_spawn_file_actions_t actions;
+    sigemptyset(&none);
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_adddup2(&actions, call->output, STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, call->complaint, STDERR_FILENO);
+    int result = posix_spawnp(&call->child, words[0], &actions, &attributes,
+                              (char *const *)(uintptr_t)words, environ);
+    posix_spawn_file_actions_destroy(&actions);
+    posix_spawnattr_destroy(&attributes);
+    return -result;
+}
+
+static int run_command(struct engine_call *call, const char *engine, const char *container)
+{
+    const char *const list[] = {engine, "ps", "--format", "json", NULL};
+    const char *const inspect[] = {engine, "container", "inspect", "--", container, NULL};
+    if ((call->output = memfd_create("output", MFD_CLOEXEC)) < 0 ||
+        (call->complaint = memfd_create("complaint", MFD_CLOEXEC)) < 0)
+        return -errno;
+    int result = spawn(call, container ? inspect : list);
+    if (result == 0 && (call->fd = kernel_open_process(call->child)) < 0)
+        return -errno;
+    return result;
+}
+
+int engine_call_begin(struct engine_call *call, const char *engine, const char *container,
+                      struct error *error)
+{
+    *call = (struct engine_call){.fd = -1,
+                                 .output = -1,
+                                 .complaint = -1,
+                                 .deadline_ns = monotonic_now_ns() + ANSWER_S * NS_PER_S};
+    int result = engine_socket_path(engine) ? send_request(call, engine, container)
+                                            : run_command(call, engine, container);
+    if (result == 0)
+        return 0;
+    engine_call_end(call);
+    return error_set(error, -EIO, "%s", strerror(-result));
+}
+
+void engine_call_end(struct engine_call *call)
+{
+    if (call->child > 0) {
+        kill(call->child, SIGKILL);
+        waitpid(call->child, NULL, 0);
+    }
+    call->child = 0;
+    space_close_fd(&call->fd);
+    space_close_fd(&call->output);
+    space_close_fd(&call->complaint);
+    text_free(&call->answer);
+}
+
+/* 0 at the end, or -errno. */
+static int read_rest(int fd, struct text *text)
+{
+    char buffer[16384];
+    ssize_t got;
+    while ((got = read(fd, buffer, sizeof(buffer))) > 0 && text->length < ANSWER_MAX)
+        text_append_bytes(text, buffer, (size_t)got);
+    return got < 0 ? -errno : got > 0 ? -EFBIG : 0;
+}
+
+int engine_read_http(const struct text *response, json_t **answer, struct error *error)
+{
+    unsigned status;
+    const char *body = strstr(text_get(response), "\r\n\r\n");
+    if (!body || sscanf(text_get(response), "HTTP/%*s %3u", &status) != 1)
+        return error_set(error, -EIO, "its answer is not HTTP");
+    if (status != 200)
+        return error_set(error, status == 404 ? -ENOENT : -EIO, "it answers with status %u",
+                         status);
+    *answer = json_loads(body, JSON_DECODE_INT_AS_REAL, NULL); /* limits may have all 64 bits */
+    return *answer ? 0 : error_set(error, -EIO, "its answer is not JSON");
+}
+
+static int read_socket(struct engine_call *call, json_t **answer, struct error *error)
+{
+    int result = read_rest(call->fd, &call->answer);
+    if (result)
+        return result == -EAGAIN ? result : error_set(error, -EIO, "%s", strerror(-result));
+    return engine_read_http(&call->answer, answer, error);
+}
+
+static const char *read_file(struct engine_call *call, int fd)
+{
+    text_clear(&call->answer);
+    lseek(fd, 0, SEEK_SET);
+    read_rest(fd, &call->answer);
+    return text_get(&call->answer);
+}
+
+/* Of a container that is not there podman prints an empty list. */
+static int read_command(struct engine_call *call, json_t **answer, struct error *error)
+{
+    if (waitpid(call->child, NULL, WNOHANG) == 0)
+        return -EAGAIN;
+    call->child = 0;
+    *answer = json_loads(read_file(call, call->output), JSON_DECODE_INT_AS_REAL, NULL);
+    if (*answer)
+        return 0;
+    const char *said = read_file(call, call->complaint), *reason = strstr(said, "Error: ");
+    said = reason ? reason : said;
+    return error_set(error, -EIO, "it says '%.*s'", (int)strcspn(said, "\n"), said);
+}
+
+int engine_call_continue(struct engine_call *call, json_t **answer, struct error *error)
+{
+    int result = call->child ? read_command(call, answer, error) : read_socket(call, answer, error);
+    if (result == -EAGAIN && monotonic_now_ns() > call->deadline_ns)
+        result = error_set(error, -EIO, "it has not answered for %d s", ANSWER_S);
+    if (result != -EAGAIN)
+        engine_call_end(call);
+    return result;
+}
+
+int engine_ask(const char *engine, const char *container, int stop, json_t **answer,
+               struct error *error)
+{
+    struct engine_call call;
+    int result = engine_call_begin(&call, engine, container, error);
+    if (result)
+        return result;
+    while ((result = engine_call_continue(&call, answer, error)) == -EAGAIN) {
+        struct pollfd fds[] = {{.fd = stop, .events = POLLIN}, {.fd = call.fd, .events = POLLIN}};
+        if (poll(fds, 2, LOOK_MS) > 0 && fds[0].revents) {
+            engine_call_end(&call);
+            return error_set(error, -ECANCELED, "it was not waited for");
+        }
+    }
+    return result;
+}

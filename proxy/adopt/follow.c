@@ -1,0 +1,185 @@
+#include "proxy/adopt/follow.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proxy/adopt/proc.h"
+#include "proxy/adopt/space.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+enum { START_MS = 2, PATH_MS = 20, QUIET_MS = 1000 };
+#define GONE_NS (3 * NS_PER_S) /* compose takes less to replace a container */
+#define YOUNG_NS (5 * NS_PER_S)
+#define ENTERING_NS (100 * NS_PER_MS) /* from a fork to the container's namespaces */
+#define ASK_SOCKET_NS (50 * NS_PER_MS)
+#define ASK_COMMAND_NS NS_PER_S
+
+static int move_to(struct follow *follow, const char *path, struct error *error)
+{
+    if (space_is_at(follow->space, path))
+        return 0;
+    int space = space_open(path);
+    if (space == -EINVAL)
+        return error_set(error, space, "%s is no network namespace", path);
+    if (space < 0)
+        return error_set(error, space, "%s: %s%s", path, strerror(-space),
+                         space == -EACCES ? "; start severd as root, or as its owner" : "");
+    if (space_is_at(space, SPACE_OWN)) {
+        close(space);
+        return error_set(error, -EINVAL,
+                         "it has no network of its own, but severd's (as by --network host)");
+    }
+    space_close_fd(&follow->space);
+    follow->space = space;
+    follow->moves++;
+    return 0;
+}
+
+static int take_process(struct follow *follow, pid_t pid, struct error *error)
+{
+    char path[SPACE_PATH_MAX];
+    int process = kernel_open_process(pid);
+    if (process < 0)
+        return error_set(error, -ENOENT, "process %d: %s", (int)pid, strerror(errno));
+    int result = move_to(follow, space_path_of(pid, path), error);
+    if (result) {
+        close(process);
+        return result;
+    }
+    follow->process = process;
+    follow->pid = pid;
+    follow->running = true;
+    follow->missed_ns = 0;
+    return 0;
+}
+
+/* Takes the answer. -ENOENT when there is no such container. */
+static int take_state(struct follow *follow, json_t *answer, struct error *error)
+{
+    pid_t pid;
+    int result = target_read_state(answer, follow->target->what, follow->id, &pid);
+    json_decref(answer);
+    if (result || !pid)
+        return error_set(error, result ? result : -ESRCH, "it does not run");
+    if (!proc_has_files_of(pid, follow->id) && !proc_is_in_group_of(pid, follow->id))
+        return error_set(error, -ESRCH,
+                         "its process %d is not to be seen here: severd must run on the engine's "
+                         "machine, in a container with --pid host",
+                         (int)pid);
+    return take_process(follow, pid, error);
+}
+
+int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error)
+{
+    json_t *answer;
+    *follow = (struct follow){
+        .target = target, .space = -1, .process = -1, .running = true, .call.fd = -1};
+    if (target->kind == TARGET_PATH)
+        return move_to(follow, target->what, error);
+    if (target->kind == TARGET_PROCESS)
+        return take_process(follow, (pid_t)strtol(target->what, NULL, 10), error);
+    int result = engine_ask(target->engine, target->what, stop, &answer, error);
+    return result ? result : take_state(follow, answer, error);
+}
+
+void follow_end(struct follow *follow)
+{
+    if (follow->call.fd >= 0)
+        engine_call_end(&follow->call);
+    space_close_fd(&follow->process);
+    space_close_fd(&follow->space);
+}
+
+static void note_missing(struct follow *follow, bool missing, uint64_t now_ns)
+{
+    if (!missing || !follow->missed_ns)
+        follow->missed_ns = missing ? now_ns : 0;
+    follow->gone = missing && now_ns - follow->missed_ns >= GONE_NS;
+}
+
+/* Whoever has deleted it waits for its devices to go, which they can't while we hold it. */
+static void follow_path(struct follow *follow, uint64_t now_ns)
+{
+    follow->running = move_to(follow, follow->target->what, NULL) == 0;
+    if (!follow->running && follow->space >= 0) {
+        space_close_fd(&follow->space);
+        follow->moves++;
+    }
+    note_missing(follow, !follow->running, now_ns);
+}
+
+static void ask_engine(struct follow *follow, uint64_t now_ns)
+{
+    json_t *answer;
+    const struct target *target = follow->target;
+    if (follow->call.fd < 0 && now_ns < follow->ask_ns)
+        return;
+    follow->ask_ns = now_ns + (engine_socket_path(target->engine) ? ASK_SOCKET_NS : ASK_COMMAND_NS);
+    if (follow->call.fd < 0 && engine_call_begin(&follow->call, target->engine, target->what, NULL))
+        return;
+    int result = engine_call_continue(&follow->call, &answer, NULL);
+    if (result == 0 && follow->running)
+        json_decref(answer);
+    else if (result == 0)
+        result = take_state(follow, answer, NULL);
+    if (result != -EAGAIN)
+        note_missing(follow, result == -ENOENT && !follow->running, now_ns);
+}
+
+/* Whether it may still turn out to be the container's. Anybody can mount a file of any name in a
+ * namespace of his own, so its owner must be the same as before. */
+static bool examine(struct follow *follow, const struct follow_young *young, uint64_t now_ns)
+{
+    char path[SPACE_PATH_MAX];
+    int space = space_open(space_path_of(young->pid, path));
+    if (space < 0)
+        return space == -EACCES && now_ns - young->seen_ns < YOUNG_NS;
+    bool outside = space_is_at(space, SPACE_OWN);
+    if (!outside && space_owner(space) == space_owner(follow->space) &&
+        proc_has_files_of(young->pid, follow->id))
+        take_process(follow, young->pid, NULL);
+    close(space);
+    return now_ns - young->seen_ns < (outside ? ENTERING_NS : YOUNG_NS) &&
+           proc_is_unborn(young->pid);
+}
+
+static void look_for_start(struct follow *follow, uint64_t now_ns)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < follow->young_count && !follow->running; i++)
+        if (examine(follow, &follow->young[i], now_ns))
+            follow->young[kept++] = follow->young[i];
+    pid_t newest = proc_newest();
+    if (newest < follow->newest || newest - follow->newest > FOLLOW_YOUNG_MAX)
+        follow->newest = newest - FOLLOW_YOUNG_MAX;
+    while (follow->newest < newest && !follow->running) {
+        const struct follow_young young = {++follow->newest, now_ns};
+        if (examine(follow, &young, now_ns) && kept < FOLLOW_YOUNG_MAX)
+            follow->young[kept++] = young;
+    }
+    follow->young_count = kept;
+}
+
+int follow_step(struct follow *follow)
+{
+    uint64_t now_ns = monotonic_now_ns();
+    if (follow->target->kind == TARGET_PATH) {
+        follow_path(follow, now_ns);
+        return PATH_MS;
+    }
+    if (poll(&(struct pollfd){.fd = follow->process, .events = POLLIN}, 1, 0) > 0) {
+        space_close_fd(&follow->process);
+        follow->pid = 0;
+        follow->running = false;
+        follow->gone = follow->target->kind == TARGET_PROCESS;
+    }
+    if (!follow->running && !follow->gone)
+        look_for_start(follow, now_ns);
+    if (follow->call.fd >= 0 || (!follow->running && !follow->gone))
+        ask_engine(follow, now_ns);
+    return follow->running ? QUIET_MS : START_MS;
+}

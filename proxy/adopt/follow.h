@@ -1,0 +1,42 @@
+/* Where a target is now: its namespace and its process, through restarts.
+ *
+ * Theory of operation. An engine tells the process of a container only when that runs, which is too
+ * late for a cut. So while a container is stopped each new process of the machine is looked at,
+ * every 2 ms: the container's first one has its files and its namespace some time before it
+ * executes anything. The engine is asked besides, for whether the container is still there or has
+ * been made anew under its name.
+ *
+ * The namespace of a stopped container is kept: the kernel goes on sending what it had written. */
+#ifndef SEVER_ADOPT_FOLLOW_H
+#define SEVER_ADOPT_FOLLOW_H
+
+#include "proxy/adopt/target.h"
+
+enum { FOLLOW_YOUNG_MAX = 256 };
+
+struct follow {
+    const struct target *target;
+    int space;      /* -1: it has none now */
+    unsigned moves; /* how often that has changed */
+    pid_t pid;      /* 0: none */
+    int process;    /* readable when it has ended; -1: none */
+    char id[TARGET_ID_MAX];
+    bool running, gone; /* gone: for good */
+    struct engine_call call;
+
+    uint64_t missed_ns, ask_ns; /* since when nothing has its name; when to ask again */
+    pid_t newest;
+    struct follow_young {
+        pid_t pid;
+        uint64_t seen_ns;
+    } young[FOLLOW_YOUNG_MAX];
+    size_t young_count;
+};
+
+/* May wait for an engine, until `stop` is readable. To be ended after a failure, too. */
+int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error);
+/* Looks again. Returns the ms until that is due, if `process` and `call.fd` stay quiet. */
+int follow_step(struct follow *follow);
+void follow_end(struct follow *follow);
+
+#endif

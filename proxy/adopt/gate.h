@@ -1,0 +1,61 @@
+/* A gate: what makes the kernel hand us the frames of a device, instead of passing them on.
+ *
+ * Theory of operation. Marks tell what a frame is. The gate marks what it takes and shows it to
+ * packet sockets; what these send is marked too, and goes on. It lives as long as its descriptors,
+ * so it goes with severd. And it takes frames only for GATE_LEASE_NS after a frame of ours has told
+ * it to: the kernel itself opens the gate of a severd that hangs.
+ *
+ * Frames that go out from one known Ethernet address to another are not taken: their receiver's
+ * gate does that (packet/cable.h). */
+#ifndef SEVER_ADOPT_GATE_H
+#define SEVER_ADOPT_GATE_H
+
+#include <sys/types.h>
+
+#include "proxy/adopt/survey.h"
+#include "proxy/base/monotonic.h"
+
+#define GATE_LEASE_NS (750 * NS_PER_MS)
+
+enum gate_mark { GATE_TAKEN, GATE_PASSED, GATE_RENEW, GATE_END };
+enum { GATE_INDEX_BITS = 21, GATE_MEANING = 7 << GATE_INDEX_BITS };
+
+/* index: of the device by which these frames go on. */
+static inline uint32_t gate_mark(int index, enum packet_direction direction, enum gate_mark kind)
+{
+    uint32_t meaning = (uint32_t)kind * PACKET_DIRECTIONS + direction;
+    return 0x5e000000 | meaning << GATE_INDEX_BITS | (uint32_t)index % (1 << GATE_INDEX_BITS);
+}
+
+struct gate_request {
+    int space;
+    struct nl_sock *route; /* of that namespace */
+    pid_t pid;             /* in it, or 0 */
+    const struct survey_device *device;
+    bool at_once; /* the first lease may begin before it is asked for */
+};
+
+/* The first member of what a way has. */
+struct gate {
+    const struct gate_way *way;
+    struct gate_place {
+        int space;             /* valid as long as the request's and the gate */
+        int shown_on, sent_by; /* devices there */
+    } places[PACKET_DIRECTIONS];
+};
+
+struct gate_way {
+    const char *name;
+    /* 0 when this machine lets us, else -errno. */
+    int (*probe)(void);
+    int (*create)(const struct gate_request *request, struct gate **gate, struct error *error);
+    /* The addresses of these cables are the known ones. */
+    void (*tell)(struct gate *gate, const struct packet_cables *cables);
+    void (*destroy)(struct gate *gate);
+};
+
+extern const struct gate_way gate_by_ebpf, gate_by_nftables;
+/* The one of that name; for NULL eBPF where it works. */
+const struct gate_way *gate_choose_way(const char *name);
+
+#endif

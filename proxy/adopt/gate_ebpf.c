@@ -1,0 +1,308 @@
+/* A gate of two eBPF programs on the device itself (tcx, Linux 6.6). Packet sockets see what comes
+ * in before any program does, so a frame of either direction is shown to them by sending it into
+ * the device's ingress, where it is dropped then.
+ *
+ *     mark          egress                       ingress
+ *     passed out    goes on
+ *     passed in     to the ingress               goes on
+ *     taken                                      dropped
+ *     renew, end    sets the lease, dropped
+ *     any other     under a lease: taken, to the ingress
+ *
+ * One hash map has the end of the lease, and the known addresses. The programs are written out
+ * here, so that building severd needs no compiler for eBPF. */
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <linux/bpf.h>
+
+#include "proxy/adopt/gate.h"
+#include "proxy/adopt/space.h"
+#include "proxy/base/text.h"
+
+/* Newer than the headers that we ask for. */
+enum { ATTACH_INGRESS = 46, ATTACH_EGRESS = 47, ATTACH_FIRST = 1 << 3 };
+enum { VERDICT_NEXT = -1, VERDICT_DROP = 2 };
+
+enum { R0, R1, R2, R3, R4, FRAME = BPF_REG_6, MARK, LEASE, NOW, STACK };
+enum { KEY = -8, LEASE_KEY = -1, CODE_MAX = 96 };
+enum label { TAKE, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
+
+struct ebpf_gate {
+    struct gate gate;
+    int map, links[PACKET_DIRECTIONS];
+    uint64_t known[PACKET_CABLES_MAX];
+    size_t known_count;
+};
+
+struct program {
+    struct bpf_insn code[CODE_MAX];
+    int length, labels[LABELS];
+    int map, index;
+};
+
+static void put(struct program *to, unsigned code, unsigned target, unsigned source, int offset,
+                int32_t value)
+{
+    assert(to->length < CODE_MAX);
+    to->code[to->length++] =
+        (struct bpf_insn){(uint8_t)code, target & 15, source & 15, (int16_t)offset, value};
+}
+
+static void set(struct program *to, unsigned target, int32_t value)
+{
+    put(to, BPF_ALU64 | BPF_MOV | BPF_K, target, 0, 0, value);
+}
+
+static void copy(struct program *to, unsigned target, unsigned source, int32_t plus)
+{
+    put(to, BPF_ALU64 | BPF_MOV | BPF_X, target, source, 0, 0);
+    if (plus)
+        put(to, BPF_ALU64 | BPF_ADD, target, 0, 0, plus);
+}
+
+static void call(struct program *to, enum bpf_func_id function)
+{
+    put(to, BPF_JMP | BPF_CALL, 0, 0, 0, (int32_t)function);
+}
+
+static void end_with(struct program *to, int verdict)
+{
+    set(to, R0, verdict);
+    put(to, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
+}
+
+static void place(struct program *to, enum label label)
+{
+    to->labels[label] = to->length;
+}
+
+/* The offset of a jump is its label until `load`. */
+static void if_marked(struct program *to, enum packet_direction direction, enum gate_mark kind,
+                      enum label label)
+{
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, MARK, 0, (int)label,
+        (int32_t)gate_mark(to->index, direction, kind));
+}
+
+static void set_mark(struct program *to, uint32_t mark)
+{
+    set(to, MARK, (int32_t)mark);
+    put(to, BPF_STX | BPF_MEM | BPF_W, FRAME, MARK, offsetof(struct __sk_buff, mark), 0);
+}
+
+static void look_up(struct program *to, enum label missing)
+{
+    put(to, BPF_LD | BPF_DW, R1, BPF_PSEUDO_MAP_FD, 0, to->map);
+    put(to, 0, 0, 0, 0, 0);
+    copy(to, R2, STACK, KEY);
+    call(to, BPF_FUNC_map_lookup_elem);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R0, 0, (int)missing, 0);
+}
+
+static void take_unless_known(struct program *to, int offset)
+{
+    put(to, BPF_ST | BPF_MEM | BPF_DW, STACK, 0, KEY, 0);
+    copy(to, R1, FRAME, 0);
+    set(to, R2, offset);
+    copy(to, R3, STACK, KEY);
+    set(to, R4, FRAME_MAC);
+    call(to, BPF_FUNC_skb_load_bytes);
+    look_up(to, TAKE);
+}
+
+static void write_beginning(struct program *to, enum packet_direction direction)
+{
+    copy(to, FRAME, R1, 0);
+    put(to, BPF_LDX | BPF_MEM | BPF_W, MARK, FRAME, offsetof(struct __sk_buff, mark), 0);
+    if_marked(to, direction, GATE_PASSED, UNMARK);
+    if (direction == PACKET_OUT)
+        if_marked(to, PACKET_IN, GATE_PASSED, SHOW);
+    if_marked(to, PACKET_OUT, GATE_TAKEN, DROP);
+    if_marked(to, PACKET_IN, GATE_TAKEN, DROP);
+    put(to, BPF_ST | BPF_MEM | BPF_DW, STACK, 0, KEY, LEASE_KEY);
+    look_up(to, GO_ON);
+    copy(to, LEASE, R0, 0);
+    call(to, BPF_FUNC_ktime_get_ns);
+    copy(to, NOW, R0, 0);
+    for (enum packet_direction either = 0; either < PACKET_DIRECTIONS; either++) {
+        if_marked(to, either, GATE_RENEW, RENEW);
+        if_marked(to, either, GATE_END, END);
+    }
+    put(to, BPF_LDX | BPF_MEM | BPF_DW, R1, LEASE, 0, 0);
+    put(to, BPF_JMP | BPF_JGE | BPF_X, NOW, R1, GO_ON, 0);
+    if (direction == PACKET_OUT) {
+        take_unless_known(to, 0);
+        take_unless_known(to, FRAME_MAC);
+        end_with(to, VERDICT_NEXT);
+    }
+}
+
+static void write_ends(struct program *to, enum packet_direction direction)
+{
+    place(to, TAKE);
+    set_mark(to, gate_mark(to->index, direction, GATE_TAKEN));
+    place(to, SHOW);
+    put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, ifindex), 0);
+    set(to, R2, BPF_F_INGRESS);
+    call(to, BPF_FUNC_redirect);
+    put(to, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
+    place(to, UNMARK);
+    set_mark(to, 0);
+    place(to, GO_ON);
+    end_with(to, VERDICT_NEXT);
+    place(to, RENEW);
+    put(to, BPF_ALU64 | BPF_ADD, NOW, 0, 0, GATE_LEASE_NS);
+    place(to, END);
+    put(to, BPF_STX | BPF_MEM | BPF_DW, LEASE, NOW, 0, 0);
+    place(to, DROP);
+    end_with(to, VERDICT_DROP);
+}
+
+/* --- the system call, whose attributes must be zero where they are not set --- */
+
+static int ask(enum bpf_cmd command, union bpf_attr *attributes)
+{
+    long result = syscall(SYS_bpf, command, attributes, sizeof(*attributes));
+    return result < 0 ? -errno : (int)result;
+}
+
+static int load(struct program *program)
+{
+    union bpf_attr attributes;
+    for (int i = 0; i < program->length; i++) {
+        struct bpf_insn *step = &program->code[i];
+        unsigned what = BPF_OP(step->code);
+        if (BPF_CLASS(step->code) == BPF_JMP && what != BPF_CALL && what != BPF_EXIT)
+            step->off = (int16_t)(program->labels[step->off] - i - 1);
+    }
+    memset(&attributes, 0, sizeof(attributes));
+    attributes.prog_type = BPF_PROG_TYPE_SCHED_CLS;
+    attributes.insns = (uintptr_t)program->code;
+    attributes.insn_cnt = (uint32_t)program->length;
+    attributes.license = (uintptr_t) "";
+    memcpy(attributes.prog_name, "sever", sizeof("sever"));
+    return ask(BPF_PROG_LOAD, &attributes);
+}
+
+static int create_map(void)
+{
+    union bpf_attr attributes;
+    memset(&attributes, 0, sizeof(attributes));
+    attributes.map_type = BPF_MAP_TYPE_HASH;
+    attributes.key_size = attributes.value_size = sizeof(uint64_t);
+    attributes.max_entries = PACKET_CABLES_MAX + 1;
+    return ask(BPF_MAP_CREATE, &attributes);
+}
+
+/* value NULL: removes it. */
+static int store(int map, uint64_t key, const uint64_t *value)
+{
+    union bpf_attr attributes;
+    memset(&attributes, 0, sizeof(attributes));
+    attributes.map_fd = (uint32_t)map;
+    attributes.key = (uintptr_t)&key;
+    attributes.value = (uintptr_t)value;
+    return ask(value ? BPF_MAP_UPDATE_ELEM : BPF_MAP_DELETE_ELEM, &attributes);
+}
+
+/* To the device of the namespace that we are in. Returns the link. */
+static int attach(struct program *program, enum packet_direction direction)
+{
+    union bpf_attr attributes;
+    int loaded = load(program);
+    if (loaded < 0)
+        return loaded;
+    memset(&attributes, 0, sizeof(attributes));
+    attributes.link_create.prog_fd = (uint32_t)loaded;
+    attributes.link_create.target_ifindex = (uint32_t)program->index;
+    attributes.link_create.attach_type = direction == PACKET_OUT ? ATTACH_EGRESS : ATTACH_INGRESS;
+    attributes.link_create.flags = ATTACH_FIRST;
+    int link = ask(BPF_LINK_CREATE, &attributes);
+    close(loaded);
+    return link;
+}
+
+/* --- the way --- */
+
+static int attach_both(void *context)
+{
+    struct ebpf_gate *gate = context;
+    for (enum packet_direction direction = 0; direction < PACKET_DIRECTIONS; direction++) {
+        struct program program = {.map = gate->map, .index = gate->gate.places[direction].sent_by};
+        write_beginning(&program, direction);
+        write_ends(&program, direction);
+        gate->links[direction] = attach(&program, direction);
+        if (gate->links[direction] < 0)
+            return gate->links[direction];
+    }
+    return 0;
+}
+
+static void destroy(struct gate *base)
+{
+    struct ebpf_gate *gate = (struct ebpf_gate *)base;
+    space_close_fd(&gate->links[PACKET_OUT]);
+    space_close_fd(&gate->links[PACKET_IN]);
+    space_close_fd(&gate->map);
+    free(gate);
+}
+
+static int create(const struct gate_request *request, struct gate **out, struct error *error)
+{
+    const struct gate_place place = {request->space, request->device->index,
+                                     request->device->index};
+    uint64_t lease_ns = request->at_once ? monotonic_now_ns() + GATE_LEASE_NS : 0;
+    struct ebpf_gate *gate = memory_allocate(sizeof(*gate));
+    *gate = (struct ebpf_gate){
+        .gate = {&gate_by_ebpf, {place, place}}, .map = create_map(), .links = {-1, -1}};
+    int result = gate->map < 0 ? gate->map : store(gate->map, (uint64_t)LEASE_KEY, &lease_ns);
+    if (result == 0)
+        result = space_run(request->space, attach_both, gate);
+    if (result) {
+        destroy(&gate->gate);
+        return error_set(error, result, "no eBPF program on %s: %s (severctl doctor)",
+                         request->device->name, strerror(-result));
+    }
+    *out = &gate->gate;
+    return 0;
+}
+
+static bool contains(const uint64_t *keys, size_t count, uint64_t key)
+{
+    for (size_t i = 0; i < count; i++)
+        if (keys[i] == key)
+            return true;
+    return false;
+}
+
+static void tell(struct gate *base, const struct packet_cables *cables)
+{
+    struct ebpf_gate *gate = (struct ebpf_gate *)base;
+    uint64_t known[PACKET_CABLES_MAX] = {0}, nothing = 0;
+    for (size_t i = 0; i < cables->count; i++)
+        memcpy(&known[i], cables->list[i].mac, FRAME_MAC);
+    for (size_t i = 0; i < gate->known_count; i++)
+        if (!contains(known, cables->count, gate->known[i]))
+            store(gate->map, gate->known[i], NULL);
+    for (size_t i = 0; i < cables->count; i++)
+        if (!contains(gate->known, gate->known_count, known[i]))
+            store(gate->map, known[i], &nothing);
+    memcpy(gate->known, known, sizeof(known));
+    gate->known_count = cables->count;
+}
+
+/* A kernel that has tcx finds that there is no device 0. */
+static int probe(void)
+{
+    struct program program = {.index = 0};
+    end_with(&program, VERDICT_NEXT);
+    int result = attach(&program, PACKET_IN);
+    return result == -ENODEV ? 0 : result == -EINVAL ? -EOPNOTSUPP : result;
+}
+
+const struct gate_way gate_by_ebpf = {"ebpf", probe, create, tell, destroy};

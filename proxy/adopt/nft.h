@@ -1,0 +1,42 @@
+/* Transactions on one nftables table of the family netdev, as netlink has them. libnftables would
+ * open a socket of its own; ours is of another namespace, and owns the table. */
+#ifndef SEVER_ADOPT_NFT_H
+#define SEVER_ADOPT_NFT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proxy/base/text.h"
+
+/* Zero but for the table. */
+struct nft {
+    const char *table;
+    struct text batch;
+    struct nl_msg *message; /* the last one, which may still grow */
+    struct nlattr *list;    /* its expressions or elements */
+};
+
+/* All or nothing; frees what was written. 0 or -errno. fd: a NETLINK_NETFILTER socket. */
+int nft_commit(struct nft *nft, int fd);
+
+void nft_add_table(struct nft *nft); /* which goes with the socket */
+void nft_add_chain(struct nft *nft, const char *name, uint32_t hook, const char *device,
+                   int priority);
+/* Of devices or of Ethernet addresses. With a timeout it is filled by rules. */
+void nft_add_set(struct nft *nft, const char *name, uint32_t key_bytes, uint64_t timeout_ms);
+/* It has the elements that follow, and no others. */
+void nft_refill_set(struct nft *nft, const char *name);
+void nft_element(struct nft *nft, const void *key, size_t size);
+
+/* A rule of the expressions that follow, which share one register. */
+void nft_add_rule(struct nft *nft, const char *chain);
+void nft_load_device(struct nft *nft); /* by which the frame leaves */
+void nft_load_frame(struct nft *nft, uint32_t offset, uint32_t size);
+void nft_if_mark(struct nft *nft, uint32_t mark, uint32_t ignored_bits);
+void nft_if_in(struct nft *nft, const char *set);
+void nft_change_set(struct nft *nft, const char *set, uint32_t operation); /* NFT_DYNSET_OP_ */
+void nft_set_mark(struct nft *nft, uint32_t mark);
+void nft_forward(struct nft *nft, int device_index);
+void nft_verdict(struct nft *nft, uint32_t verdict); /* NF_ */
+
+#endif

@@ -1,0 +1,222 @@
+/* The thread of an adopted node. It surveys the node's namespace when that is another one, when the
+ * kernel tells of a change in it, and now and then, for the host's addresses and to try again. */
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/un.h>
+
+#include "proxy/adopt/follow.h"
+#include "proxy/adopt/internal.h"
+#include "proxy/adopt/space.h"
+#include "proxy/io/slice.h"
+
+#define SURVEY_NS (5 * NS_PER_S)
+#define RETRY_NS NS_PER_S
+#define CHANGES                                                                                    \
+    (RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE)
+
+/* What only the thread has. */
+struct watch {
+    struct adopted *node;
+    struct follow follow;
+    unsigned moves;
+    int claim, changes;    /* sockets in the namespace, like the next */
+    struct nl_sock *route; /* NULL: it is not in one */
+    uint64_t survey_ns;
+    struct error problem;
+};
+
+static void set_diagnosis(struct adopted *node, int fd)
+{
+    pthread_mutex_lock(&node->adoption->lock);
+    space_close_fd(&node->diagnosis);
+    node->diagnosis = fd;
+    pthread_mutex_unlock(&node->adoption->lock);
+}
+
+static void leave_space(struct watch *watch)
+{
+    adopted_drop_devices(watch->node);
+    set_diagnosis(watch->node, -1);
+    space_close_fd(&watch->claim);
+    space_close_fd(&watch->changes);
+    nl_socket_free(watch->route);
+    watch->route = NULL;
+}
+
+/* Two gates on one device would each pass every frame on. A name in the namespace prevents that,
+ * among all severds, and goes with its holder. */
+static int claim(struct watch *watch)
+{
+    static const struct sockaddr_un name = {AF_UNIX, "\0sever-adopted"};
+    socklen_t length = (socklen_t)(sizeof(name.sun_family) + 1 + strlen(name.sun_path + 1));
+    watch->claim = space_socket(watch->follow.space, AF_UNIX, SOCK_STREAM, 0);
+    if (watch->claim < 0)
+        return watch->claim;
+    return bind(watch->claim, (const struct sockaddr *)&name, length) ? -errno : 0;
+}
+
+static int enter_space(struct watch *watch, struct error *error)
+{
+    int space = watch->follow.space, result = claim(watch);
+    if (result == 0 && (watch->changes = space_netlink_fd(space, NETLINK_ROUTE, CHANGES)) < 0)
+        result = watch->changes;
+    if (result == 0 && (result = space_netlink(space, NETLINK_ROUTE, &watch->route)) == 0) {
+        set_diagnosis(watch->node, space_netlink_fd(space, NETLINK_SOCK_DIAG, 0));
+        return 0;
+    }
+    leave_space(watch);
+    if (result == -EADDRINUSE)
+        return error_set(error, -EEXIST,
+                         "its network is adopted already, by another severd or as another node: "
+                         "of containers that share one, name only one");
+    return error_set(error, result, "its namespace can't be entered: %s%s", strerror(-result),
+                     result == -EPERM ? "; start severd as root, or as its owner" : "");
+}
+
+static void note_host(struct adoption *adoption)
+{
+    struct packet_key *host;
+    size_t count = survey_host(&host);
+    if (count == 0)
+        return;
+    pthread_mutex_lock(&adoption->lock);
+    adoption->stale |=
+        count != adoption->host_count || memcmp(host, adoption->host, count * sizeof(*host)) != 0;
+    free(adoption->host);
+    adoption->host = host;
+    adoption->host_count = count;
+    pthread_mutex_unlock(&adoption->lock);
+}
+
+static void survey_space(struct watch *watch)
+{
+    struct survey survey;
+    struct adopted *node = watch->node;
+    watch->problem = (struct error){0};
+    if (watch->follow.space < 0 || (!watch->route && enter_space(watch, &watch->problem)) ||
+        survey_take(watch->route, &survey, &watch->problem))
+        return;
+    struct gate_request request = {
+        .space = watch->follow.space, .route = watch->route, .pid = watch->follow.pid};
+    pthread_mutex_lock(&node->adoption->lock);
+    request.at_once = node->cut;
+    pthread_mutex_unlock(&node->adoption->lock);
+    adopted_set_devices(node, &survey, request, &watch->problem);
+    note_host(node->adoption);
+}
+
+static void report(const struct watch *watch)
+{
+    struct adopted *node = watch->node;
+    const struct follow *follow = &watch->follow;
+    enum adopted_state state = !follow->running      ? ADOPTED_STOPPED
+                               : watch->problem.code ? ADOPTED_FAILED
+                                                     : ADOPTED_RUNNING;
+    pthread_mutex_lock(&node->adoption->lock);
+    bool news = node->adoption->stale || node->state != state || follow->gone;
+    node->state = state;
+    node->problem = watch->problem;
+    node->pid = follow->pid;
+    node->gone = follow->gone;
+    memcpy(node->id, follow->id, sizeof(node->id));
+    pthread_mutex_unlock(&node->adoption->lock);
+    if (news)
+        adoption_wake(node->adoption);
+}
+
+/* False when it is to end. */
+static bool await_change(struct watch *watch, int wait_ms)
+{
+    char ignored;
+    struct pollfd fds[] = {{.fd = watch->node->stop, .events = POLLIN},
+                           {.fd = watch->changes, .events = POLLIN},
+                           {.fd = watch->follow.process, .events = POLLIN},
+                           {.fd = watch->follow.call.fd, .events = POLLIN}};
+    poll(fds, sizeof(fds) / sizeof(fds[0]), wait_ms);
+    while (fds[1].revents &&
+           (recv(watch->changes, &ignored, 1, MSG_DONTWAIT) > 0 || errno == ENOBUFS))
+        watch->survey_ns = 0;
+    return !fds[0].revents;
+}
+
+static bool take_turn(struct watch *watch)
+{
+    int wait_ms = follow_step(&watch->follow);
+    if (watch->moves != watch->follow.moves) {
+        leave_space(watch);
+        watch->moves = watch->follow.moves;
+        watch->survey_ns = 0;
+    }
+    if (monotonic_now_ns() >= watch->survey_ns) {
+        survey_space(watch);
+        watch->survey_ns = monotonic_now_ns() + (watch->problem.code ? RETRY_NS : SURVEY_NS);
+    }
+    report(watch);
+    return !watch->follow.gone && await_change(watch, wait_ms);
+}
+
+static void await_devices(struct adopted *node)
+{
+    struct adoption *adoption = node->adoption;
+    pthread_mutex_lock(&adoption->lock);
+    while (node->devices)
+        pthread_cond_wait(&adoption->changed, &adoption->lock);
+    pthread_mutex_unlock(&adoption->lock);
+}
+
+static void *node_main(void *context)
+{
+    struct adopted *node = context;
+    struct watch watch = {.node = node, .claim = -1, .changes = -1};
+    slice_shorten(); /* it races with the start of a container */
+    if (follow_begin(&watch.follow, &node->target, node->stop, &watch.problem))
+        report(&watch);
+    else
+        while (take_turn(&watch))
+            ;
+    adopted_drop_devices(node);
+    await_devices(node);
+    leave_space(&watch);
+    follow_end(&watch.follow);
+    pthread_mutex_lock(&node->adoption->lock);
+    node->ended = true;
+    pthread_mutex_unlock(&node->adoption->lock);
+    adoption_wake(node->adoption);
+    return NULL;
+}
+
+int adopted_start(struct adoption *adoption, const struct target *target, struct error *error)
+{
+    if (adoption->count == TARGETS_MAX)
+        return error_set(error, -E2BIG, "at most %d nodes are adopted", TARGETS_MAX);
+    struct adopted *node = memory_allocate(sizeof(*node));
+    *node = (struct adopted){.adoption = adoption,
+                             .target = *target,
+                             .stop = eventfd(0, EFD_CLOEXEC),
+                             .told = ADOPTED_RUNNING,
+                             .diagnosis = -1};
+    int result = node->stop < 0 ? errno : pthread_create(&node->thread, NULL, node_main, node);
+    if (result == 0) {
+        adoption->nodes[adoption->count++] = node;
+        return 0;
+    }
+    space_close_fd(&node->stop);
+    free(node);
+    return error_set(error, -EIO, "no thread for it: %s", strerror(result));
+}
+
+void adopted_stop(struct adopted *node)
+{
+    node->stopped = true;
+    eventfd_write(node->stop, 1);
+}
+
+void adopted_destroy(struct adopted *node)
+{
+    pthread_join(node->thread, NULL);
+    space_close_fd(&node->stop);
+    free(node);
+}

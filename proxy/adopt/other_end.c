@@ -1,0 +1,86 @@
+#include "proxy/adopt/other_end.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <linux/net_namespace.h>
+#include <netlink/msg.h>
+
+#include "proxy/adopt/proc.h"
+#include "proxy/adopt/space.h"
+
+static int number_of(struct nl_sock *route, int space)
+{
+    struct {
+        struct rtgenmsg head;
+        _Alignas(NLA_ALIGNTO) struct nlattr attribute;
+        int fd;
+    } question;
+    union {
+        struct nlmsghdr header;
+        char room[256];
+    } answer;
+    memset(&question, 0, sizeof(question));
+    question.attribute = (struct nlattr){sizeof(struct nlattr) + sizeof(int), NETNSA_FD};
+    question.fd = space;
+    if (nl_send_simple(route, RTM_GETNSID, 0, &question, sizeof(question)) < 0 ||
+        recv(nl_socket_get_fd(route), &answer, sizeof(answer), MSG_DONTWAIT) <= 0 ||
+        answer.header.nlmsg_type != RTM_NEWNSID)
+        return NETNSA_NSID_NOT_ASSIGNED;
+    const struct nlattr *number =
+        nlmsg_find_attr(&answer.header, sizeof(struct rtgenmsg), NETNSA_NSID);
+    return number ? nla_get_s32(number) : NETNSA_NSID_NOT_ASSIGNED;
+}
+
+static int try_path(struct nl_sock *route, int number, const char *path)
+{
+    int space = space_open(path);
+    if (space >= 0 && number_of(route, space) == number)
+        return space;
+    space_close_fd(&space);
+    return -ENOENT;
+}
+
+/* The namespaces that are mounted where this process is. */
+static int try_mounts(struct nl_sock *route, int number, pid_t pid)
+{
+    int space = -ENOENT;
+    struct text mounts = proc_read(pid, "mountinfo");
+    for (const char *at = text_get(&mounts); space < 0 && (at = strstr(at, " net:[")); at++) {
+        char place[256], path[PATH_MAX];
+        if (sscanf(at, "%*s %255s", place) != 1)
+            break;
+        snprintf(path, sizeof(path), "/proc/%d/root%s", (int)pid, place);
+        space = try_path(route, number, path);
+    }
+    text_free(&mounts);
+    return space;
+}
+
+static int try_processes(struct nl_sock *route, int number)
+{
+    int space = -ENOENT, pid;
+    char path[SPACE_PATH_MAX];
+    DIR *all = opendir("/proc");
+    for (const struct dirent *one; space < 0 && all && (one = readdir(all));)
+        if (sscanf(one->d_name, "%d", &pid) == 1)
+            space = try_path(route, number, space_path_of(pid, path));
+    if (all)
+        closedir(all);
+    return space;
+}
+
+int other_end_open(struct nl_sock *route, int number, pid_t pid)
+{
+    int space = try_path(route, number, SPACE_OWN);
+    if (space < 0 && pid) /* a rootless engine's, which only its own processes see */
+        space = try_mounts(route, number, proc_parent(pid));
+    if (space < 0)
+        space = try_mounts(route, number, getpid());
+    return space < 0 ? try_processes(route, number) : space;
+}

@@ -1,0 +1,14 @@
+/* Where the other end of a veth is. The kernel tells only a number that its namespace has in this
+ * one, so the likely namespaces are asked for theirs. */
+#ifndef SEVER_ADOPT_OTHER_END_H
+#define SEVER_ADOPT_OTHER_END_H
+
+#include <sys/types.h>
+
+struct nl_sock;
+
+/* A descriptor of the namespace with that number, or -ENOENT. route: a socket of the namespace that
+ * counts so; pid: a process in it, or 0. */
+int other_end_open(struct nl_sock *route, int number, pid_t pid);
+
+#endif

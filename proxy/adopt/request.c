@@ -1,0 +1,178 @@
+/* A request to adopt: its words are resolved, on a thread; a node is started for each target; when
+ * all have their cables they become members at once, else all are stopped. It ends, as one to
+ * release does, when nothing is left of those that were stopped. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "proxy/adopt/internal.h"
+#include "proxy/adopt/space.h"
+
+static void *resolve(void *context)
+{
+    struct adoption *adoption = context;
+    struct adoption_request *request = &adoption->request;
+    targets_resolve(request->targets, request->words, request->stop, &request->error);
+    atomic_store(&request->resolved, true);
+    adoption_wake(adoption);
+    return NULL;
+}
+
+static void forget_words(struct adoption_request *request)
+{
+    space_close_fd(&request->stop);
+    json_decref(request->words);
+    free(request->targets);
+}
+
+void adoption_adopt(struct adoption *adoption, json_t *words)
+{
+    struct adoption_request *request = &adoption->request;
+    adoption_way(adoption);
+    *request =
+        (struct adoption_request){.words = json_deep_copy(words),
+                                  .targets = memory_allocate_zeroed(1, sizeof(struct targets))};
+    request->stop = eventfd(0, EFD_CLOEXEC);
+    int result =
+        request->stop < 0 ? errno : pthread_create(&request->thread, NULL, resolve, adoption);
+    if (result == 0) {
+        request->phase = REQUEST_RESOLVING;
+        return;
+    }
+    error_set(&request->error, -EIO, "no thread to ask the engines: %s", strerror(result));
+    forget_words(request);
+    adoption_wake(adoption);
+}
+
+void adoption_release(struct adoption *adoption, const char *name)
+{
+    struct adoption_request *request = &adoption->request;
+    *request = (struct adoption_request){.phase = REQUEST_RELEASING};
+    snprintf(request->node, sizeof(request->node), "%s", name);
+    adoption_wake(adoption);
+}
+
+int adoption_outcome(const struct adoption *adoption, struct error *error)
+{
+    if (adoption->request.phase != REQUEST_OVER)
+        return -EINPROGRESS;
+    *error = adoption->request.error;
+    return error->code;
+}
+
+static bool is_joining(const struct adopted *node)
+{
+    return !node->member && !node->stopped;
+}
+
+static int name_is_taken(const struct target *target, const char *by, struct error *error)
+{
+    return error_set_at(error, -EEXIST, target->what, "the node '%s' is %s: write NAME=%s",
+                        target->node, by, target->what);
+}
+
+/* What is adopted under that name already stays so. */
+static int start(struct adoption *adoption, const struct target *target, struct error *error)
+{
+    for (int i = 0; i < PACKET_BEYOND; i++)
+        if (strcmp(target->node, adoption_beyond[i]) == 0)
+            return name_is_taken(target, "for what is not adopted", error);
+    for (size_t i = 0; i < adoption->count; i++) {
+        const struct target *other = &adoption->nodes[i]->target;
+        if (!adoption->nodes[i]->stopped && strcmp(other->node, target->node) == 0)
+            return strcmp(other->what, target->what) ? name_is_taken(target, other->what, error)
+                                                     : 0;
+    }
+    return adopted_start(adoption, target, error);
+}
+
+static void start_nodes(struct adoption *adoption)
+{
+    struct adoption_request *request = &adoption->request;
+    pthread_join(request->thread, NULL);
+    for (size_t i = 0; i < request->targets->count && !request->error.code; i++)
+        start(adoption, &request->targets->list[i], &request->error);
+    forget_words(request);
+    request->phase = REQUEST_JOINING;
+}
+
+/* Whether all have joined, or one has failed. */
+static bool is_decided(struct adoption *adoption, struct error *error)
+{
+    bool all = true;
+    pthread_mutex_lock(&adoption->lock);
+    for (size_t i = 0; i < adoption->count && !error->code; i++) {
+        const struct adopted *node = adoption->nodes[i];
+        all &= node->state != ADOPTED_JOINING;
+        if (is_joining(node) && node->state == ADOPTED_FAILED)
+            error_set_at(error, node->problem.code, node->target.node, "%s", node->problem.message);
+    }
+    pthread_mutex_unlock(&adoption->lock);
+    return all || error->code;
+}
+
+static void admit(struct adoption *adoption, struct error *error)
+{
+    struct adopted *joining[TARGETS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < adoption->count; i++)
+        if (is_joining(adoption->nodes[i]))
+            joining[count++] = adoption->nodes[i];
+    for (size_t i = 0; i < count; i++)
+        joining[i]->member = true;
+    if (count == 0 || (!error->code && adoption_rewire(adoption, true, error) == 0))
+        return;
+    for (size_t i = 0; i < count; i++) {
+        joining[i]->member = false;
+        adopted_stop(joining[i]);
+    }
+    adoption_rewire(adoption, false, NULL);
+}
+
+static void release(struct adoption *adoption, const char *name, struct error *error)
+{
+    const struct adopted *one = adoption_find(adoption, name);
+    if (name[0] && !one)
+        error_set(error, -ENOENT, "no node '%s' is adopted: severctl adopt lists those that are",
+                  name);
+    else
+        adoption_dismiss(adoption, one, error);
+}
+
+static bool any_is_stopped(const struct adoption *adoption)
+{
+    for (size_t i = 0; i < adoption->count; i++)
+        if (adoption->nodes[i]->stopped)
+            return true;
+    return false;
+}
+
+void adoption_request_step(struct adoption *adoption)
+{
+    struct adoption_request *request = &adoption->request;
+    if (request->phase == REQUEST_RESOLVING && atomic_load(&request->resolved) &&
+        !any_is_stopped(adoption))
+        start_nodes(adoption);
+    if (request->phase == REQUEST_JOINING && is_decided(adoption, &request->error)) {
+        admit(adoption, &request->error);
+        request->phase = REQUEST_LEAVING;
+    }
+    if (request->phase == REQUEST_RELEASING) {
+        release(adoption, request->node, &request->error);
+        request->phase = REQUEST_LEAVING;
+    }
+    if (request->phase == REQUEST_LEAVING && !any_is_stopped(adoption))
+        request->phase = REQUEST_OVER;
+}
+
+void adoption_request_cancel(struct adoption *adoption)
+{
+    struct adoption_request *request = &adoption->request;
+    if (request->phase != REQUEST_RESOLVING)
+        return;
+    eventfd_write(request->stop, 1);
+    pthread_join(request->thread, NULL);
+    forget_words(request);
+}

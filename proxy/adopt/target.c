@@ -1,0 +1,251 @@
+#include "proxy/adopt/target.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "proxy/fault/ruleset_text.h"
+
+#define DIGITS "0123456789"
+#define NAME_CHARACTERS DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_.-"
+#define NAMED_SPACES "/run/netns/"
+
+enum { PID_DIGITS = 7, PID_MAX = 1 << 22, SHORT_ID = 12 };
+
+static bool is_made_of(const char *text, const char *characters)
+{
+    return text[0] && !text[strspn(text, characters)];
+}
+
+static int add(struct targets *targets, const char *node, enum target_kind kind, const char *what,
+               const char *engine, struct error *error)
+{
+    if (targets->count == TARGETS_MAX)
+        return error_set(error, -E2BIG, "at most %d nodes are adopted", TARGETS_MAX);
+    if (!ruleset_text_is_node_name(node, strlen(node)))
+        return error_set(
+            error, -EINVAL,
+            "'%s' is no name for a node, which is 1 to 63 of A-Z a-z 0-9 _ . -: write NAME=%s",
+            node, what);
+    struct target *target = &targets->list[targets->count++];
+    *target = (struct target){.kind = kind};
+    snprintf(target->node, sizeof(target->node), "%s", node);
+    snprintf(target->what, sizeof(target->what), "%s", what);
+    snprintf(target->engine, sizeof(target->engine), "%s", engine);
+    return 0;
+}
+
+/* --- what engines tell --- */
+
+static const char *text_of(json_t *json)
+{
+    return json_is_string(json) ? json_string_value(json) : "";
+}
+
+static const char *without_slash(json_t *name)
+{
+    return text_of(name) + (text_of(name)[0] == '/');
+}
+
+/* Docker also lists what other containers call it, as "/web/db". */
+static const char *name_of(json_t *container)
+{
+    json_t *names = json_object_get(container, "Names");
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = without_slash(json_array_get(names, i));
+        if (is_made_of(name, NAME_CHARACTERS) && strlen(name) < TARGET_TEXT_MAX)
+            return name;
+    }
+    return "";
+}
+
+static const char *label_of(json_t *container, const char *label)
+{
+    char key[64];
+    snprintf(key, sizeof(key), "com.docker.compose.%s", label);
+    return text_of(json_object_get(json_object_get(container, "Labels"), key));
+}
+
+/* In the order in which they are tried. */
+enum meaning { CONTAINER, SERVICE, PROJECT, MEANINGS };
+
+static bool means(json_t *container, enum meaning meaning, const char *what)
+{
+    const char *project = label_of(container, "project"), *service = label_of(container, "service");
+    size_t length = strlen(what), in_front = strlen(project);
+    if (!name_of(container)[0])
+        return false;
+    if (meaning == CONTAINER)
+        return strcmp(name_of(container), what) == 0 ||
+               (length >= SHORT_ID &&
+                strncmp(text_of(json_object_get(container, "Id")), what, length) == 0);
+    if (strcasecmp(label_of(container, "oneoff"), "true") == 0) /* of `compose run` */
+        return false;
+    if (meaning == PROJECT)
+        return strcmp(project, what) == 0;
+    bool qualified = strncmp(what, project, in_front) == 0 && what[in_front] == '/';
+    return service[0] && strcmp(service, qualified ? what + in_front + 1 : what) == 0;
+}
+
+static json_t *select_by(json_t *containers, enum meaning meaning, const char *what)
+{
+    json_t *chosen = memory_must(json_array());
+    for (size_t i = 0; i < json_array_size(containers); i++)
+        if (means(json_array_get(containers, i), meaning, what))
+            json_array_append(chosen, json_array_get(containers, i));
+    return chosen;
+}
+
+/* A service's name, with the container's number where it has several. */
+static void name_node(struct text *name, json_t *chosen, json_t *container, const char *node)
+{
+    const char *service = label_of(container, "service");
+    json_t *replicas = select_by(chosen, SERVICE, service);
+    text_append(name, "%s", node[0] ? node : service);
+    if (json_array_size(replicas) > 1)
+        text_append(name, "-%s", label_of(container, "container-number"));
+    json_decref(replicas);
+}
+
+static int check_same(json_t *first, json_t *container, const char *node, struct error *error)
+{
+    const char *project = label_of(first, "project"), *service = label_of(first, "service");
+    if (strcmp(project, label_of(container, "project")) != 0)
+        return error_set(error, -EINVAL, "the projects %s and %s have such a service: write %s/%s",
+                         project, label_of(container, "project"), project, service);
+    if (node[0] && strcmp(service, label_of(container, "service")) != 0)
+        return error_set(error, -EINVAL, "several services can't be one node: write %s=%s/%s", node,
+                         project, service);
+    return 0;
+}
+
+static int by_node(const void *a, const void *b)
+{
+    return strverscmp(((const struct target *)a)->node, ((const struct target *)b)->node);
+}
+
+int targets_choose(struct targets *targets, const char *engine, json_t *containers,
+                   const char *node, const char *what, struct error *error)
+{
+    int result = 0;
+    size_t before = targets->count;
+    for (enum meaning meaning = 0; meaning < MEANINGS && !result && targets->count == before;
+         meaning++) {
+        json_t *chosen = select_by(containers, meaning, what);
+        for (size_t i = 0; i < json_array_size(chosen) && !result; i++) {
+            struct text name = {0};
+            json_t *container = json_array_get(chosen, i);
+            name_node(&name, chosen, container,
+                      meaning == CONTAINER && !node[0] ? name_of(container) : node);
+            result = check_same(json_array_get(chosen, 0), container, node, error);
+            if (!result)
+                result = add(targets, text_get(&name), TARGET_CONTAINER, name_of(container), engine,
+                             error);
+            text_free(&name);
+        }
+        json_decref(chosen);
+    }
+    qsort(targets->list + before, targets->count - before, sizeof(targets->list[0]), by_node);
+    return result;
+}
+
+int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid)
+{
+    json_t *container = json_is_array(answer) ? json_array_get(answer, 0) : answer;
+    const char *told = text_of(json_object_get(container, "Id"));
+    double number = json_number_value(json_object_get(json_object_get(container, "State"), "Pid"));
+    /* For want of that name, "db" is taken for the beginning of another one's id. */
+    if (strcmp(without_slash(json_object_get(container, "Name")), name) != 0 ||
+        strlen(told) != TARGET_ID_MAX - 1 || !is_made_of(told, DIGITS "abcdef"))
+        return -ENOENT;
+    memcpy(id, told, TARGET_ID_MAX);
+    *pid = number > 0 && number <= PID_MAX ? (pid_t)number : 0;
+    return 0;
+}
+
+/* --- words --- */
+
+struct lookup {
+    struct engines engines;
+    json_t *lists[ENGINES_MAX]; /* NULL: not asked yet */
+    struct text told;           /* what each has said, for people */
+    int stop;
+};
+
+static json_t *list_of(struct lookup *lookup, size_t index)
+{
+    struct error error;
+    const char *engine = lookup->engines.names[index];
+    json_t **list = &lookup->lists[index];
+    if (*list)
+        return *list;
+    text_append(&lookup->told, "%s%s", index ? "; " : "", engine);
+    if (engine_ask(engine, NULL, lookup->stop, list, &error) == 0) {
+        text_append(&lookup->told, " has %zu running", json_array_size(*list));
+    } else {
+        text_append(&lookup->told, ": %s", error.message);
+        *list = json_null();
+    }
+    return *list;
+}
+
+static int resolve_name(struct targets *targets, struct lookup *lookup, const char *node,
+                        const char *what, struct error *error)
+{
+    char path[TARGET_TEXT_MAX];
+    size_t before = targets->count;
+    for (size_t i = 0; i < lookup->engines.count; i++) {
+        int result = targets_choose(targets, lookup->engines.names[i], list_of(lookup, i), node,
+                                    what, error);
+        if (result || targets->count > before)
+            return result;
+    }
+    snprintf(path, sizeof(path), NAMED_SPACES "%s", what);
+    if (!strchr(what, '/') && access(path, F_OK) == 0)
+        return add(targets, node[0] ? node : what, TARGET_PATH, path, "", error);
+    return error_set(
+        error, -ENOENT,
+        "no running container, compose service or project, or namespace has this name (%s)",
+        lookup->engines.count ? text_get(&lookup->told)
+                              : "severd has found neither Docker's socket nor podman: start it "
+                                "with DOCKER_HOST=unix://PATH");
+}
+
+static int resolve(struct targets *targets, struct lookup *lookup, const char *word,
+                   struct error *error)
+{
+    char node[TARGET_TEXT_MAX], own[TARGET_TEXT_MAX];
+    size_t in_front = strcspn(word, "=/");
+    const char *what = word[in_front] == '=' ? word + in_front + 1 : word;
+    if (!what[0] || word[0] == '=' || strlen(word) >= TARGET_TEXT_MAX ||
+        !ruleset_text_is_printable(word, strlen(word)))
+        return error_set(error, -EINVAL,
+                         "write a container, a service, a project, a PID or a path, perhaps with "
+                         "NAME= in front; at most %d bytes",
+                         TARGET_TEXT_MAX - 1);
+    snprintf(node, sizeof(node), "%.*s", what == word ? 0 : (int)in_front, word);
+    if (what[0] == '/')
+        return add(targets, node[0] ? node : strrchr(what, '/') + 1, TARGET_PATH, what, "", error);
+    if (!is_made_of(what, DIGITS) || strlen(what) > PID_DIGITS)
+        return resolve_name(targets, lookup, node, what, error);
+    snprintf(own, sizeof(own), "pid-%s", what);
+    return add(targets, node[0] ? node : own, TARGET_PROCESS, what, "", error);
+}
+
+int targets_resolve(struct targets *targets, json_t *words, int stop, struct error *error)
+{
+    int result = 0;
+    struct lookup lookup = {.engines = engines_find(), .stop = stop};
+    for (size_t i = 0; i < json_array_size(words) && !result; i++) {
+        const char *word = text_of(json_array_get(words, i));
+        if ((result = resolve(targets, &lookup, word, error)))
+            error_prefix_place(error, word);
+    }
+    for (size_t i = 0; i < lookup.engines.count; i++)
+        json_decref(lookup.lists[i]);
+    text_free(&lookup.told);
+    return result;
+}

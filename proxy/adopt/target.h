@@ -1,0 +1,34 @@
+/* What a user's word means: [NODE=]WHAT, where WHAT is a PID, the path or name of a network
+ * namespace, a container's name or id, or of compose a service, a project, or PROJECT/SERVICE. */
+#ifndef SEVER_ADOPT_TARGET_H
+#define SEVER_ADOPT_TARGET_H
+
+#include "proxy/adopt/engine.h"
+#include "proxy/fault/ruleset.h"
+
+enum { TARGET_TEXT_MAX = 256, TARGET_ID_MAX = 65, TARGETS_MAX = RULESET_NODES_MAX - 3 };
+enum target_kind { TARGET_PROCESS, TARGET_PATH, TARGET_CONTAINER };
+
+struct target {
+    char node[RULESET_NAME_MAX];
+    enum target_kind kind;
+    char what[TARGET_TEXT_MAX];   /* the number, the path, or the container's name */
+    char engine[ENGINE_NAME_MAX]; /* of a container */
+};
+
+struct targets {
+    struct target list[TARGETS_MAX];
+    size_t count;
+};
+
+/* Adds what the words, an array of texts, mean. Asks the engines where it must, until `stop` is
+ * readable. -EINVAL, -ENOENT, -E2BIG, with the word as place. */
+int targets_resolve(struct targets *targets, json_t *words, int stop, struct error *error);
+
+/* Adds those of an engine's list that WHAT means, if any. node: their name; "" for their own. */
+int targets_choose(struct targets *targets, const char *engine, json_t *containers,
+                   const char *node, const char *what, struct error *error);
+/* What an engine has told of the container of that name. *pid: 0 when it does not run. -ENOENT. */
+int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
+
+#endif

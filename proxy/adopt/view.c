@@ -1,0 +1,101 @@
+/* What is told of adopted nodes (doc/API.md). */
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/adopt/internal.h"
+#include "proxy/adopt/space.h"
+#include "proxy/base/plain.h"
+
+static const char *const states[] = {[ADOPTED_JOINING] = "joining",
+                                     [ADOPTED_RUNNING] = "adopted",
+                                     [ADOPTED_STOPPED] = "stopped",
+                                     [ADOPTED_FAILED] = "failed"};
+
+enum adopted_state adopted_state_of(const struct adopted *node)
+{
+    for (const struct adopted_device *device = node->devices; device; device = device->next)
+        if (node->state == ADOPTED_RUNNING && !device->wired && !device->leaving)
+            return ADOPTED_JOINING;
+    return node->state;
+}
+
+/* A device may be called anything. */
+static json_t *plain_text(const char *text)
+{
+    char *plain = plain_copy(text, PLAIN_LINE);
+    json_t *json = json_string(plain);
+    free(plain);
+    return json;
+}
+
+static json_t *describe_addresses(const struct survey_device *device)
+{
+    json_t *addresses = json_array();
+    for (size_t i = 0; i < device->address_count; i++) {
+        char text[INET6_ADDRSTRLEN];
+        struct in6_addr address;
+        memcpy(&address, &device->addresses[i].address, sizeof(address));
+        if (IN6_IS_ADDR_V4MAPPED(&address))
+            inet_ntop(AF_INET, &address.s6_addr[12], text, sizeof(text));
+        else
+            inet_ntop(AF_INET6, &address, text, sizeof(text));
+        if (!IN6_IS_ADDR_LINKLOCAL(&address))
+            json_array_append_new(addresses, json_string(text));
+    }
+    return addresses;
+}
+
+static json_t *describe_device(const struct adopted_device *device)
+{
+    const unsigned char *mac = device->survey.mac;
+    uint64_t lost = packet_port_lost(device->cable.ports[PACKET_OUT]) +
+                    packet_port_lost(device->cable.ports[PACKET_IN]);
+    return json_pack("{s:o, s:o, s:o, s:I}", "name", plain_text(device->survey.name), "mac",
+                     json_sprintf("%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3],
+                                  mac[4], mac[5]),
+                     "addresses", describe_addresses(&device->survey), "lost", (json_int_t)lost);
+}
+
+static json_t *describe_node(const struct adopted *node)
+{
+    char path[SPACE_PATH_MAX] = "";
+    const struct target *target = &node->target;
+    json_t *devices = json_array();
+    for (const struct adopted_device *device = node->devices; device; device = device->next)
+        if (device->wired && !device->leaving)
+            json_array_append_new(devices, describe_device(device));
+    if (node->pid)
+        space_path_of(node->pid, path);
+    return json_pack("{s:s, s:s, s:o, s:o, s:s, s:s, s:i, s:o, s:o}", "name", target->node, "state",
+                     states[adopted_state_of(node)], "problem",
+                     plain_text(node->state == ADOPTED_FAILED ? node->problem.message : ""),
+                     "engine", plain_text(target->engine), "container",
+                     target->kind == TARGET_CONTAINER ? target->what : "", "id", node->id, "pid",
+                     (int)node->pid, "namespace",
+                     plain_text(target->kind == TARGET_PATH ? target->what : path), "devices",
+                     devices);
+}
+
+json_t *adoption_describe(struct adoption *adoption)
+{
+    const char *way = adoption_way(adoption)->name;
+    json_t *nodes = json_array();
+    pthread_mutex_lock(&adoption->lock);
+    for (size_t i = 0; i < adoption->count; i++)
+        if (adoption->nodes[i]->member)
+            json_array_append_new(nodes, describe_node(adoption->nodes[i]));
+    json_int_t lapses = (json_int_t)adoption->lapses;
+    pthread_mutex_unlock(&adoption->lock);
+    return json_pack("{s:s, s:I, s:o}", "way", way, "lapses", lapses, "nodes", nodes);
+}
+
+int adoption_open_diagnosis(struct adoption *adoption, const char *name)
+{
+    const struct adopted *node = adoption_find(adoption, name);
+    pthread_mutex_lock(&adoption->lock);
+    int fd = node && node->diagnosis >= 0 ? fcntl(node->diagnosis, F_DUPFD_CLOEXEC, 0) : -1;
+    pthread_mutex_unlock(&adoption->lock);
+    return fd;
+}

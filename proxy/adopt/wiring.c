@@ -1,0 +1,210 @@
+/* Between cables and workers. A lease begins when the workers read the cable and ends before they
+ * stop, so that nothing is lost; and its gate stays until they have stopped, for without it a frame
+ * that they send in would go out. */
+#include <string.h>
+
+#include "proxy/adopt/internal.h"
+
+#define EACH_DEVICE(adoption, device)                                                              \
+    for (size_t node_ = 0; node_ < (adoption)->count; node_++)                                     \
+        for ((device) = (adoption)->nodes[node_]->devices; (device); (device) = (device)->next)
+
+const char *const adoption_beyond[PACKET_BEYOND] = {
+    [PACKET_HOST] = "host", [PACKET_PEERS] = "peers", [PACKET_WORLD] = "world"};
+
+const struct gate_way *adoption_way(struct adoption *adoption)
+{
+    if (!adoption->way)
+        adoption->way = gate_choose_way(adoption->options.way);
+    return adoption->way;
+}
+
+struct adopted *adoption_find(const struct adoption *adoption, const char *name)
+{
+    for (size_t i = 0; i < adoption->count; i++)
+        if (adoption->nodes[i]->member && strcmp(adoption->nodes[i]->target.node, name) == 0)
+            return adoption->nodes[i];
+    return NULL;
+}
+
+const char *adoption_node(const struct adoption *adoption, size_t index,
+                          enum ruleset_node_kind *kind)
+{
+    size_t members = 0;
+    *kind = RULESET_NODE_MEMBER;
+    for (size_t i = 0; i < adoption->count; i++)
+        if (adoption->nodes[i]->member && members++ == index)
+            return adoption->nodes[i]->target.node;
+    *kind = RULESET_NODE_CLIENT;
+    return members > 0 && index - members < PACKET_BEYOND ? adoption_beyond[index - members] : NULL;
+}
+
+/* --- the table --- */
+
+static void add_host(struct packet_cables *cables, const struct packet_key *addresses, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        packet_cables_add_owner(
+            cables, &(struct packet_owner){addresses[i], cables->beyond[PACKET_HOST], NULL});
+}
+
+static void add_cable(struct packet_cables *cables, const struct adopted_device *device,
+                      uint16_t slot)
+{
+    const struct survey_device *survey = &device->survey;
+    struct packet_cable_spec *spec = &cables->list[cables->count++];
+    *spec = (struct packet_cable_spec){
+        .node = slot, .serial = device->serial, .subnet_count = survey->address_count};
+    memcpy(spec->ports, device->cable.ports, sizeof(spec->ports));
+    memcpy(spec->mac, survey->mac, sizeof(spec->mac));
+    memcpy(spec->subnets, survey->addresses, sizeof(spec->subnets));
+    packet_cables_add_owner(
+        cables, &(struct packet_owner){packet_key_of(spec->mac, FRAME_MAC), slot, spec});
+    for (size_t i = 0; i < spec->subnet_count; i++)
+        packet_cables_add_owner(cables,
+                                &(struct packet_owner){spec->subnets[i].address, slot, spec});
+}
+
+static void add_node(struct packet_cables *cables, struct adopted *node,
+                     const struct fault_plan *plan)
+{
+    static const uint64_t nobody[FAULT_NODE_WORDS];
+    uint64_t others[FAULT_NODE_WORDS];
+    uint16_t slot = fault_plan_node_slot(plan, node->target.node);
+    cables->adopted[slot] = true;
+    fault_plan_cut_with(plan, slot, others);
+    node->cut = memcmp(others, nobody, sizeof(others)) != 0;
+    for (const struct adopted_device *device = node->devices; device; device = device->next)
+        if (device->wired)
+            add_cable(cables, device, slot);
+}
+
+/* A gateway is the host unless it is adopted itself, so gateways come last. */
+struct packet_cables *adoption_cables(struct adoption *adoption, const struct fault_plan *plan)
+{
+    const struct adopted_device *device;
+    enum ruleset_node_kind kind;
+    adoption->cables = NULL;
+    if (!adoption_node(adoption, 0, &kind))
+        return NULL;
+    struct packet_cables *cables = memory_allocate_zeroed(1, sizeof(*cables));
+    cables->workers = adoption->options.workers;
+    for (int i = 0; i < PACKET_BEYOND; i++)
+        cables->beyond[i] = fault_plan_node_slot(plan, adoption_beyond[i]);
+    pthread_mutex_lock(&adoption->lock);
+    add_host(cables, adoption->host, adoption->host_count);
+    for (size_t i = 0; i < adoption->count; i++)
+        if (adoption->nodes[i]->member)
+            add_node(cables, adoption->nodes[i], plan);
+    EACH_DEVICE(adoption, device)
+    {
+        if (device->wired)
+            add_host(cables, device->survey.gateways, device->survey.gateway_count);
+    }
+    pthread_mutex_unlock(&adoption->lock);
+    adoption->cables = cables;
+    return cables;
+}
+
+/* --- leases --- */
+
+void adoption_renew(struct adoption *adoption)
+{
+    struct adopted_device *device;
+    const char *lapsed = NULL;
+    pthread_mutex_lock(&adoption->lock);
+    EACH_DEVICE(adoption, device)
+    {
+        if (device->wired && !cable_renew(&device->cable))
+            lapsed = lapsed ? "several nodes" : device->node->target.node;
+    }
+    if (lapsed)
+        adoption_lapse(adoption, lapsed, "severd has stood still, or a device was down");
+    pthread_mutex_unlock(&adoption->lock);
+}
+
+static void unwire(struct adopted_device *device)
+{
+    if (device->wired)
+        cable_end_lease(&device->cable);
+    device->wired = false;
+}
+
+void adoption_end_leases(struct adoption *adoption)
+{
+    struct adopted_device *device;
+    pthread_mutex_lock(&adoption->lock);
+    EACH_DEVICE(adoption, device)
+    {
+        unwire(device);
+    }
+    pthread_mutex_unlock(&adoption->lock);
+}
+
+/* --- publishing --- */
+
+static void choose_devices(struct adoption *adoption)
+{
+    struct adopted_device *device;
+    pthread_mutex_lock(&adoption->lock);
+    adoption->stale = false;
+    EACH_DEVICE(adoption, device)
+    {
+        if (device->node->member && !device->leaving)
+            device->wired = device->published = true;
+        else
+            unwire(device);
+    }
+    pthread_mutex_unlock(&adoption->lock);
+}
+
+static void note_published(struct adoption *adoption)
+{
+    struct adopted_device *device;
+    pthread_mutex_lock(&adoption->lock);
+    EACH_DEVICE(adoption, device)
+    {
+        device->published = device->wired;
+        if (device->wired)
+            adoption->way->tell(device->cable.gate, adoption->cables);
+    }
+    pthread_cond_broadcast(&adoption->changed);
+    pthread_mutex_unlock(&adoption->lock);
+}
+
+int adoption_rewire(struct adoption *adoption, bool members_changed, struct error *error)
+{
+    const struct adoption_options *options = &adoption->options;
+    choose_devices(adoption);
+    bool asked =
+        adoption->request.phase == REQUEST_JOINING || adoption->request.phase == REQUEST_RELEASING;
+    int result = members_changed ? options->change(options->context, asked, error) : 0;
+    if (result)
+        return result;
+    if (!members_changed)
+        options->publish(options->context);
+    note_published(adoption);
+    adoption_renew(adoption);
+    return 0;
+}
+
+int adoption_dismiss(struct adoption *adoption, const struct adopted *one, struct error *error)
+{
+    struct adopted *leaving[TARGETS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < adoption->count; i++)
+        if (adoption->nodes[i]->member && (!one || adoption->nodes[i] == one))
+            leaving[count++] = adoption->nodes[i];
+    for (size_t i = 0; i < count; i++)
+        leaving[i]->member = false;
+    int result = count ? adoption_rewire(adoption, true, error) : 0;
+    for (size_t i = 0; i < count; i++) {
+        if (result)
+            leaving[i]->member = true;
+        else
+            adopted_stop(leaving[i]);
+    }
+    if (result)
+        adoption_rewire(adoption, false, NULL);
+    return result;
+}

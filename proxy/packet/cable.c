@@ -1,0 +1,197 @@
+/* Theory of operation: cable.h. What is held remembers the tap by which it has to leave, so a
+ * node's links begin anew when one of its cables goes. */
+#include <assert.h>
+#include <string.h>
+
+#include "proxy/packet/internal.h"
+#include "proxy/packet/neighbour.h"
+
+enum { DRAIN_BATCHES = 256 }; /* more than a port holds */
+
+/* Frames of one tap that are not judged here. */
+struct passing {
+    struct packet_parts parts[PACKET_BATCH];
+    unsigned count;
+};
+
+static void pass(struct passing *passing, const struct packet_frame *frame)
+{
+    passing->parts[passing->count++] =
+        (struct packet_parts){.header = frame->header, .length = frame->length};
+}
+
+static void send_on(const struct packet_reader *tap, const struct passing *passing)
+{
+    for (unsigned sent = 0; sent < passing->count; sent++) {
+        sent += packet_port_send(tap->port, passing->parts + sent, passing->count - sent);
+        if (sent < passing->count)
+            packet_count_lost(tap, 1);
+    }
+}
+
+/* False: it is to pass. */
+static bool judge(const struct packet_tap *tap, const struct packet_frame *frame)
+{
+    struct packet_plane *plane = tap->reader.plane;
+    bool out = tap->direction == PACKET_OUT;
+    if (neighbour_is_resolution(frame->bytes, frame->length) ||
+        (out && frame_is_group(frame->bytes)))
+        return false;
+    struct packet_owner far = packet_cables_far_end(plane->cables, tap->spec, tap->direction,
+                                                    frame->bytes, frame->length);
+    uint16_t near = tap->spec->node;
+    /* A cut holds here, too: address translation may hide the sender from the receiver. */
+    if (far.node == near || (out && far.cable && !fault_plan_is_cut(plane->plan, near, far.node)))
+        return false;
+    struct packet_view view = packet_view_of(frame);
+    view.tap = tap;
+    if (out && far.cable)
+        packet_drop(plane, near, far.node, &view, FAULT_CAUSE_CUT);
+    else
+        packet_link_take(packet_link_at(plane, out ? near : far.node, out ? far.node : near),
+                         &view);
+    return true;
+}
+
+static void take_frames(struct packet_reader *reader, unsigned count)
+{
+    const struct packet_tap *tap = loop_container(reader, struct packet_tap, reader);
+    struct passing passing;
+    passing.count = 0;
+    for (unsigned i = 0; i < count; i++) {
+        const struct packet_frame *frame = packet_reader_frame(reader, i);
+        if (frame && !judge(tap, frame))
+            pass(&passing, frame);
+    }
+    send_on(reader, &passing);
+}
+
+/* Straight into an adopted sender: on the way back it would be judged, and rejected itself. */
+const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsigned char *answer,
+                                              uint32_t length)
+{
+    if (tap->direction == PACKET_OUT)
+        return tap->spec->ports[PACKET_IN];
+    struct packet_owner to =
+        packet_cables_far_end(tap->reader.plane->cables, tap->spec, PACKET_OUT, answer, length);
+    if (!to.cable)
+        return tap->spec->ports[PACKET_OUT];
+    memcpy(answer, to.cable->mac, FRAME_MAC);
+    return to.cable->ports[PACKET_IN];
+}
+
+/* --- coming and going --- */
+
+static bool is_mine(const struct packet_plane *plane, uint16_t slot)
+{
+    return slot % plane->cables->workers == plane->worker;
+}
+
+static bool is_beyond(const struct packet_cables *cables, uint16_t slot)
+{
+    return slot == cables->beyond[PACKET_HOST] || slot == cables->beyond[PACKET_PEERS] ||
+           slot == cables->beyond[PACKET_WORLD];
+}
+
+/* What was taken and not looked at yet goes on. */
+static void drain(struct packet_reader *tap)
+{
+    struct packet_frame *frames = tap->plane->frames;
+    unsigned count = 1;
+    for (int batch = 0; batch < DRAIN_BATCHES && count > 0; batch++) {
+        struct passing passing = {.count = 0};
+        count = packet_port_take(tap->port, frames, PACKET_BATCH);
+        for (unsigned i = 0; i < count; i++)
+            if (!frames[i].is_partial)
+                pass(&passing, &frames[i]);
+        send_on(tap, &passing);
+        packet_port_release(tap->port);
+    }
+}
+
+static void close_cable(struct packet_plane *plane, struct packet_cable *cable, bool released)
+{
+    uint16_t slot = cable->taps[0].reader.slot;
+    for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
+        packet_link_end(packet_link_at(plane, other, slot));
+        if (is_beyond(plane->cables, other))
+            packet_link_end(packet_link_at(plane, slot, other));
+    }
+    for (int i = 0; i < PACKET_DIRECTIONS; i++) {
+        if (released)
+            drain(&cable->taps[i].reader);
+        else
+            packet_reader_drop_unread(&cable->taps[i].reader);
+        packet_reader_close(&cable->taps[i].reader);
+    }
+    cable->serial = 0;
+}
+
+static bool has_cable(const struct packet_cables *cables, uint64_t serial)
+{
+    for (size_t i = 0; cables && i < cables->count; i++)
+        if (cables->list[i].serial == serial)
+            return true;
+    return false;
+}
+
+void packet_cables_close(struct packet_plane *plane, const struct packet_cables *next)
+{
+    if (!plane->cables)
+        return;
+    for (size_t i = 0; i < PACKET_CABLES_MAX; i++) {
+        struct packet_cable *cable = &plane->open_cables[i];
+        if (cable->serial && !has_cable(next, cable->serial))
+            close_cable(plane, cable, !next || !next->adopted[cable->taps[0].reader.slot]);
+    }
+    for (uint16_t slot = 0; slot < (uint16_t)RULESET_NODES_MAX; slot++)
+        if (plane->cables->adopted[slot] && !(next && next->adopted[slot]))
+            packet_links_end(plane, slot);
+}
+
+static struct packet_cable *find_cable(struct packet_plane *plane, uint64_t serial)
+{
+    for (size_t i = 0; i < PACKET_CABLES_MAX; i++)
+        if (plane->open_cables[i].serial == serial)
+            return &plane->open_cables[i];
+    return NULL;
+}
+
+static void open_cable(struct packet_plane *plane, const struct packet_cable_spec *spec)
+{
+    struct packet_cable *old = find_cable(plane, spec->serial);
+    struct packet_cable *cable = old ? old : find_cable(plane, 0);
+    assert(cable);
+    cable->serial = spec->serial;
+    for (int i = 0; i < PACKET_DIRECTIONS; i++) {
+        cable->taps[i].spec = spec;
+        cable->taps[i].direction = (enum packet_direction)i;
+        if (!old)
+            packet_reader_open(&cable->taps[i].reader, plane, spec->ports[i], spec->node,
+                               take_frames);
+    }
+}
+
+static void open_links(struct packet_plane *plane, uint16_t slot)
+{
+    for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
+        bool beyond = is_beyond(plane->cables, other);
+        if (beyond || (plane->cables->adopted[other] && other != slot))
+            packet_link_open(plane, other, slot);
+        if (beyond)
+            packet_link_open(plane, slot, other);
+    }
+}
+
+void packet_cables_open(struct packet_plane *plane, const struct packet_cables *cables)
+{
+    plane->cables = cables;
+    if (!cables)
+        return;
+    for (size_t i = 0; i < cables->count; i++)
+        if (is_mine(plane, cables->list[i].node))
+            open_cable(plane, &cables->list[i]);
+    for (uint16_t slot = 0; slot < (uint16_t)RULESET_NODES_MAX; slot++)
+        if (cables->adopted[slot] && is_mine(plane, slot))
+            open_links(plane, slot);
+}

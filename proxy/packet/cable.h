@@ -1,0 +1,77 @@
+/* Cables of adopted nodes: devices that belong to somebody else's network. A frame is taken off its
+ * way, and put back on it at the same place; the switching is the network's.
+ *
+ * Theory of operation. A packet is judged once: where it arrives, if that node is adopted, else
+ * where it leaves. So each receiver of a broadcast has it on a link of its own, and each link is
+ * one worker's. Who is at the far end is known by the Ethernet address, and behind a router by the
+ * IP address; what has neither is one of the *peers* within the cable's subnets, and the *world*
+ * outside. Questions for neighbours and their answers always pass, so that a cut is silence. */
+#ifndef SEVER_PACKET_CABLE_H
+#define SEVER_PACKET_CABLE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proxy/fault/ruleset.h"
+#include "proxy/packet/frame.h"
+#include "proxy/packet/ring.h"
+
+enum { PACKET_CABLES_MAX = 256, PACKET_SUBNETS_MAX = 16 };
+enum packet_direction { PACKET_OUT /* of the node */, PACKET_IN, PACKET_DIRECTIONS };
+enum packet_beyond { PACKET_HOST, PACKET_PEERS, PACKET_WORLD, PACKET_BEYOND };
+
+/* An IPv6 address; IPv4's as ::ffff:a.b.c.d, Ethernet's within ff00::/8, where no host is. */
+struct packet_key {
+    unsigned char bytes[16];
+};
+
+struct packet_subnet {
+    struct packet_key address;
+    unsigned bits; /* of the key */
+};
+
+struct packet_cable_spec {
+    uint16_t node;   /* the plan's slot; the worker with this number, modulo all, reads the cable */
+    uint64_t serial; /* not 0 */
+    struct packet_port *ports[PACKET_DIRECTIONS]; /* each takes frames, and sends them on */
+    unsigned char mac[FRAME_MAC];
+    struct packet_subnet subnets[PACKET_SUBNETS_MAX];
+    size_t subnet_count;
+};
+
+/* Who has an address. */
+struct packet_owner {
+    struct packet_key key;
+    uint16_t node;
+    const struct packet_cable_spec *cable; /* NULL: it is not adopted */
+};
+
+/* All that is adopted; the same for every worker. Zero it, and fill in all but the owners. */
+struct packet_cables {
+    unsigned workers;
+    uint16_t beyond[PACKET_BEYOND];  /* slots */
+    bool adopted[RULESET_NODES_MAX]; /* by slot, with or without a cable */
+    struct packet_cable_spec list[PACKET_CABLES_MAX];
+    size_t count;
+    struct packet_owner *owners; /* sorted */
+    size_t owner_count;
+};
+
+/* size: 4, 16 or FRAME_MAC. */
+struct packet_key packet_key_of(const void *address, size_t size);
+/* An address stays with its first owner. */
+void packet_cables_add_owner(struct packet_cables *cables, const struct packet_owner *owner);
+void packet_cables_free(struct packet_cables *cables); /* allocated itself; NULL is fine */
+
+/* Who has this IP address, as seen from the cable. */
+struct packet_owner packet_cables_owner(const struct packet_cables *cables,
+                                        const struct packet_cable_spec *cable,
+                                        const struct packet_key *key);
+/* To whom a frame goes out, or from whom it comes in. */
+struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
+                                          const struct packet_cable_spec *cable,
+                                          enum packet_direction direction,
+                                          const unsigned char *bytes, uint32_t length);
+
+#endif

@@ -1,0 +1,88 @@
+/* Who is at the far end of a cable: cable.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/text.h"
+#include "proxy/packet/cable.h"
+
+enum { IPV4_SOURCE = 12, IPV6_SOURCE = 8 }; /* the destination follows it */
+
+struct packet_key packet_key_of(const void *address, size_t size)
+{
+    struct packet_key key = {{[0] = size == FRAME_MAC ? 0xff : 0, [10] = 0xff, [11] = 0xff}};
+    memcpy(key.bytes + sizeof(key.bytes) - size, address, size);
+    return key;
+}
+
+/* Whether it is there; *at: where it is, or belongs. */
+static bool search(const struct packet_cables *cables, const struct packet_key *key, size_t *at)
+{
+    size_t low = 0, high = cables->owner_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (memcmp(&cables->owners[middle].key, key, sizeof(*key)) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *at = low;
+    return low < cables->owner_count && memcmp(&cables->owners[low].key, key, sizeof(*key)) == 0;
+}
+
+void packet_cables_add_owner(struct packet_cables *cables, const struct packet_owner *owner)
+{
+    size_t at;
+    if (search(cables, &owner->key, &at))
+        return;
+    cables->owners = memory_resize(cables->owners, cables->owner_count + 1, sizeof(*owner));
+    memmove(&cables->owners[at + 1], &cables->owners[at],
+            (cables->owner_count++ - at) * sizeof(*owner));
+    cables->owners[at] = *owner;
+}
+
+void packet_cables_free(struct packet_cables *cables)
+{
+    if (cables)
+        free(cables->owners);
+    free(cables);
+}
+
+static bool is_within(const struct packet_subnet *subnet, const struct packet_key *key)
+{
+    unsigned whole = subnet->bits / 8, rest = subnet->bits % 8;
+    return memcmp(subnet->address.bytes, key->bytes, whole) == 0 &&
+           (rest == 0 || (subnet->address.bytes[whole] ^ key->bytes[whole]) >> (8 - rest) == 0);
+}
+
+struct packet_owner packet_cables_owner(const struct packet_cables *cables,
+                                        const struct packet_cable_spec *cable,
+                                        const struct packet_key *key)
+{
+    size_t at;
+    if (search(cables, key, &at))
+        return cables->owners[at];
+    for (size_t i = 0; i < cable->subnet_count; i++)
+        if (is_within(&cable->subnets[i], key))
+            return (struct packet_owner){.node = cables->beyond[PACKET_PEERS]};
+    return (struct packet_owner){.node = cables->beyond[PACKET_WORLD]};
+}
+
+struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
+                                          const struct packet_cable_spec *cable,
+                                          enum packet_direction direction,
+                                          const unsigned char *bytes, uint32_t length)
+{
+    size_t at;
+    struct frame frame;
+    bool out = direction == PACKET_OUT;
+    struct packet_key key = packet_key_of(out ? bytes : frame_source(bytes), FRAME_MAC);
+    if (search(cables, &key, &at))
+        return cables->owners[at];
+    frame_parse(bytes, length, &frame);
+    if (!frame_is_ip(&frame))
+        return (struct packet_owner){.node = cables->beyond[PACKET_PEERS]};
+    size_t size = frame.kind == FRAME_IPV4 ? 4 : 16;
+    size_t source = frame.network + (frame.kind == FRAME_IPV4 ? IPV4_SOURCE : IPV6_SOURCE);
+    key = packet_key_of(bytes + source + (out ? size : 0), size);
+    return packet_cables_owner(cables, cable, &key);
+}
