@@ -1,5 +1,6 @@
 /* Theory of operation. /proc/net/tcp has owner and inode of each socket, but not the mark of those
- * that a severd connects for its routes. So it is looked for who has that inode open. */
+ * that a severd connects for its routes. So it is looked for who has that inode open.
+ * Tables that threads have for themselves are not searched: ctl/lab_relay.c counts on that. */
 #include "proxy/api/peer_files.h"
 
 #include <arpa/inet.h>

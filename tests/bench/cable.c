@@ -54,7 +54,8 @@ static void enter_user_namespace(void)
     write_file("/proc/self/gid_map", map);
 }
 
-/* A process that waits in a network namespace of its own, and ends with this one. */
+/* A process that waits in a network namespace of its own, and ends with this one. It has its own
+ * mounts, too: the generators enter only what is made like a node (wire/lab_entry.h). */
 static pid_t start_end(void)
 {
     int ready[2];
@@ -66,7 +67,7 @@ static pid_t start_end(void)
         load_fail("fork");
     if (pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        if (unshare(CLONE_NEWNET) || write(ready[1], &byte, 1) != 1)
+        if (unshare(CLONE_NEWNET | CLONE_NEWNS) || write(ready[1], &byte, 1) != 1)
             load_fail("a network namespace");
         for (;;)
             pause();

@@ -93,6 +93,25 @@ function print_lab_many() {
     lab_many_row("1 TCP on one of the links, Gbit/s", "gbit_per_s", "%.2f"); lab_many_row("  CPU s/GiB", "cpu_s_per_gib", "%.3f")
     lab_many_row("delay error on one of the links, us: p50", "error_p50_us", "%.1f"); lab_many_row("  p99", "error_p99_us", "%.1f"); lab_many_row("  p99.9", "error_p999_us", "%.1f")
 }
+function adopted_added(target) { return median("lab-adopted", target, "rtt_p50_us") - median("lab-adopted", "not adopted", "rtt_p50_us") }
+function adopted_row(target) {
+    if (!has("lab-adopted", target, "rtt_p50_us")) { printf "%-34s %s\n", target, lab_state(target) ? lab_state(target) : "failed"; return }
+    printf "%-34s %9s %9s %9s %9s %9s %+9.1f\n", target, cell("lab-adopted", target, "gbit_per_s", "%.2f", 1), \
+        ratio("lab-adopted", target, "not adopted", "gbit_per_s"), cell("lab-adopted", target, "cpu_s_per_gib", "%.3f", 1), \
+        cell("lab-adopted", target, "retransmitted", "%d", 1), cell("lab-adopted", target, "rtt_p50_us", "%.1f", 1), adopted_added(target)
+}
+function print_adopted() {
+    if (!has("lab-adopted", "not adopted", "rtt_p50_us")) return
+    printf "\n%-34s %9s %9s %9s %9s %9s %9s\n", "an adopted veth pair: TCP, cubic", "Gbit/s", "of before", "CPU s/GiB", "resent", "trip us", "added"
+    adopted_row("not adopted"); adopted_row("ebpf, one end"); adopted_row("ebpf, both ends")
+    adopted_row("nftables, one end"); adopted_row("nftables, both ends")
+}
+function adopted_goals(target, ends) {
+    if (!has("lab-adopted", target, "rtt_p50_us") || !has("lab-adopted", target, "gbit_per_s")) return
+    goal("round trip added, us: " target, adopted_added(target), 1, 25 * ends, "%.1f")
+    goal("Gbit/s, 0.7 x before: " target, median("lab-adopted", target, "gbit_per_s"), 0, 0.7 * median("lab-adopted", "not adopted", "gbit_per_s"), "%.2f")
+    goal("segments sent again: " target, median("lab-adopted", target, "retransmitted"), 1, median("lab-adopted", "not adopted", "retransmitted"), "%d")
+}
 function print_labs(    i, part) {
     if (!any_lab) return
     for (i = 1; i <= key_count; i++) {
@@ -104,6 +123,7 @@ function print_labs(    i, part) {
     if (any_lab_packets) print_lab_packets()
     print_lab_fidelity()
     print_lab_many()
+    print_adopted()
 }
 function lab_share_goal(title, target, other, factor) {
     if (has("lab-throughput", target, "gbit_per_s") && has("lab-throughput", other, "gbit_per_s"))
@@ -141,4 +161,6 @@ function print_lab_goals() {
     lab_delay_goal("lab 1 ms"); lab_delay_goal("lab 10 ms"); lab_delay_goal("lab 100 ms")
     lab_loss_goal("lab loss 1 %"); lab_loss_goal("lab loss 10 %"); lab_loss_goal("lab bursts of 4"); lab_burst_goal("lab bursts of 4")
     lab_rate_goal("lab 100 Mbit/s"); lab_rate_goal("lab 1 Gbit/s")
+    adopted_goals("ebpf, one end", 1); adopted_goals("ebpf, both ends", 2)
+    adopted_goals("nftables, one end", 1); adopted_goals("nftables, both ends", 2)
 }

@@ -10,12 +10,14 @@
 # port of the lab that has them. lab_control is that of the last severd here.
 
 declare -A ends asked lab_pid lab_address lab_node
-lab_sections=(lab-throughput lab-rtt lab-packets lab-delay lab-loss lab-rate lab-64)
-lab_peers=(lab veth veth-plain pasta slirp4netns)
+lab_sections=(lab-throughput lab-rtt lab-packets lab-delay lab-loss lab-rate lab-64 lab-adopted)
+lab_peers=(lab veth veth-plain pasta slirp4netns adopted)
 # Neighbours in this list are on different workers: targets that are measured for speed have odd places.
 lab_nodes=(n0 plain loss1 single loss10 delay1 bursts delay10 rate100 delay100 pad rate1000)
 LAB_DATAGRAMS=150000 # sent through a lossy link for each second of the measurement
 LAB_MANY=64
+# shellcheck source=tests/bench/adopted.sh
+. "$here/adopted.sh"
 
 lab_read() { # JSON of GET /v1/lab: lab_pid and lab_address by the node's name
     local name number address
@@ -31,10 +33,10 @@ lab_names() { # NAME...: as JSON
     printf '[%s]' "${list%,}"
 }
 
-lab_severd() { # PEER: severd without a ruleset; its port is in lab_control
+lab_severd() { # PEER [OPTION...]: severd without a ruleset; its port is in lab_control
     new_port lab_control
     start "$1" "$build/bin/severd" --die-with-parent --listen "127.0.0.1:$lab_control" --workers "$workers" \
-        --seed "$seed" --run-dir "$work/$1"
+        --seed "$seed" --run-dir "$work/$1" "${@:2}"
     await_listening "$1" "$lab_control"
 }
 
@@ -148,6 +150,7 @@ lab_targets_of() { # SECTION: one a line
     lab-loss) printf '%s\n' 'lab loss 1 %' 'lab loss 10 %' 'lab bursts of 4' ;;
     lab-rate) printf '%s\n' 'lab 100 Mbit/s' 'lab 1 Gbit/s' ;;
     lab-64) printf '%s\n' 'lab of 64' ;;
+    lab-adopted) printf '%s\n' "${adopted_targets[@]}" ;;
     esac
 }
 

@@ -8,7 +8,7 @@
 #   BENCH_ONLY=throughput,rtt,...        sections: throughput streams rtt connections datagrams
 #                                        delay split memory checkers simulation maelstrom clocks
 #                                        labs, or of it: lab-throughput lab-rtt lab-packets lab-delay
-#                                        lab-loss lab-rate lab-64
+#                                        lab-loss lab-rate lab-64 lab-adopted
 #   BENCH_WORKERS=N                      threads of severd and HAProxy, processes of nginx [the cores]
 #   BENCH_SPREAD=0                       severd's TCP routes on one worker each, not spread like the peers'
 #   BENCH_READ=1                         routes' streams end at a reader, not at one that has the kernel

@@ -2,6 +2,8 @@
  * ends. One thread for each stream writes 256 KiB at a time; one has the kernel throw the bytes
  * away (MSG_TRUNC), so that on few cores the reader is not what limits the proxies, or, with -r,
  * really reads them. */
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -43,6 +45,15 @@ static void *receive_all(void *context)
     return NULL;
 }
 
+static unsigned retransmitted(const struct stream *stream)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof(info);
+    if (getsockopt(stream->near, IPPROTO_TCP, TCP_INFO, &info, &size))
+        load_fail("TCP_INFO");
+    return info.tcpi_total_retrans;
+}
+
 int main(int argc, char **argv)
 {
     struct load_options options = {
@@ -66,6 +77,7 @@ int main(int argc, char **argv)
     cpu = process_cpu_seconds(options.pid) - cpu;
     own = process_cpu_seconds(getpid()) - own;
     printf("gbit_per_s %.6f\n", (double)bytes * 8.0 / (double)elapsed_ns);
+    printf("retransmitted %u\n", retransmitted(&streams[0]));
     if (options.pid && bytes)
         printf("cpu_s_per_gib %.4f\n", cpu * (double)(UINT64_C(1) << 30) / (double)bytes);
     if (bytes)

@@ -17,10 +17,11 @@ chosen=("${sources[@]}")
     git ls-files -o --exclude-standard '*.c' '*.h')
 failed=0
 only=" $* "
+is_asked() { [[ $only =~ ^\ *$ || $only == *" $1 "* ]]; }
 
 check() { # NAME COMMAND...: prints findings, counts them
     local name=$1 begin=${EPOCHREALTIME/./} count
-    [[ $only =~ ^\ *$ || $only == *" $name "* ]] || return
+    is_asked "$name" || return
     shift
     "$@" >"$findings" 2>&1
     count=$(grep -c . "$findings")
@@ -77,8 +78,8 @@ check includes includes
 check banned banned
 check sizes sizes
 check shell shell
-tests/npm-install.sh tests/browser/tools build/node || exit 1
-if [ -f build/node/skipped ]; then
+! is_asked typescript || tests/npm-install.sh tests/browser/tools build/node || exit 1
+if is_asked typescript && [ -f build/node/skipped ]; then
     echo "  lint  typescript   SKIPPED: $(cat build/node/skipped)"
 else
     check typescript typescript
