@@ -10,7 +10,7 @@
         for ((device) = (adoption)->nodes[node_]->devices; (device); (device) = (device)->next)
 
 const char *const adoption_beyond[PACKET_BEYOND] = {
-    [PACKET_HOST] = "host", [PACKET_PEERS] = "peers", [PACKET_WORLD] = "world"};
+    [BEYOND_HOST] = "host", [BEYOND_PEERS] = "peers", [BEYOND_WORLD] = "world"};
 
 const struct gate_way *adoption_way(struct adoption *adoption)
 {
@@ -45,7 +45,7 @@ static void add_host(struct packet_cables *cables, const struct packet_key *addr
 {
     for (size_t i = 0; i < count; i++)
         packet_cables_add_owner(
-            cables, &(struct packet_owner){addresses[i], cables->beyond[PACKET_HOST], NULL});
+            cables, &(struct packet_owner){addresses[i], cables->beyond[BEYOND_HOST], NULL});
 }
 
 static void add_cable(struct packet_cables *cables, const struct adopted_device *device,

@@ -24,10 +24,10 @@ static const char *owner_of(const struct visit *visit, const struct address *add
     struct packet_key key;
     const struct packet_cables *cables = visit->backend->published->cables;
     uint16_t near = fault_plan_node_slot(visit->backend->plan, visit->node);
-    uint16_t far = cables->beyond[PACKET_WORLD];
+    uint16_t far = cables->beyond[BEYOND_WORLD];
     if (address_is_loopback(address) || !address_get_ipv6(address, key.bytes))
         return "";
-    for (size_t i = 0; i < cables->count && far == cables->beyond[PACKET_WORLD]; i++)
+    for (size_t i = 0; i < cables->count && far == cables->beyond[BEYOND_WORLD]; i++)
         if (cables->list[i].node == near)
             far = packet_cables_owner(cables, &cables->list[i], &key).node;
     return name_of(visit->backend, far);

@@ -89,8 +89,8 @@ static bool is_mine(const struct packet_plane *plane, uint16_t slot)
 
 static bool is_beyond(const struct packet_cables *cables, uint16_t slot)
 {
-    return slot == cables->beyond[PACKET_HOST] || slot == cables->beyond[PACKET_PEERS] ||
-           slot == cables->beyond[PACKET_WORLD];
+    return slot == cables->beyond[BEYOND_HOST] || slot == cables->beyond[BEYOND_PEERS] ||
+           slot == cables->beyond[BEYOND_WORLD];
 }
 
 /* What was taken and not looked at yet goes on. */

@@ -19,7 +19,7 @@
 
 enum { PACKET_CABLES_MAX = 256, PACKET_SUBNETS_MAX = 16 };
 enum packet_direction { PACKET_OUT /* of the node */, PACKET_IN, PACKET_DIRECTIONS };
-enum packet_beyond { PACKET_HOST, PACKET_PEERS, PACKET_WORLD, PACKET_BEYOND };
+enum packet_beyond { BEYOND_HOST, BEYOND_PEERS, BEYOND_WORLD, PACKET_BEYOND };
 
 /* An IPv6 address; IPv4's as ::ffff:a.b.c.d, Ethernet's within ff00::/8, where no host is. */
 struct packet_key {

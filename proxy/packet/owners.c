@@ -63,8 +63,8 @@ struct packet_owner packet_cables_owner(const struct packet_cables *cables,
         return cables->owners[at];
     for (size_t i = 0; i < cable->subnet_count; i++)
         if (is_within(&cable->subnets[i], key))
-            return (struct packet_owner){.node = cables->beyond[PACKET_PEERS]};
-    return (struct packet_owner){.node = cables->beyond[PACKET_WORLD]};
+            return (struct packet_owner){.node = cables->beyond[BEYOND_PEERS]};
+    return (struct packet_owner){.node = cables->beyond[BEYOND_WORLD]};
 }
 
 struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
@@ -80,7 +80,7 @@ struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
         return cables->owners[at];
     frame_parse(bytes, length, &frame);
     if (!frame_is_ip(&frame))
-        return (struct packet_owner){.node = cables->beyond[PACKET_PEERS]};
+        return (struct packet_owner){.node = cables->beyond[BEYOND_PEERS]};
     size_t size = frame.kind == FRAME_IPV4 ? 4 : 16;
     size_t source = frame.network + (frame.kind == FRAME_IPV4 ? IPV4_SOURCE : IPV6_SOURCE);
     key = packet_key_of(bytes + source + (out ? size : 0), size);
