@@ -68,7 +68,7 @@ static void tell_state(struct adopted *node)
         return;
     node->told = state;
     if (state == ADOPTED_FAILED)
-        adoption_tell(node->adoption, "%s can't be adopted again: %s", name, node->problem.message);
+        adoption_lapse(node->adoption, name, node->problem.message);
     else
         adoption_tell(node->adoption, "%s %s", name,
                       state == ADOPTED_STOPPED ? "has stopped" : "is adopted again");
@@ -99,6 +99,7 @@ void adoption_run(struct adoption *adoption)
 {
     eventfd_t ignored;
     eventfd_read(adoption->wake, &ignored);
+    adoption_count_lapses(adoption);
     pthread_mutex_lock(&adoption->lock);
     bool stale = adoption->stale;
     pthread_mutex_unlock(&adoption->lock);

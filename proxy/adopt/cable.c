@@ -96,11 +96,16 @@ void cable_close(struct cable *cable)
     }
 }
 
-/* An empty frame, which the gate drops: that it did is told as ENOBUFS. */
-static bool signal_gate(const struct cable *cable, enum packet_direction direction,
-                        enum gate_mark kind)
+/* An empty frame, which the gate drops: that it did is told as ENOBUFS. Not by the sender
+ * once that is in use, for its buffer may be full. */
+static int signal_gate(const struct cable *cable, enum packet_direction direction,
+                       enum gate_mark kind)
 {
-    uint32_t mark = gate_mark(cable->gate->places[direction].sent_by, direction, kind);
+    const struct packet_port *port = cable->ports[direction];
+    int fd = port ? packet_port_fd(port, PACKET_RING_LARGE) : cable->senders[direction];
+    struct sockaddr_ll to = {.sll_family = AF_PACKET,
+                             .sll_ifindex = cable->gate->places[direction].sent_by};
+    uint32_t mark = gate_mark(to.sll_ifindex, direction, kind);
     unsigned char frame[sizeof(struct virtio_net_hdr) + ETH_ZLEN] = {0};
     union {
         struct cmsghdr header;
@@ -108,22 +113,36 @@ static bool signal_gate(const struct cable *cable, enum packet_direction directi
     } control = {.header = {.cmsg_len = CMSG_LEN(sizeof(mark)),
                             .cmsg_level = SOL_SOCKET,
                             .cmsg_type = SO_MARK}};
-    const struct msghdr message = {.msg_iov = &(struct iovec){frame, sizeof(frame)},
+    const struct msghdr message = {.msg_name = &to,
+                                   .msg_namelen = sizeof(to),
+                                   .msg_iov = &(struct iovec){frame, sizeof(frame)},
                                    .msg_iovlen = 1,
                                    .msg_control = &control,
                                    .msg_controllen = sizeof(control)};
     memcpy(CMSG_DATA(&control.header), &mark, sizeof(mark));
-    return sendmsg(cable->senders[direction], &message, MSG_DONTWAIT) < 0 && errno == ENOBUFS;
+    if (sendmsg(fd, &message, MSG_DONTWAIT) >= 0)
+        return -ENOLINK;
+    return errno == ENOBUFS ? 0 : -errno;
+}
+
+bool cable_check_lease(struct cable *cable)
+{
+    if (cable->down || !cable->renewed_ns || monotonic_now_ns() < cable->renewed_ns + GATE_LEASE_NS)
+        return true;
+    cable->renewed_ns = 0;
+    return false;
 }
 
 bool cable_renew(struct cable *cable)
 {
-    uint64_t before_ns = cable->renewed_ns, now_ns = monotonic_now_ns();
-    bool in = signal_gate(cable, PACKET_IN, GATE_RENEW);
-    if (!signal_gate(cable, PACKET_OUT, GATE_RENEW) || !in)
-        return true; /* its device is down, or gone: the next that succeeds tells */
-    cable->renewed_ns = now_ns;
-    return before_ns == 0 || monotonic_now_ns() < before_ns + GATE_LEASE_NS;
+    uint64_t now_ns = monotonic_now_ns();
+    int in = signal_gate(cable, PACKET_IN, GATE_RENEW),
+        out = signal_gate(cable, PACKET_OUT, GATE_RENEW);
+    cable->down = in == -ENETDOWN || out == -ENETDOWN || out == -ENXIO;
+    bool has_held = cable_check_lease(cable);
+    if (in == 0 && out == 0)
+        cable->renewed_ns = now_ns;
+    return has_held;
 }
 
 void cable_end_lease(struct cable *cable)

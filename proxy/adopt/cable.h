@@ -10,6 +10,7 @@ struct cable {
     int senders[PACKET_DIRECTIONS];
     struct packet_port *ports[PACKET_DIRECTIONS];
     uint64_t renewed_ns; /* 0: it has no lease */
+    bool down;           /* at the last renewal: nothing passes, with a lease or without */
 };
 
 /* With request->at_once frames are lost from now until there are ports; else they pass until the
@@ -19,7 +20,8 @@ int cable_open(struct cable *cable, const struct gate_way *way, const struct gat
 int cable_add_ports(struct cable *cable, struct error *error);
 void cable_close(struct cable *cable);
 
-/* False: the lease before had run out. */
+/* Both are false, once, when a lease has run out. */
+bool cable_check_lease(struct cable *cable);
 bool cable_renew(struct cable *cable);
 void cable_end_lease(struct cable *cable);
 

@@ -84,6 +84,17 @@ void adopted_drop_devices(struct adopted *node)
     keep_surveyed(node, &none, has);
 }
 
+static void drop_orphans(struct adopted *node, struct survey survey, bool has[SURVEY_DEVICES_MAX],
+                         struct gate_request request)
+{
+    for (size_t i = 0; i < survey.count; i++) {
+        request.device = &survey.devices[i];
+        if (has[i] && node->adoption->way->is_orphan(&request))
+            survey.devices[i].index = 0;
+    }
+    keep_surveyed(node, &survey, has);
+}
+
 static void discard(struct adopted_device *device)
 {
     cable_close(&device->cable);
@@ -145,5 +156,7 @@ int adopted_set_devices(struct adopted *node, const struct survey *survey,
     for (size_t i = 0; i < count; i++)
         if (cable_add_ports(&made[i]->cable, error) || hand_over(made[i], late, error))
             discard(made[i]);
+    if (node->adoption->way->is_orphan && node->target.kind != TARGET_CONTAINER)
+        drop_orphans(node, *survey, has, request); /* engines delete their devices themselves */
     return error->code;
 }

@@ -1,6 +1,7 @@
 #include "proxy/adopt/follow.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
-enum { START_MS = 2, PATH_MS = 20, QUIET_MS = 1000 };
+enum { START_MS = 2, QUIET_MS = 500 };
 #define GONE_NS (3 * NS_PER_S) /* compose takes less to replace a container */
 #define YOUNG_NS (5 * NS_PER_S)
 #define ENTERING_NS (100 * NS_PER_MS) /* from a fork to the container's namespaces */
@@ -77,9 +78,11 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
 {
     json_t *answer;
     *follow = (struct follow){
-        .target = target, .space = -1, .process = -1, .running = true, .call.fd = -1};
-    if (target->kind == TARGET_PATH)
+        .target = target, .space = -1, .process = -1, .mounts = -1, .running = true, .call.fd = -1};
+    if (target->kind == TARGET_PATH) {
+        follow->mounts = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
         return move_to(follow, target->what, error);
+    }
     if (target->kind == TARGET_PROCESS)
         return take_process(follow, (pid_t)strtol(target->what, NULL, 10), error);
     int result = engine_ask(target->engine, target->what, stop, &answer, error);
@@ -91,6 +94,7 @@ void follow_end(struct follow *follow)
     if (follow->call.fd >= 0)
         engine_call_end(&follow->call);
     space_close_fd(&follow->process);
+    space_close_fd(&follow->mounts);
     space_close_fd(&follow->space);
 }
 
@@ -169,7 +173,7 @@ int follow_step(struct follow *follow)
     uint64_t now_ns = monotonic_now_ns();
     if (follow->target->kind == TARGET_PATH) {
         follow_path(follow, now_ns);
-        return PATH_MS;
+        return QUIET_MS;
     }
     if (poll(&(struct pollfd){.fd = follow->process, .events = POLLIN}, 1, 0) > 0) {
         space_close_fd(&follow->process);

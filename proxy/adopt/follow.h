@@ -20,6 +20,7 @@ struct follow {
     unsigned moves; /* how often that has changed */
     pid_t pid;      /* 0: none */
     int process;    /* readable when it has ended; -1: none */
+    int mounts;     /* has POLLPRI when a path may have changed; -1: none */
     char id[TARGET_ID_MAX];
     bool running, gone; /* gone: for good */
     struct engine_call call;
@@ -35,7 +36,7 @@ struct follow {
 
 /* May wait for an engine, until `stop` is readable. To be ended after a failure, too. */
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error);
-/* Looks again. Returns the ms until that is due, if `process` and `call.fd` stay quiet. */
+/* Looks again. Returns the ms until that is due, if its descriptors stay quiet. */
 int follow_step(struct follow *follow);
 void follow_end(struct follow *follow);
 

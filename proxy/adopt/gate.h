@@ -18,7 +18,7 @@
 #define GATE_LEASE_NS (750 * NS_PER_MS)
 
 enum gate_mark { GATE_TAKEN, GATE_PASSED, GATE_RENEW, GATE_END };
-enum { GATE_INDEX_BITS = 21, GATE_MEANING = 7 << GATE_INDEX_BITS };
+enum { GATE_LOOPBACK = 1, GATE_INDEX_BITS = 21, GATE_MEANING = 7 << GATE_INDEX_BITS };
 
 /* index: of the device by which these frames go on. */
 static inline uint32_t gate_mark(int index, enum packet_direction direction, enum gate_mark kind)
@@ -51,11 +51,16 @@ struct gate_way {
     int (*create)(const struct gate_request *request, struct gate **gate, struct error *error);
     /* The addresses of these cables are the known ones. */
     void (*tell)(struct gate *gate, const struct packet_cables *cables);
+    /* Whether the device is there only because its gate holds a namespace that was deleted. NULL
+     * where gates hold no other. */
+    bool (*is_orphan)(const struct gate_request *request);
     void (*destroy)(struct gate *gate);
 };
 
 extern const struct gate_way gate_by_ebpf, gate_by_nftables;
 /* The one of that name; for NULL eBPF where it works. */
 const struct gate_way *gate_choose_way(const char *name);
+/* Of that cable; zeros when it does not tell who is meant. */
+const unsigned char *gate_known_mac(const struct packet_cables *cables, size_t index);
 
 #endif

@@ -9,16 +9,21 @@
  *     renew, end    sets the lease, dropped
  *     any other     under a lease: taken, to the ingress
  *
+ * A tunnel's super-packet can't be told to a packet socket, so what is large and not TCP makes a
+ * detour through lo, for which the kernel cuts it up; a third program there sends it back.
+ *
  * One hash map has the end of the lease, and the known addresses. The programs are written out
  * here, so that building severd needs no compiler for eBPF. */
 #include <assert.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <linux/bpf.h>
+#include <linux/if_ether.h>
 
 #include "proxy/adopt/gate.h"
 #include "proxy/adopt/space.h"
@@ -29,12 +34,13 @@ enum { ATTACH_INGRESS = 46, ATTACH_EGRESS = 47, ATTACH_FIRST = 1 << 3 };
 enum { VERDICT_NEXT = -1, VERDICT_DROP = 2 };
 
 enum { R0, R1, R2, R3, R4, FRAME = BPF_REG_6, MARK, LEASE, NOW, STACK };
-enum { KEY = -8, LEASE_KEY = -1, CODE_MAX = 96 };
-enum label { TAKE, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
+enum { IPV4_PROTOCOL = FRAME_HEADER + 9, IPV6_PROTOCOL = FRAME_HEADER + 6 };
+enum { KEY = -8, LEASE_KEY = -1, CODE_MAX = 128 };
+enum label { TAKE, PROTOCOL, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
 
 struct ebpf_gate {
     struct gate gate;
-    int map, links[PACKET_DIRECTIONS];
+    int map, links[PACKET_DIRECTIONS], detour;
     uint64_t known[PACKET_CABLES_MAX];
     size_t known_count;
 };
@@ -104,21 +110,65 @@ static void look_up(struct program *to, enum label missing)
     put(to, BPF_JMP | BPF_JEQ | BPF_K, R0, 0, (int)missing, 0);
 }
 
-static void take_unless_known(struct program *to, int offset)
+/* Bytes of the frame, from the offset in R2, become the key. */
+static void read_key(struct program *to, int size)
 {
     put(to, BPF_ST | BPF_MEM | BPF_DW, STACK, 0, KEY, 0);
     copy(to, R1, FRAME, 0);
-    set(to, R2, offset);
     copy(to, R3, STACK, KEY);
-    set(to, R4, FRAME_MAC);
+    set(to, R4, size);
     call(to, BPF_FUNC_skb_load_bytes);
+}
+
+static void take_unless_known(struct program *to, int offset)
+{
+    set(to, R2, offset);
+    read_key(to, FRAME_MAC);
     look_up(to, TAKE);
+}
+
+static void redirect(struct program *to, int index, int flags)
+{
+    set(to, R1, index);
+    set(to, R2, flags);
+    call(to, BPF_FUNC_redirect);
+    put(to, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
+}
+
+static void read_mark(struct program *to)
+{
+    copy(to, FRAME, R1, 0);
+    put(to, BPF_LDX | BPF_MEM | BPF_W, MARK, FRAME, offsetof(struct __sk_buff, mark), 0);
+}
+
+static void write_detour(struct program *to)
+{
+    put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, gso_size), 0);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, SHOW, 0);
+    put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, protocol), 0);
+    set(to, R2, IPV4_PROTOCOL);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, PROTOCOL, htons(ETH_P_IP));
+    set(to, R2, IPV6_PROTOCOL);
+    place(to, PROTOCOL);
+    read_key(to, 1);
+    put(to, BPF_LDX | BPF_MEM | BPF_B, R1, STACK, KEY, 0);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, SHOW, IPPROTO_TCP);
+    redirect(to, GATE_LOOPBACK, 0);
+}
+
+static void write_way_back(struct program *to)
+{
+    read_mark(to);
+    if_marked(to, PACKET_OUT, GATE_TAKEN, SHOW);
+    if_marked(to, PACKET_IN, GATE_TAKEN, SHOW);
+    end_with(to, VERDICT_NEXT);
+    place(to, SHOW);
+    redirect(to, to->index, BPF_F_INGRESS);
 }
 
 static void write_beginning(struct program *to, enum packet_direction direction)
 {
-    copy(to, FRAME, R1, 0);
-    put(to, BPF_LDX | BPF_MEM | BPF_W, MARK, FRAME, offsetof(struct __sk_buff, mark), 0);
+    read_mark(to);
     if_marked(to, direction, GATE_PASSED, UNMARK);
     if (direction == PACKET_OUT)
         if_marked(to, PACKET_IN, GATE_PASSED, SHOW);
@@ -146,11 +196,9 @@ static void write_ends(struct program *to, enum packet_direction direction)
 {
     place(to, TAKE);
     set_mark(to, gate_mark(to->index, direction, GATE_TAKEN));
+    write_detour(to);
     place(to, SHOW);
-    put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, ifindex), 0);
-    set(to, R2, BPF_F_INGRESS);
-    call(to, BPF_FUNC_redirect);
-    put(to, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
+    redirect(to, to->index, BPF_F_INGRESS);
     place(to, UNMARK);
     set_mark(to, 0);
     place(to, GO_ON);
@@ -211,7 +259,7 @@ static int store(int map, uint64_t key, const uint64_t *value)
 }
 
 /* To the device of the namespace that we are in. Returns the link. */
-static int attach(struct program *program, enum packet_direction direction)
+static int attach(struct program *program, int index, enum packet_direction direction)
 {
     union bpf_attr attributes;
     int loaded = load(program);
@@ -219,7 +267,7 @@ static int attach(struct program *program, enum packet_direction direction)
         return loaded;
     memset(&attributes, 0, sizeof(attributes));
     attributes.link_create.prog_fd = (uint32_t)loaded;
-    attributes.link_create.target_ifindex = (uint32_t)program->index;
+    attributes.link_create.target_ifindex = (uint32_t)index;
     attributes.link_create.attach_type = direction == PACKET_OUT ? ATTACH_EGRESS : ATTACH_INGRESS;
     attributes.link_create.flags = ATTACH_FIRST;
     int link = ask(BPF_LINK_CREATE, &attributes);
@@ -229,18 +277,21 @@ static int attach(struct program *program, enum packet_direction direction)
 
 /* --- the way --- */
 
-static int attach_both(void *context)
+static int attach_all(void *context)
 {
     struct ebpf_gate *gate = context;
     for (enum packet_direction direction = 0; direction < PACKET_DIRECTIONS; direction++) {
         struct program program = {.map = gate->map, .index = gate->gate.places[direction].sent_by};
         write_beginning(&program, direction);
         write_ends(&program, direction);
-        gate->links[direction] = attach(&program, direction);
+        gate->links[direction] = attach(&program, program.index, direction);
         if (gate->links[direction] < 0)
             return gate->links[direction];
     }
-    return 0;
+    struct program back = {.index = gate->gate.places[PACKET_IN].shown_on};
+    write_way_back(&back);
+    gate->detour = attach(&back, GATE_LOOPBACK, PACKET_IN);
+    return gate->detour < 0 ? gate->detour : 0;
 }
 
 static void destroy(struct gate *base)
@@ -248,6 +299,7 @@ static void destroy(struct gate *base)
     struct ebpf_gate *gate = (struct ebpf_gate *)base;
     space_close_fd(&gate->links[PACKET_OUT]);
     space_close_fd(&gate->links[PACKET_IN]);
+    space_close_fd(&gate->detour);
     space_close_fd(&gate->map);
     free(gate);
 }
@@ -258,11 +310,13 @@ static int create(const struct gate_request *request, struct gate **out, struct 
                                      request->device->index};
     uint64_t lease_ns = request->at_once ? monotonic_now_ns() + GATE_LEASE_NS : 0;
     struct ebpf_gate *gate = memory_allocate(sizeof(*gate));
-    *gate = (struct ebpf_gate){
-        .gate = {&gate_by_ebpf, {place, place}}, .map = create_map(), .links = {-1, -1}};
+    *gate = (struct ebpf_gate){.gate = {&gate_by_ebpf, {place, place}},
+                               .map = create_map(),
+                               .links = {-1, -1},
+                               .detour = -1};
     int result = gate->map < 0 ? gate->map : store(gate->map, (uint64_t)LEASE_KEY, &lease_ns);
     if (result == 0)
-        result = space_run(request->space, attach_both, gate);
+        result = space_run(request->space, attach_all, gate);
     if (result) {
         destroy(&gate->gate);
         return error_set(error, result, "no eBPF program on %s: %s (severctl doctor)",
@@ -285,7 +339,7 @@ static void tell(struct gate *base, const struct packet_cables *cables)
     struct ebpf_gate *gate = (struct ebpf_gate *)base;
     uint64_t known[PACKET_CABLES_MAX] = {0}, nothing = 0;
     for (size_t i = 0; i < cables->count; i++)
-        memcpy(&known[i], cables->list[i].mac, FRAME_MAC);
+        memcpy(&known[i], gate_known_mac(cables, i), FRAME_MAC);
     for (size_t i = 0; i < gate->known_count; i++)
         if (!contains(known, cables->count, gate->known[i]))
             store(gate->map, gate->known[i], NULL);
@@ -299,10 +353,10 @@ static void tell(struct gate *base, const struct packet_cables *cables)
 /* A kernel that has tcx finds that there is no device 0. */
 static int probe(void)
 {
-    struct program program = {.index = 0};
+    struct program program = {0};
     end_with(&program, VERDICT_NEXT);
-    int result = attach(&program, PACKET_IN);
+    int result = attach(&program, 0, PACKET_IN);
     return result == -ENODEV ? 0 : result == -EINVAL ? -EOPNOTSUPP : result;
 }
 
-const struct gate_way gate_by_ebpf = {"ebpf", probe, create, tell, destroy};
+const struct gate_way gate_by_ebpf = {"ebpf", probe, create, tell, NULL, destroy};

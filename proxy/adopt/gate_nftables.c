@@ -23,7 +23,7 @@
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 
-enum { HOOK_INGRESS, HOOK_EGRESS, LOOPBACK = 1, PRIORITY = -500 };
+enum { HOOK_INGRESS, HOOK_EGRESS, PRIORITY = -500 };
 
 struct table {
     int fd; /* its owner */
@@ -76,7 +76,7 @@ static int write_table(struct table *table, const char *device, int index,
     nft_load_device(&nft);
     nft_if_in(&nft, "lease");
     nft_set_mark(&nft, taken);
-    nft_forward(&nft, LOOPBACK);
+    nft_forward(&nft, GATE_LOOPBACK);
     nft_add_chain(&nft, "shown", HOOK_INGRESS, "lo", PRIORITY);
     nft_add_rule(&nft, "shown");
     nft_if_mark(&nft, taken, 0);
@@ -141,11 +141,11 @@ static int create(const struct gate_request *request, struct gate **out, struct 
                          "the other end of %s is in a namespace that severd can't see",
                          device->name);
     struct nftables_gate *gate = memory_allocate(sizeof(*gate));
-    *gate =
-        (struct nftables_gate){.gate = {&gate_by_nftables,
-                                        {[PACKET_OUT] = {request->space, LOOPBACK, device->index},
-                                         [PACKET_IN] = {other, LOOPBACK, device->peer_index}}},
-                               .tables = {{.fd = -1}, {.fd = -1}}};
+    *gate = (struct nftables_gate){
+        .gate = {&gate_by_nftables,
+                 {[PACKET_OUT] = {request->space, GATE_LOOPBACK, device->index},
+                  [PACKET_IN] = {other, GATE_LOOPBACK, device->peer_index}}},
+        .tables = {{.fd = -1}, {.fd = -1}}};
     int result = open_tables(gate, device->name, error);
     if (result)
         destroy(&gate->gate);
@@ -160,20 +160,28 @@ static void tell(struct gate *base, const struct packet_cables *cables)
     struct nft nft = {.table = table->name};
     nft_refill_set(&nft, "known");
     for (size_t i = 0; i < cables->count; i++)
-        nft_element(&nft, cables->list[i].mac, FRAME_MAC);
+        nft_element(&nft, gate_known_mac(cables, i), FRAME_MAC);
     int result = nft_commit(&nft, table->fd);
     if (result)
         log_warn("the addresses in nftables' table %s: %s", table->name, strerror(-result));
 }
 
+static bool is_orphan(const struct gate_request *request)
+{
+    int other = other_end_open(request->route, request->device->peer_space, request->pid);
+    bool missing = other < 0;
+    space_close_fd(&other);
+    return missing;
+}
+
 static int probe(void)
 {
     struct table table = {.fd = -1};
-    struct gate_place place = {space_create(), LOOPBACK, LOOPBACK};
+    struct gate_place place = {space_create(), GATE_LOOPBACK, GATE_LOOPBACK};
     int result = place.space < 0 ? place.space : open_table(&table, &place, PACKET_OUT);
     space_close_fd(&table.fd);
     space_close_fd(&place.space);
     return result;
 }
 
-const struct gate_way gate_by_nftables = {"nftables", probe, create, tell, destroy};
+const struct gate_way gate_by_nftables = {"nftables", probe, create, tell, is_orphan, destroy};

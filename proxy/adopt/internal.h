@@ -119,6 +119,7 @@ int adoption_rewire(struct adoption *adoption, bool members_changed, struct erro
 /* Takes the member, or all for NULL, out of the ruleset, and stops it. */
 int adoption_dismiss(struct adoption *adoption, const struct adopted *one, struct error *error);
 void adoption_renew(struct adoption *adoption);
+void adoption_count_lapses(struct adoption *adoption);
 
 /* request.c */
 

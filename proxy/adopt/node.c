@@ -134,6 +134,7 @@ static bool await_change(struct watch *watch, int wait_ms)
     struct pollfd fds[] = {{.fd = watch->node->stop, .events = POLLIN},
                            {.fd = watch->changes, .events = POLLIN},
                            {.fd = watch->follow.process, .events = POLLIN},
+                           {.fd = watch->follow.mounts, .events = POLLPRI},
                            {.fd = watch->follow.call.fd, .events = POLLIN}};
     poll(fds, sizeof(fds) / sizeof(fds[0]), wait_ms);
     while (fds[1].revents &&

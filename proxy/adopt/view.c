@@ -82,6 +82,7 @@ json_t *adoption_describe(struct adoption *adoption)
 {
     const char *way = adoption_way(adoption)->name;
     json_t *nodes = json_array();
+    adoption_count_lapses(adoption);
     pthread_mutex_lock(&adoption->lock);
     for (size_t i = 0; i < adoption->count; i++)
         if (adoption->nodes[i]->member)

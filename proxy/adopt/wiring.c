@@ -58,8 +58,9 @@ static void add_cable(struct packet_cables *cables, const struct adopted_device 
     memcpy(spec->ports, device->cable.ports, sizeof(spec->ports));
     memcpy(spec->mac, survey->mac, sizeof(spec->mac));
     memcpy(spec->subnets, survey->addresses, sizeof(spec->subnets));
-    packet_cables_add_owner(
-        cables, &(struct packet_owner){packet_key_of(spec->mac, FRAME_MAC), slot, spec});
+    if (strcmp(survey->kind, "ipvlan") != 0) /* its Ethernet address is the host's */
+        packet_cables_add_owner(
+            cables, &(struct packet_owner){packet_key_of(spec->mac, FRAME_MAC), slot, spec});
     for (size_t i = 0; i < spec->subnet_count; i++)
         packet_cables_add_owner(cables,
                                 &(struct packet_owner){spec->subnets[i].address, slot, spec});
@@ -108,19 +109,29 @@ struct packet_cables *adoption_cables(struct adoption *adoption, const struct fa
 
 /* --- leases --- */
 
-void adoption_renew(struct adoption *adoption)
+static void look_at_leases(struct adoption *adoption, bool (*has_held)(struct cable *cable))
 {
     struct adopted_device *device;
     const char *lapsed = NULL;
     pthread_mutex_lock(&adoption->lock);
     EACH_DEVICE(adoption, device)
     {
-        if (device->wired && !cable_renew(&device->cable))
+        if (device->wired && !has_held(&device->cable))
             lapsed = lapsed ? "several nodes" : device->node->target.node;
     }
     if (lapsed)
         adoption_lapse(adoption, lapsed, "severd has stood still, or a device was down");
     pthread_mutex_unlock(&adoption->lock);
+}
+
+void adoption_renew(struct adoption *adoption)
+{
+    look_at_leases(adoption, cable_renew);
+}
+
+void adoption_count_lapses(struct adoption *adoption)
+{
+    look_at_leases(adoption, cable_check_lease);
 }
 
 static void unwire(struct adopted_device *device)

@@ -37,6 +37,13 @@ static bool judge(const struct packet_tap *tap, const struct packet_frame *frame
     if (neighbour_is_resolution(frame->bytes, frame->length) ||
         (out && frame_is_group(frame->bytes)))
         return false;
+    /* A bridge sends to all what it knows no port for. */
+    bool astray = !out && !frame_is_group(frame->bytes) &&
+                  memcmp(frame->bytes, tap->spec->mac, FRAME_MAC) != 0;
+    const struct packet_cable_spec *meant =
+        astray ? packet_cables_by_mac(plane->cables, frame->bytes) : NULL;
+    if (meant && meant->node != tap->spec->node)
+        return false;
     struct packet_owner far = packet_cables_far_end(plane->cables, tap->spec, tap->direction,
                                                     frame->bytes, frame->length);
     uint16_t near = tap->spec->node;
@@ -45,6 +52,7 @@ static bool judge(const struct packet_tap *tap, const struct packet_frame *frame
         return false;
     struct packet_view view = packet_view_of(frame);
     view.tap = tap;
+    view.searching = astray;
     if (out && far.cable)
         packet_drop(plane, near, far.node, &view, FAULT_CAUSE_CUT);
     else

@@ -60,10 +60,12 @@ struct packet_cables {
 
 /* size: 4, 16 or FRAME_MAC. */
 struct packet_key packet_key_of(const void *address, size_t size);
-/* An address stays with its first owner. */
+/* An IP address stays with its first owner. An Ethernet address that two nodes have is nobody's. */
 void packet_cables_add_owner(struct packet_cables *cables, const struct packet_owner *owner);
 void packet_cables_free(struct packet_cables *cables); /* allocated itself; NULL is fine */
 
+const struct packet_cable_spec *packet_cables_by_mac(const struct packet_cables *cables,
+                                                     const unsigned char *mac); /* or NULL */
 /* Who has this IP address, as seen from the cable. */
 struct packet_owner packet_cables_owner(const struct packet_cables *cables,
                                         const struct packet_cable_spec *cable,

@@ -5,11 +5,12 @@
 #include "proxy/base/text.h"
 #include "proxy/packet/cable.h"
 
+enum { ETHERNET = 0xff };                   /* a key's first byte */
 enum { IPV4_SOURCE = 12, IPV6_SOURCE = 8 }; /* the destination follows it */
 
 struct packet_key packet_key_of(const void *address, size_t size)
 {
-    struct packet_key key = {{[0] = size == FRAME_MAC ? 0xff : 0, [10] = 0xff, [11] = 0xff}};
+    struct packet_key key = {{[0] = size == FRAME_MAC ? ETHERNET : 0, [10] = 0xff, [11] = 0xff}};
     memcpy(key.bytes + sizeof(key.bytes) - size, address, size);
     return key;
 }
@@ -32,8 +33,11 @@ static bool search(const struct packet_cables *cables, const struct packet_key *
 void packet_cables_add_owner(struct packet_cables *cables, const struct packet_owner *owner)
 {
     size_t at;
-    if (search(cables, &owner->key, &at))
+    if (search(cables, &owner->key, &at)) {
+        if (owner->key.bytes[0] == ETHERNET && cables->owners[at].node != owner->node)
+            cables->owners[at].cable = NULL;
         return;
+    }
     cables->owners = memory_resize(cables->owners, cables->owner_count + 1, sizeof(*owner));
     memmove(&cables->owners[at + 1], &cables->owners[at],
             (cables->owner_count++ - at) * sizeof(*owner));
@@ -45,6 +49,14 @@ void packet_cables_free(struct packet_cables *cables)
     if (cables)
         free(cables->owners);
     free(cables);
+}
+
+const struct packet_cable_spec *packet_cables_by_mac(const struct packet_cables *cables,
+                                                     const unsigned char *mac)
+{
+    size_t at;
+    struct packet_key key = packet_key_of(mac, FRAME_MAC);
+    return search(cables, &key, &at) ? cables->owners[at].cable : NULL;
 }
 
 static bool is_within(const struct packet_subnet *subnet, const struct packet_key *key)
@@ -59,7 +71,7 @@ struct packet_owner packet_cables_owner(const struct packet_cables *cables,
                                         const struct packet_key *key)
 {
     size_t at;
-    if (search(cables, key, &at))
+    if (key->bytes[0] != ETHERNET && search(cables, key, &at))
         return cables->owners[at];
     for (size_t i = 0; i < cable->subnet_count; i++)
         if (is_within(&cable->subnets[i], key))
@@ -72,17 +84,17 @@ struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
                                           enum packet_direction direction,
                                           const unsigned char *bytes, uint32_t length)
 {
-    size_t at;
     struct frame frame;
     bool out = direction == PACKET_OUT;
-    struct packet_key key = packet_key_of(out ? bytes : frame_source(bytes), FRAME_MAC);
-    if (search(cables, &key, &at))
-        return cables->owners[at];
+    const struct packet_cable_spec *far =
+        packet_cables_by_mac(cables, out ? bytes : frame_source(bytes));
+    if (far)
+        return (struct packet_owner){.node = far->node, .cable = far};
     frame_parse(bytes, length, &frame);
     if (!frame_is_ip(&frame))
         return (struct packet_owner){.node = cables->beyond[BEYOND_PEERS]};
     size_t size = frame.kind == FRAME_IPV4 ? 4 : 16;
     size_t source = frame.network + (frame.kind == FRAME_IPV4 ? IPV4_SOURCE : IPV6_SOURCE);
-    key = packet_key_of(bytes + source + (out ? size : 0), size);
+    struct packet_key key = packet_key_of(bytes + source + (out ? size : 0), size);
     return packet_cables_owner(cables, cable, &key);
 }
