@@ -215,6 +215,15 @@ static void try_table(json_t *json, struct error *error)
     free(table.values);
 }
 
+static void try_targets(json_t *json)
+{
+    json_t *targets = NULL;
+    bool read = fuzz_is_read(wire_decode_targets(json, &targets, &fuzz_error));
+    require(read == (json_array_size(targets) > 0));
+    for (size_t i = 0; i < json_array_size(targets); i++)
+        require(json_is_string(json_array_get(targets, i)));
+}
+
 static void (*const tries[])(json_t *json, struct error *error) = {
     try_node,        try_route,     try_route_patch, try_fault,
     try_fault_patch, try_partition, try_clock,       try_table};
@@ -231,6 +240,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     if (json) {
         error = (struct error){0};
         tries[bytes[0] % (sizeof(tries) / sizeof(tries[0]))](json, &error);
+        try_targets(json);
     } else {
         require_reason(error.code, &error);
     }

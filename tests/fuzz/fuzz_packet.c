@@ -9,6 +9,7 @@
 #include "proxy/base/internet_checksum.h"
 #include "proxy/packet/answer.h"
 #include "proxy/packet/bytes.h"
+#include "proxy/packet/cable.h"
 #include "proxy/packet/checksum.h"
 #include "proxy/packet/neighbour.h"
 #include "proxy/packet/segment.h"
@@ -154,6 +155,26 @@ static void check_answers(const unsigned char *input, uint32_t length)
     require(answer_reject(answer, &frame, second) == 0);
 }
 
+/* A cable in 10.64.0.0/10, and one other node: who has sent the frame. */
+static void check_far_end(const unsigned char *input, uint32_t length)
+{
+    enum { SENDER = 1, HOST, PEERS, WORLD };
+    static struct packet_owner sender;
+    static struct packet_cables cables = {
+        .beyond = {HOST, PEERS, WORLD}, .owners = &sender, .owner_count = 1};
+    const struct packet_cable_spec cable = {
+        .subnets = {{packet_key_of((uint8_t[]){10, 64, 0, 0}, 4), 96 + 10}}, .subnet_count = 1};
+    sender =
+        (struct packet_owner){packet_key_of(frame_source(input), FRAME_MAC), SENDER, cables.list};
+    require(packet_cables_far_end(&cables, &cable, PACKET_IN, input, length).node == SENDER);
+    sender.key.bytes[15] ^= 0x80;
+    for (enum packet_direction direction = 0; direction < PACKET_DIRECTIONS; direction++) {
+        struct packet_owner far = packet_cables_far_end(&cables, &cable, direction, input, length);
+        require(far.cable ? far.node == SENDER : far.node == PEERS || far.node == WORLD);
+    }
+    require(!neighbour_is_resolution(input, length) || neighbour_is_concerned(input, length));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
     struct virtio_net_hdr header;
@@ -166,6 +187,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     check_complete(header, frame, length);
     check_segments(&header, frame, length);
     check_answers(frame, length);
+    if (length >= FRAME_HEADER)
+        check_far_end(frame, length);
     free(frame);
     return 0;
 }

@@ -230,6 +230,37 @@ static void what_the_kernel_refuses_is_named(void **state)
     assert_memory_equal(applied_describe_cut(&ruleset, &mechanisms, text), "filter: ", 8);
 }
 
+static enum applied_place is_adopted(const void *context, const char *node)
+{
+    return node[0] == 'A'   ? APPLIED_ADOPTED
+           : node[0] == 'B' ? APPLIED_BEYOND
+                            : is_in_lab(context, node);
+}
+
+static void one_end_must_be_adopted(void **state)
+{
+    (void)state;
+    static const struct applied_lab some = {is_adopted, NULL};
+    static const struct ruleset_node nodes[] = {{.name = "A1"}, {.name = "A2"}, {.name = "B1"},
+                                                {.name = "B2"}, {.name = "L1"}, {.name = "L2"}};
+    static const char nothing[] = "nothing: no route carries this link, and it is not in the lab";
+    for (size_t i = 0; i < sizeof(nodes) / sizeof(nodes[0]); i++)
+        ruleset_add_node(&ruleset, &nodes[i]);
+    lab = &some;
+    expect(A(RULESET_LATENCY), "A1->A2", "adopted nodes");
+    expect(A(RULESET_LOSS), "A1->B1", "adopted nodes");
+    expect(A(RULESET_DUPLICATE), "B1->*", "adopted nodes");
+    expect(A(RULESET_LATENCY), "B1->B2", nothing);
+    expect(A(RULESET_LATENCY), "A1<->L1", nothing);
+    expect(A(RULESET_SLICER), "A1->A2", "nothing: it is for streams");
+    expect(A(RULESET_LATENCY), "*->*", "the lab and adopted nodes");
+    expect((struct ruleset_fault){.type = RULESET_LATENCY, .spared_ppb = 1}, "A1->A2",
+           "adopted nodes; a link is one connection");
+    add_route("t", RULESET_TCP, "A1", "A2");
+    expect(A(RULESET_LATENCY), "A1->A2", "all routes and adopted nodes");
+    expect(A(RULESET_DUPLICATE), "A1->A2", "adopted nodes only: a stream would be corrupted by it");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -243,6 +274,7 @@ int main(void)
         TEST(a_match_leaves_streams_alone),
         TEST(what_acts_otherwise_is_noted),
         TEST(in_a_lab),
+        TEST(one_end_must_be_adopted),
     };
     return cmocka_run_group_tests_name("proxy/daemon/applied", tests, NULL, NULL);
 }

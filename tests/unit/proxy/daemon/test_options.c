@@ -220,11 +220,30 @@ static void bad_usage_names_its_place(void **state)
     }
 }
 
+static void there_are_two_ways_to_adopt(void **state)
+{
+    (void)state;
+    struct options options;
+    struct error error = {0};
+    char none[] = "", ebpf[] = "--adopt-by ebpf", nftables[] = "--adopt-by=nftables";
+    char other[] = "--adopt-by tc";
+    assert_int_equal(parse(ebpf, &options, NULL), 0);
+    assert_string_equal(options.adopt_by, "ebpf");
+    assert_int_equal(parse(nftables, &options, NULL), 0);
+    assert_string_equal(options.adopt_by, "nftables");
+    assert_int_equal(parse(none, &options, NULL), 0);
+    assert_null(options.adopt_by);
+    assert_int_equal(parse(other, &options, &error), -EINVAL);
+    assert_string_equal(error.place, "--adopt-by");
+    assert_string_equal(error.message, "write ebpf or nftables");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults),
         cmocka_unit_test(every_option),
+        cmocka_unit_test(there_are_two_ways_to_adopt),
         cmocka_unit_test(toxiproxy_options),
         cmocka_unit_test(log_levels_of_the_environment),
         cmocka_unit_test(the_name_of_the_other_server),

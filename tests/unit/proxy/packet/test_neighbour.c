@@ -243,6 +243,35 @@ static void link_local_addresses(void **state)
     assert_memory_equal(address, expected, 16);
 }
 
+static bool resolves(void)
+{
+    return neighbour_is_resolution(packet.bytes, packet.length);
+}
+
+static void questions_and_answers_resolve_but_announcements_do_not(void **state)
+{
+    (void)state;
+    for (uint16_t operation = ARPOP_REQUEST; operation <= ARPOP_REPLY; operation++) {
+        make_arp(operation, "10.77.0.1", "10.77.0.2");
+        assert_true(resolves());
+        packet.length--;
+        assert_false(resolves());
+        make_arp(operation, "10.77.0.1", "10.77.0.1");
+        assert_false(resolves());
+    }
+    make_solicitation("fd77::1", "fd77::2")->ip6_nxt = IPPROTO_UDP;
+    assert_false(resolves());
+    make_solicitation("fd77::1", "fd77::2");
+    assert_true(resolves());
+    assert_false(neighbour_is_resolution(packet.bytes, packet.transport));
+    packet.bytes[packet.transport] = ND_NEIGHBOR_ADVERT;
+    assert_false(resolves());
+    memcpy(packet.bytes, mac_two, 6);
+    assert_true(resolves());
+    packet.bytes[packet.transport] = ICMP6_ECHO_REQUEST;
+    assert_false(resolves());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +281,7 @@ int main(void)
         cmocka_unit_test(other_discovery_is_left_alone),
         cmocka_unit_test(tagged_questions_are_left_alone),
         cmocka_unit_test(claims_are_read),
+        cmocka_unit_test(questions_and_answers_resolve_but_announcements_do_not),
         cmocka_unit_test(link_local_addresses),
     };
     return cmocka_run_group_tests_name("proxy/packet/neighbour", tests, NULL, NULL);

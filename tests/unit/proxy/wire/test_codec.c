@@ -507,6 +507,29 @@ static void bad_partitions(void **state)
     }
 }
 
+static void targets_are_a_list_of_texts(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *json, *place;
+    } cases[] = {
+        {"{\"targets\":[\"web\",\"n1=4711\"]}", ""},
+        {"{}", "targets"},
+        {"{\"targets\":[]}", "targets"},
+        {"{\"targets\":\"web\"}", "targets"},
+        {"{\"targets\":[\"web\",4711]}", "targets"},
+        {"{\"targets\":[\"web\"],\"way\":\"ebpf\"}", "way"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct error error = {0};
+        json_t *json = json_loads(cases[i].json, 0, NULL), *targets = NULL;
+        assert_int_equal(wire_decode_targets(json, &targets, &error), i ? -EINVAL : 0);
+        assert_string_equal(error.place, cases[i].place);
+        assert_ptr_equal(targets, i ? NULL : json_object_get(json, "targets"));
+        json_decref(json);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -520,6 +543,7 @@ int main(void)
         cmocka_unit_test(partitions_come_in_three_forms),
         cmocka_unit_test(a_partition_is_printed_as_it_is_encoded),
         cmocka_unit_test(bad_partitions),
+        cmocka_unit_test(targets_are_a_list_of_texts),
     };
     return cmocka_run_group_tests_name("proxy/wire/codec", tests, NULL, NULL);
 }
