@@ -160,8 +160,10 @@ static void check_far_end(const unsigned char *input, uint32_t length)
 {
     enum { SENDER = 1, HOST, PEERS, WORLD };
     static struct packet_owner sender;
-    static struct packet_cables cables = {
-        .beyond = {HOST, PEERS, WORLD}, .owners = &sender, .owner_count = 1};
+    static struct packet_cables cables = {.beyond = {HOST, PEERS, WORLD},
+                                          .list = {{.node = SENDER}},
+                                          .owners = &sender,
+                                          .owner_count = 1};
     const struct packet_cable_spec cable = {
         .subnets = {{packet_key_of((uint8_t[]){10, 64, 0, 0}, 4), 96 + 10}}, .subnet_count = 1};
     sender =

@@ -19,8 +19,9 @@ static struct packet_key key_of(const char *text)
 
 static void own(struct packet_key key, uint16_t node)
 {
+    cables->list[node].node = node;
     packet_cables_add_owner(
-        cables, &(struct packet_owner){key, node, node == HOST ? NULL : &cables->list[1]});
+        cables, &(struct packet_owner){key, node, node == HOST ? NULL : &cables->list[node]});
 }
 
 static int set_up(void **state)
@@ -110,7 +111,7 @@ static void behind_a_router_the_ip_address_tells(void **state)
         assert_int_equal(far_end(PACKET_IN).node, HOST);
         assert_null(far_end(PACKET_IN).cable);
         assert_int_equal(far_end(PACKET_OUT).node, 2);
-        assert_ptr_equal(far_end(PACKET_OUT).cable, &cables->list[1]);
+        assert_ptr_equal(far_end(PACKET_OUT).cable, &cables->list[2]);
     }
 }
 
@@ -127,13 +128,24 @@ static void a_neighbour_is_known_whatever_it_sends(void **state)
     assert_int_equal(far_end(PACKET_OUT).node, PEERS);
 }
 
+static void a_shared_ethernet_address_tells_nothing(void **state)
+{
+    (void)state;
+    make_datagram(4, false);
+    own(key_of("10.77.0.2"), 2);
+    for (uint16_t node = 1; node <= 3; node++) {
+        own(packet_key_of(packet.bytes, FRAME_MAC), node);
+        assert_int_equal(far_end(PACKET_OUT).node, node == 1 ? 1 : 2);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(peers_end_where_the_subnet_does),        TEST(an_address_stays_with_its_first_owner),
         TEST(an_ethernet_address_is_no_ip_address),   TEST(behind_a_router_the_ip_address_tells),
-        TEST(a_neighbour_is_known_whatever_it_sends),
+        TEST(a_neighbour_is_known_whatever_it_sends), TEST(a_shared_ethernet_address_tells_nothing),
     };
     return cmocka_run_group_tests_name("proxy/packet/owners", tests, NULL, NULL);
 }
