@@ -23,10 +23,16 @@ static int open_socket(const struct gate_place *place)
     return space_socket(place->space, AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0);
 }
 
+/* At whose place frames of this direction are sent. */
+static enum packet_direction sent_at(const struct gate *gate, enum packet_direction direction)
+{
+    return gate->flagged == (direction == PACKET_OUT) ? PACKET_IN : PACKET_OUT;
+}
+
 static int open_sender(struct cable *cable, enum packet_direction direction)
 {
-    const struct gate_place *place = &cable->gate->places[direction];
-    const struct sockaddr_ll address = {.sll_family = AF_PACKET, .sll_ifindex = place->sent_by};
+    const struct gate_place *place = &cable->gate->places[sent_at(cable->gate, direction)];
+    const struct sockaddr_ll address = {.sll_family = AF_PACKET, .sll_ifindex = place->taken_at};
     int fd = cable->senders[direction] = open_socket(place);
     if (fd < 0)
         return fd;
@@ -37,7 +43,7 @@ static int open_sender(struct cable *cable, enum packet_direction direction)
     int result = set_number(fd, SOL_PACKET, PACKET_VNET_HDR, 1);
     return result ? result
                   : set_number(fd, SOL_SOCKET, SO_MARK,
-                               gate_mark(place->sent_by, direction, GATE_PASSED));
+                               gate_mark(place->taken_at, direction, GATE_PASSED));
 }
 
 static int no_socket(int result, struct error *error)
@@ -66,7 +72,10 @@ static int add_port(struct cable *cable, enum packet_direction direction)
     int result = fds[0] < 0 ? fds[0] : fds[1];
     if (result >= 0)
         result = packet_sockets_prepare(
-            fds, place->shown_on, gate_mark(place->sent_by, direction, GATE_TAKEN), RING_BYTES);
+            fds, place->shown_on, gate_mark(place->taken_at, direction, GATE_TAKEN), RING_BYTES);
+    if (result == 0) /* no lease waits in a queue */
+        result = set_number(fds[PACKET_RING_LARGE], SOL_PACKET, PACKET_QDISC_BYPASS,
+                            cable->gate->flagged);
     if (result == 0)
         result = packet_port_create(fds, RING_BYTES, &cable->ports[direction], NULL);
     if (result) {
@@ -74,7 +83,7 @@ static int add_port(struct cable *cable, enum packet_direction direction)
         space_close_fd(&fds[1]);
         return result;
     }
-    packet_port_send_by(cable->ports[direction], cable->senders[direction]);
+    packet_port_send_by(cable->ports[direction], cable->senders[direction], cable->gate->flagged);
     return 0;
 }
 
@@ -96,16 +105,17 @@ void cable_close(struct cable *cable)
     }
 }
 
-/* An empty frame, which the gate drops: that it did is told as ENOBUFS. Not by the sender
- * once that is in use, for its buffer may be full. */
+/* An empty frame, which the gate drops: where that is before it is sent, it is told as ENOBUFS. Not
+ * by the sender once that is in use, for its buffer may be full. */
 static int signal_gate(const struct cable *cable, enum packet_direction direction,
                        enum gate_mark kind)
 {
-    const struct packet_port *port = cable->ports[direction];
+    const struct gate *gate = cable->gate;
+    const struct packet_port *port = cable->ports[sent_at(gate, direction)];
     int fd = port ? packet_port_fd(port, PACKET_RING_LARGE) : cable->senders[direction];
     struct sockaddr_ll to = {.sll_family = AF_PACKET,
-                             .sll_ifindex = cable->gate->places[direction].sent_by};
-    uint32_t mark = gate_mark(to.sll_ifindex, direction, kind);
+                             .sll_ifindex = gate->places[sent_at(gate, direction)].taken_at};
+    uint32_t mark = gate_mark(gate->places[direction].taken_at, direction, kind);
     unsigned char frame[sizeof(struct virtio_net_hdr) + ETH_ZLEN] = {0};
     union {
         struct cmsghdr header;
@@ -120,9 +130,10 @@ static int signal_gate(const struct cable *cable, enum packet_direction directio
                                    .msg_control = &control,
                                    .msg_controllen = sizeof(control)};
     memcpy(CMSG_DATA(&control.header), &mark, sizeof(mark));
+    gate_mark_as_address(mark, frame + sizeof(struct virtio_net_hdr) + FRAME_MAC);
     if (sendmsg(fd, &message, MSG_DONTWAIT) >= 0)
-        return -ENOLINK;
-    return errno == ENOBUFS ? 0 : -errno;
+        return gate->flagged ? 0 : -ENOLINK;
+    return errno == ENOBUFS && !gate->flagged ? 0 : -errno;
 }
 
 bool cable_check_lease(struct cable *cable)

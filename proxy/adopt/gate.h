@@ -10,6 +10,7 @@
 #ifndef SEVER_ADOPT_GATE_H
 #define SEVER_ADOPT_GATE_H
 
+#include <string.h>
 #include <sys/types.h>
 
 #include "proxy/adopt/survey.h"
@@ -20,11 +21,18 @@
 enum gate_mark { GATE_TAKEN, GATE_PASSED, GATE_RENEW, GATE_END };
 enum { GATE_LOOPBACK = 1, GATE_INDEX_BITS = 21, GATE_MEANING = 7 << GATE_INDEX_BITS };
 
-/* index: of the device by which these frames go on. */
+/* index: of the device at which these frames are taken. */
 static inline uint32_t gate_mark(int index, enum packet_direction direction, enum gate_mark kind)
 {
     uint32_t meaning = (uint32_t)kind * PACKET_DIRECTIONS + direction;
     return 0x5e000000 | meaning << GATE_INDEX_BITS | (uint32_t)index % (1 << GATE_INDEX_BITS);
+}
+
+/* The source address that says the same as a mark, where frames are flagged. */
+static inline void gate_mark_as_address(uint32_t mark, unsigned char mac[FRAME_MAC])
+{
+    mac[0] = mac[1] = PACKET_FLAG;
+    memcpy(mac + 2, &mark, sizeof(mark));
 }
 
 struct gate_request {
@@ -39,9 +47,12 @@ struct gate_request {
 struct gate {
     const struct gate_way *way;
     struct gate_place {
-        int space;             /* valid as long as the request's and the gate */
-        int shown_on, sent_by; /* devices there */
+        int space;              /* valid as long as the request's and the gate */
+        int shown_on, taken_at; /* devices there */
     } places[PACKET_DIRECTIONS];
+    /* Frames are taken where they arrive, so they are sent again from the opposite direction's
+     * place. No mark survives that way: they have PACKET_FLAG. */
+    bool flagged;
 };
 
 struct gate_way {

@@ -9,8 +9,8 @@
  *     renew, end    sets the lease, dropped
  *     any other     under a lease: taken, to the ingress
  *
- * A tunnel's super-packet can't be told to a packet socket, so what is large and not TCP makes a
- * detour through lo, for which the kernel cuts it up; a third program there sends it back.
+ * A packet socket can't be given a tunnel's super-packet, nor one above 64 KiB. These make a detour
+ * through lo, for which the kernel cuts them up; a third program there sends them back.
  *
  * One hash map has the end of the lease, and the known addresses. The programs are written out
  * here, so that building severd needs no compiler for eBPF. */
@@ -36,7 +36,7 @@ enum { VERDICT_NEXT = -1, VERDICT_DROP = 2 };
 enum { R0, R1, R2, R3, R4, FRAME = BPF_REG_6, MARK, LEASE, NOW, STACK };
 enum { IPV4_PROTOCOL = FRAME_HEADER + 9, IPV6_PROTOCOL = FRAME_HEADER + 6 };
 enum { KEY = -8, LEASE_KEY = -1, CODE_MAX = 128 };
-enum label { TAKE, PROTOCOL, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
+enum label { TAKE, PROTOCOL, DETOUR, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
 
 struct ebpf_gate {
     struct gate gate;
@@ -145,6 +145,8 @@ static void write_detour(struct program *to)
 {
     put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, gso_size), 0);
     put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, SHOW, 0);
+    put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, len), 0);
+    put(to, BPF_JMP | BPF_JGT | BPF_K, R1, 0, DETOUR, UINT16_MAX);
     put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, protocol), 0);
     set(to, R2, IPV4_PROTOCOL);
     put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, PROTOCOL, htons(ETH_P_IP));
@@ -153,6 +155,7 @@ static void write_detour(struct program *to)
     read_key(to, 1);
     put(to, BPF_LDX | BPF_MEM | BPF_B, R1, STACK, KEY, 0);
     put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, SHOW, IPPROTO_TCP);
+    place(to, DETOUR);
     redirect(to, GATE_LOOPBACK, 0);
 }
 
@@ -281,7 +284,7 @@ static int attach_all(void *context)
 {
     struct ebpf_gate *gate = context;
     for (enum packet_direction direction = 0; direction < PACKET_DIRECTIONS; direction++) {
-        struct program program = {.map = gate->map, .index = gate->gate.places[direction].sent_by};
+        struct program program = {.map = gate->map, .index = gate->gate.places[direction].taken_at};
         write_beginning(&program, direction);
         write_ends(&program, direction);
         gate->links[direction] = attach(&program, program.index, direction);
@@ -310,7 +313,7 @@ static int create(const struct gate_request *request, struct gate **out, struct 
                                      request->device->index};
     uint64_t lease_ns = request->at_once ? monotonic_now_ns() + GATE_LEASE_NS : 0;
     struct ebpf_gate *gate = memory_allocate(sizeof(*gate));
-    *gate = (struct ebpf_gate){.gate = {&gate_by_ebpf, {place, place}},
+    *gate = (struct ebpf_gate){.gate = {&gate_by_ebpf, {place, place}, false},
                                .map = create_map(),
                                .links = {-1, -1},
                                .detour = -1};

@@ -5,6 +5,10 @@
  * No device is added and no bridge is told anything, so the pair may as well be routed, or lead
  * straight to another node. Then each end has two tables, and the receiver's comes first.
  *
+ * Before Linux 5.19 nothing can be forwarded from where it is sent, so the tables are where each
+ * end receives, and frames are flagged (gate.h). That can't be the only form: the flag has to be
+ * taken off, and new kernels let nobody change a frame in a user namespace.
+ *
  * The lease is an element of a set that times out. Frames renew it, not transactions: each of those
  * makes everybody who is reading the host's firewall begin again. */
 #include <errno.h>
@@ -18,6 +22,7 @@
 #include "proxy/adopt/nft.h"
 #include "proxy/adopt/other_end.h"
 #include "proxy/adopt/space.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/log.h"
 
 #include <linux/netfilter.h>
@@ -27,21 +32,61 @@ enum { HOOK_INGRESS, HOOK_EGRESS, PRIORITY = -500 };
 
 struct table {
     int fd; /* its owner */
+    bool flagged;
     char name[2 * IF_NAMESIZE];
 };
 
 struct nftables_gate {
     struct gate gate;
     struct table tables[PACKET_DIRECTIONS];
+    int other; /* the namespace of the other end */
 };
 
-static void add_lease_rule(struct nft *nft, uint32_t mark, uint32_t operation)
+static bool has_to_flag(void)
 {
+    return !kernel_is_from(5, 19);
+}
+
+static void load_lease(struct nft *nft, const struct table *table)
+{
+    nft_load_meta(nft, table->flagged ? NFT_META_IIF : NFT_META_OIF);
+}
+
+static void add_lease_rule(struct nft *nft, const struct table *table, uint32_t mark,
+                           uint32_t operation)
+{
+    unsigned char source[FRAME_MAC];
+    gate_mark_as_address(mark, source);
     nft_add_rule(nft, "take");
-    nft_if_mark(nft, mark, 0);
-    nft_load_device(nft);
+    if (table->flagged) {
+        nft_load_frame(nft, FRAME_MAC, FRAME_MAC);
+        nft_if_equal(nft, source, sizeof(source));
+    } else {
+        nft_if_mark(nft, mark, 0);
+    }
+    load_lease(nft, table);
     nft_change_set(nft, "lease", operation);
     nft_verdict(nft, NF_DROP);
+}
+
+static void if_flagged(struct nft *nft)
+{
+    const unsigned char flag = PACKET_FLAG;
+    nft_load_frame(nft, FRAME_MAC, 1);
+    nft_keep_bits(nft, &flag, 1);
+    nft_if_equal(nft, &flag, 1);
+}
+
+/* Behind the chains of both tables that a device may have. */
+static void add_unflag_chain(struct nft *nft, const char *device)
+{
+    const unsigned char others = (unsigned char)~PACKET_FLAG;
+    nft_add_chain(nft, "unflag", HOOK_INGRESS, device, PRIORITY + 1);
+    nft_add_rule(nft, "unflag");
+    if_flagged(nft);
+    nft_load_frame(nft, FRAME_MAC, 1);
+    nft_keep_bits(nft, &others, 1);
+    nft_store_frame(nft, FRAME_MAC, 1);
 }
 
 static void add_known_rule(struct nft *nft)
@@ -64,16 +109,20 @@ static int write_table(struct table *table, const char *device, int index,
              direction == PACKET_OUT ? "out" : "in", index);
     nft_add_table(&nft);
     nft_add_set(&nft, "lease", sizeof(uint32_t), GATE_LEASE_NS / NS_PER_MS);
-    nft_add_chain(&nft, "take", HOOK_EGRESS, device, PRIORITY - (direction == PACKET_IN));
-    add_lease_rule(&nft, gate_mark(index, direction, GATE_RENEW), NFT_DYNSET_OP_UPDATE);
-    add_lease_rule(&nft, gate_mark(index, direction, GATE_END), NFT_DYNSET_OP_DELETE);
+    nft_add_chain(&nft, "take", table->flagged ? HOOK_INGRESS : HOOK_EGRESS, device,
+                  PRIORITY - (direction == PACKET_IN));
+    add_lease_rule(&nft, table, gate_mark(index, direction, GATE_RENEW), NFT_DYNSET_OP_UPDATE);
+    add_lease_rule(&nft, table, gate_mark(index, direction, GATE_END), NFT_DYNSET_OP_DELETE);
     nft_add_rule(&nft, "take");
-    nft_if_mark(&nft, taken, GATE_MEANING);
+    if (table->flagged)
+        if_flagged(&nft);
+    else
+        nft_if_mark(&nft, taken, GATE_MEANING);
     nft_verdict(&nft, NF_ACCEPT);
     if (direction == PACKET_OUT)
         add_known_rule(&nft);
     nft_add_rule(&nft, "take");
-    nft_load_device(&nft);
+    load_lease(&nft, table);
     nft_if_in(&nft, "lease");
     nft_set_mark(&nft, taken);
     nft_forward(&nft, GATE_LOOPBACK);
@@ -81,6 +130,8 @@ static int write_table(struct table *table, const char *device, int index,
     nft_add_rule(&nft, "shown");
     nft_if_mark(&nft, taken, 0);
     nft_verdict(&nft, NF_DROP);
+    if (table->flagged)
+        add_unflag_chain(&nft, device);
     return nft_commit(&nft, table->fd);
 }
 
@@ -93,13 +144,14 @@ static bool loopback_is_up(int fd)
 static int open_table(struct table *table, const struct gate_place *place,
                       enum packet_direction direction)
 {
-    struct ifreq device = {.ifr_ifindex = place->sent_by};
+    struct ifreq device = {.ifr_ifindex = place->taken_at};
+    table->flagged = has_to_flag();
     table->fd = space_netlink_fd(place->space, NETLINK_NETFILTER, 0);
     if (table->fd < 0)
         return table->fd;
     if (ioctl(table->fd, SIOCGIFNAME, &device))
         return -errno;
-    return write_table(table, device.ifr_name, place->sent_by, direction);
+    return write_table(table, device.ifr_name, place->taken_at, direction);
 }
 
 static void destroy(struct gate *base)
@@ -107,14 +159,15 @@ static void destroy(struct gate *base)
     struct nftables_gate *gate = (struct nftables_gate *)base;
     space_close_fd(&gate->tables[PACKET_OUT].fd);
     space_close_fd(&gate->tables[PACKET_IN].fd);
-    space_close_fd(&base->places[PACKET_IN].space);
+    space_close_fd(&gate->other);
     free(gate);
 }
 
 static int open_tables(struct nftables_gate *gate, const char *device, struct error *error)
 {
     for (enum packet_direction direction = 0; direction < PACKET_DIRECTIONS; direction++) {
-        const char *end = direction == PACKET_OUT ? "" : "the other end of ";
+        const char *end =
+            gate->gate.places[direction].space == gate->other ? "the other end of " : "";
         int result = open_table(&gate->tables[direction], &gate->gate.places[direction], direction);
         if (result)
             return error_set(error, result, "no nftables chain on %s%s: %s (severctl doctor)", end,
@@ -141,11 +194,13 @@ static int create(const struct gate_request *request, struct gate **out, struct 
                          "the other end of %s is in a namespace that severd can't see",
                          device->name);
     struct nftables_gate *gate = memory_allocate(sizeof(*gate));
+    const struct gate_place near = {request->space, GATE_LOOPBACK, device->index},
+                            far = {other, GATE_LOOPBACK, device->peer_index};
+    bool flagged = has_to_flag();
     *gate = (struct nftables_gate){
-        .gate = {&gate_by_nftables,
-                 {[PACKET_OUT] = {request->space, GATE_LOOPBACK, device->index},
-                  [PACKET_IN] = {other, GATE_LOOPBACK, device->peer_index}}},
-        .tables = {{.fd = -1}, {.fd = -1}}};
+        .gate = {&gate_by_nftables, {flagged ? far : near, flagged ? near : far}, flagged},
+        .tables = {{.fd = -1}, {.fd = -1}},
+        .other = other};
     int result = open_tables(gate, device->name, error);
     if (result)
         destroy(&gate->gate);

@@ -162,13 +162,23 @@ static void load_value(struct nft *nft, uint32_t value)
     close_expression(nft, load);
 }
 
-void nft_load_frame(struct nft *nft, uint32_t offset, uint32_t size)
+static void move_frame(struct nft *nft, uint32_t offset, uint32_t size, int register_type)
 {
-    struct expression load = open_expression(nft, "payload", NFTA_PAYLOAD_DREG, NFT_REG_1);
+    struct expression payload = open_expression(nft, "payload", register_type, NFT_REG_1);
     put_number(nft, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_LL_HEADER);
     put_number(nft, NFTA_PAYLOAD_OFFSET, offset);
     put_number(nft, NFTA_PAYLOAD_LEN, size);
-    close_expression(nft, load);
+    close_expression(nft, payload);
+}
+
+void nft_load_frame(struct nft *nft, uint32_t offset, uint32_t size)
+{
+    move_frame(nft, offset, size, NFTA_PAYLOAD_DREG);
+}
+
+void nft_store_frame(struct nft *nft, uint32_t offset, uint32_t size)
+{
+    move_frame(nft, offset, size, NFTA_PAYLOAD_SREG);
 }
 
 static void move_meta(struct nft *nft, uint32_t key, int register_type)
@@ -178,32 +188,37 @@ static void move_meta(struct nft *nft, uint32_t key, int register_type)
     close_expression(nft, meta);
 }
 
-void nft_load_device(struct nft *nft)
+void nft_load_meta(struct nft *nft, uint32_t key)
 {
-    move_meta(nft, NFT_META_OIF, NFTA_META_DREG);
+    move_meta(nft, key, NFTA_META_DREG);
 }
 
-static void keep_bits(struct nft *nft, uint32_t mask)
+void nft_keep_bits(struct nft *nft, const void *mask, uint32_t size)
 {
     const uint32_t none = 0;
     struct expression bits = open_expression(nft, "bitwise", NFTA_BITWISE_SREG, NFT_REG_1);
     put_number(nft, NFTA_BITWISE_DREG, NFT_REG_1);
-    put_number(nft, NFTA_BITWISE_LEN, sizeof(mask));
-    put_data(nft, NFTA_BITWISE_MASK, &mask, sizeof(mask));
-    put_data(nft, NFTA_BITWISE_XOR, &none, sizeof(none));
+    put_number(nft, NFTA_BITWISE_LEN, size);
+    put_data(nft, NFTA_BITWISE_MASK, mask, size);
+    put_data(nft, NFTA_BITWISE_XOR, &none, size);
     close_expression(nft, bits);
+}
+
+void nft_if_equal(struct nft *nft, const void *value, uint32_t size)
+{
+    struct expression equal = open_expression(nft, "cmp", NFTA_CMP_SREG, NFT_REG_1);
+    put_number(nft, NFTA_CMP_OP, NFT_CMP_EQ);
+    put_data(nft, NFTA_CMP_DATA, value, size);
+    close_expression(nft, equal);
 }
 
 void nft_if_mark(struct nft *nft, uint32_t mark, uint32_t ignored_bits)
 {
-    move_meta(nft, NFT_META_MARK, NFTA_META_DREG);
+    const uint32_t mask = ~ignored_bits, wanted = mark & mask;
+    nft_load_meta(nft, NFT_META_MARK);
     if (ignored_bits)
-        keep_bits(nft, ~ignored_bits);
-    mark &= ~ignored_bits;
-    struct expression equal = open_expression(nft, "cmp", NFTA_CMP_SREG, NFT_REG_1);
-    put_number(nft, NFTA_CMP_OP, NFT_CMP_EQ);
-    put_data(nft, NFTA_CMP_DATA, &mark, sizeof(mark));
-    close_expression(nft, equal);
+        nft_keep_bits(nft, &mask, sizeof(mask));
+    nft_if_equal(nft, &wanted, sizeof(wanted));
 }
 
 void nft_if_in(struct nft *nft, const char *set)

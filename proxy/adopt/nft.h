@@ -30,8 +30,11 @@ void nft_element(struct nft *nft, const void *key, size_t size);
 
 /* A rule of the expressions that follow, which share one register. */
 void nft_add_rule(struct nft *nft, const char *chain);
-void nft_load_device(struct nft *nft); /* by which the frame leaves */
+void nft_load_meta(struct nft *nft, uint32_t key); /* NFT_META_ */
 void nft_load_frame(struct nft *nft, uint32_t offset, uint32_t size);
+void nft_store_frame(struct nft *nft, uint32_t offset, uint32_t size);
+void nft_keep_bits(struct nft *nft, const void *mask, uint32_t size); /* of 4 bytes at most */
+void nft_if_equal(struct nft *nft, const void *value, uint32_t size);
 void nft_if_mark(struct nft *nft, uint32_t mark, uint32_t ignored_bits);
 void nft_if_in(struct nft *nft, const char *set);
 void nft_change_set(struct nft *nft, const char *set, uint32_t operation); /* NFT_DYNSET_OP_ */

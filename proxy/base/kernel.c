@@ -3,11 +3,21 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <linux/close_range.h>
+
+bool kernel_is_from(int major, int minor)
+{
+    struct utsname name;
+    int here = 0, below = 0;
+    return uname(&name) == 0 && sscanf(name.release, "%d.%d", &here, &below) == 2 &&
+           (here > major || (here == major && below >= minor));
+}
 
 bool kernel_lacks(int code)
 {

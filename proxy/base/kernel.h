@@ -11,6 +11,9 @@
  * have no use for EPERM themselves. */
 bool kernel_lacks(int code);
 
+/* Whether this is Linux major.minor or newer. */
+bool kernel_is_from(int major, int minor);
+
 /* Closes all descriptors from `first` (> 0) on, or has execve close them. 0 or -errno. Allocates
  * nothing, so that a child may call it between fork and execve. */
 int kernel_close_from(int first);

@@ -84,7 +84,7 @@ static const struct check checks[] = {
     {"adopt by nftables", false, doctor_adopt_nftables,
      "containers with a veth can be adopted, rootless ones by their user",
      "containers are adopted by eBPF, if at all",
-     "Linux 5.19 or newer, with namespaces and CONFIG_NETFILTER_EGRESS; as root: modprobe "
+     "Linux 5.12 or newer, with namespaces and nftables for netdev; as root: modprobe "
      "nft_fwd_netdev"},
     {"container engines", false, doctor_engines, "containers are adopted by their names",
      "only PIDs and namespaces are adopted",

@@ -25,7 +25,7 @@ static void send_on(const struct packet_reader *tap, const struct passing *passi
     for (unsigned sent = 0; sent < passing->count; sent++) {
         sent += packet_port_send(tap->port, passing->parts + sent, passing->count - sent);
         if (sent < passing->count)
-            packet_count_lost(tap, 1);
+            packet_port_lose(tap->port);
     }
 }
 
@@ -67,6 +67,10 @@ static void take_frames(struct packet_reader *reader, unsigned count)
     struct passing passing;
     passing.count = 0;
     for (unsigned i = 0; i < count; i++) {
+        if (reader->plane->frames[i].is_partial) {
+            packet_port_lose(reader->port);
+            continue;
+        }
         const struct packet_frame *frame = packet_reader_frame(reader, i);
         if (frame && !judge(tap, frame))
             pass(&passing, frame);

@@ -199,7 +199,6 @@ void packet_reader_close(struct packet_reader *reader);
 const struct packet_frame *packet_reader_frame(const struct packet_reader *reader, unsigned index);
 /* Counts what its port still has, and what it had no room for. */
 void packet_reader_drop_unread(struct packet_reader *reader);
-void packet_count_lost(const struct packet_reader *reader, uint64_t frames);
 /* What it stands for on the wire. */
 struct packet_view packet_view_of(const struct packet_frame *frame);
 

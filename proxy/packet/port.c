@@ -19,17 +19,12 @@ enum { ETHERTYPE = 12 };
 #define WATCH_RETRY_NS (100 * NS_PER_MS)
 #define LOST_AFTER_NS (100 * NS_PER_MS)
 
-void packet_count_lost(const struct packet_reader *reader, uint64_t frames)
-{
-    struct fault_link_counters *counters =
-        fault_counters_link(reader->plane->counters, reader->slot, FAULT_NO_NODE);
-    fault_counter_add(&counters->dropped[FAULT_CAUSE_QUEUE], frames);
-}
-
 static void ask_for_lost(struct packet_reader *reader)
 {
     uint64_t lost = packet_port_lost(reader->port);
-    packet_count_lost(reader, lost - reader->lost);
+    struct fault_link_counters *counters =
+        fault_counters_link(reader->plane->counters, reader->slot, FAULT_NO_NODE);
+    fault_counter_add(&counters->dropped[FAULT_CAUSE_QUEUE], lost - reader->lost);
     reader->lost = lost;
 }
 

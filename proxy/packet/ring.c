@@ -69,6 +69,7 @@ enum {
     VLAN_BYTES = 4,
     ADDRESS_BYTES = 2 * ETH_ALEN, /* what is in front of a VLAN tag */
     HEADER_BYTES = sizeof(struct virtio_net_hdr),
+    FLAGGED_BYTES = HEADER_BYTES + ETH_ALEN + 1,
     /* Of a buffer: in front of the header, and in all, such that not all begin in the same lines of
      * a cache. */
     ROOM = 16 - (HEADER_BYTES + ETH_HLEN) % 16,
@@ -129,6 +130,7 @@ struct packet_port {
     struct queue queue;
     struct learned learned;
     int sender;
+    bool flagged;
 };
 
 static int set_option(int fd, int level, int name, const void *value, socklen_t size)
@@ -295,8 +297,9 @@ void packet_port_destroy(struct packet_port *port)
     free(port);
 }
 
-void packet_port_send_by(struct packet_port *port, int fd)
+void packet_port_send_by(struct packet_port *port, int fd, bool flagged)
 {
+    port->flagged = flagged;
     port->sender = fd;
 }
 
@@ -559,20 +562,40 @@ uint64_t packet_port_lost(struct packet_port *port)
     return lost;
 }
 
+void packet_port_lose(struct packet_port *port)
+{
+    atomic_fetch_add_explicit(&port->rings[PACKET_RING_LARGE].lost, 1, memory_order_relaxed);
+}
+
+/* Puts a flagged copy of a frame's beginning in front of the rest: it may be sent again. */
+static void flag(struct msghdr *message, unsigned char beginning[FLAGGED_BYTES])
+{
+    struct iovec *rest = message->msg_iov--;
+    memcpy(beginning, rest->iov_base, FLAGGED_BYTES);
+    beginning[FLAGGED_BYTES - 1] |= PACKET_FLAG;
+    *message->msg_iov = (struct iovec){beginning, FLAGGED_BYTES};
+    *rest = (struct iovec){(char *)rest->iov_base + FLAGGED_BYTES, rest->iov_len - FLAGGED_BYTES};
+    message->msg_iovlen++;
+}
+
 /* One system call. What it took, or -errno when not even the first. */
-static int send_some(int fd, const struct packet_parts *parts, unsigned count)
+static int send_some(const struct packet_port *port, const struct packet_parts *parts,
+                     unsigned count)
 {
     struct mmsghdr messages[SEND_MAX];
-    struct iovec vectors[SEND_MAX][2];
+    struct iovec vectors[SEND_MAX][3];
+    unsigned char beginnings[SEND_MAX][FLAGGED_BYTES];
     memset(messages, 0, count * sizeof(messages[0]));
     for (unsigned i = 0; i < count; i++) {
-        vectors[i][0] = (struct iovec){(void *)(uintptr_t)parts[i].header,
+        vectors[i][1] = (struct iovec){(void *)(uintptr_t)parts[i].header,
                                        HEADER_BYTES + (size_t)parts[i].length};
-        vectors[i][1] = (struct iovec){(void *)(uintptr_t)parts[i].rest, parts[i].rest_length};
-        messages[i].msg_hdr.msg_iov = vectors[i];
+        vectors[i][2] = (struct iovec){(void *)(uintptr_t)parts[i].rest, parts[i].rest_length};
+        messages[i].msg_hdr.msg_iov = &vectors[i][1];
         messages[i].msg_hdr.msg_iovlen = parts[i].rest ? 2 : 1;
+        if (port->flagged)
+            flag(&messages[i].msg_hdr, beginnings[i]);
     }
-    int sent = sendmmsg(fd, messages, count, MSG_DONTWAIT | MSG_NOSIGNAL);
+    int sent = sendmmsg(port->sender, messages, count, MSG_DONTWAIT | MSG_NOSIGNAL);
     return sent < 0 ? -errno : sent;
 }
 
@@ -588,17 +611,16 @@ static void forget_error(int fd)
 unsigned packet_port_send(const struct packet_port *port, const struct packet_parts *parts,
                           unsigned count)
 {
-    int fd = port->sender;
     unsigned sent = 0;
     while (sent < count) {
         unsigned some = count - sent < SEND_MAX ? count - sent : SEND_MAX;
-        int taken = send_some(fd, parts + sent, some);
+        int taken = send_some(port, parts + sent, some);
         if (taken == -EINTR)
             continue;
         sent += taken > 0 ? (unsigned)taken : 0;
         if (taken < (int)some) {
             if (taken > 0)
-                forget_error(fd);
+                forget_error(port->sender);
             break;
         }
     }

@@ -49,8 +49,10 @@ struct packet_port;
 int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct packet_port **port,
                        struct error *error);
 void packet_port_destroy(struct packet_port *port); /* NULL is fine */
-/* From now on it sends by that packet socket, which is borrowed and takes virtio-net headers. */
-void packet_port_send_by(struct packet_port *port, int fd);
+/* From now on it sends by that packet socket, which is borrowed and takes virtio-net headers.
+ * flagged: with PACKET_FLAG in the first byte of the source address, as no real frame has it. */
+enum { PACKET_FLAG = 1 };
+void packet_port_send_by(struct packet_port *port, int fd, bool flagged);
 int packet_port_fd(const struct packet_port *port, enum packet_ring_kind kind);
 /* What is known of the node behind it, as long as the port is there. */
 struct learned *packet_port_learned(struct packet_port *port);
@@ -72,6 +74,7 @@ unsigned packet_port_take(struct packet_port *port, struct packet_frame *frames,
 void packet_port_release(struct packet_port *port); /* all that were taken */
 /* Frames that the kernel found no room for, ever. Any thread. */
 uint64_t packet_port_lost(struct packet_port *port);
+void packet_port_lose(struct packet_port *port); /* counts one more */
 
 /* The frame's first bytes lie right behind the header; the rest of it may be elsewhere. */
 struct packet_parts {

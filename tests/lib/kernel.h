@@ -2,10 +2,7 @@
 #ifndef SEVER_TESTS_LIB_KERNEL_H
 #define SEVER_TESTS_LIB_KERNEL_H
 
-#include <stdbool.h>
-
-/* Whether this is Linux major.minor or newer. */
-bool kernel_is_from(int major, int minor);
+#include "proxy/base/kernel.h"
 
 /* From here on this process, and all that it starts, gets `code` for the system call of this
  * number: ENOSYS as of a kernel that is older than the call, EPERM as of a container whose profile
