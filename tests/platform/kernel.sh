@@ -70,6 +70,8 @@ cat >"$first/job" <<JOB
 export PATH=$(printf %q "$PATH") HOME=/root TMPDIR=/tmp
 export SEVER_BIN_DIR=$(printf %q "${SEVER_BIN_DIR-}") SEVER_SOURCE_DIR=$(printf %q "${SEVER_SOURCE_DIR-}")
 mkdir -p /dev/pts /dev/shm /lib/modules
+ln -s /proc/self/fd /dev/fd
+ln -s fd/0 /dev/stdin; ln -s fd/1 /dev/stdout; ln -s fd/2 /dev/stderr
 mount -t devpts devpts /dev/pts
 for folder in /dev/shm /run; do mount -t tmpfs tmpfs "\$folder"; done
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
