@@ -2,15 +2,37 @@
 # The section `clocks` of run.sh: a reading of the wall clock, and redis-server, under each means.
 clock_targets=(native replaced 'replaced, drift' preloaded libfaketime)
 
-measure_redis() { # TARGET COMMAND...: what starts a program under its clock
-    local target=$1 socket=$work/redis.sock rate
-    shift
-    start redis "$@" redis-server --port 0 --unixsocket "$socket" --save ''
-    while [ ! -S "$socket" ] && kill -0 "${pid[redis]}"; do sleep 0.05; done
-    rate=$(redis-benchmark -s "$socket" -t set -n 300000 -P 16 --csv | awk -F'"' '$2 == "SET" { print $4 }')
-    [ -z "$rate" ] || record clocks "$target" redis_per_s "$rate"
+start_redis() { # NAME COMMAND...: what starts a program under its clock
+    start "$@" redis-server --port 0 --unixsocket "$work/$1.sock" --save ''
+    while [ ! -S "$work/$1.sock" ]; do kill -0 "${pid[$1]}" && sleep 0.05 || return; done
+}
+
+redis_turn() { # NAME CORE: prints the server's processor time for a request in ns, and SET/s
+    local requests=20000 before after rate
+    read -r before _ <"/proc/${pid[$1]}/schedstat"
+    rate=$(taskset -c "$2" redis-benchmark -s "$work/$1.sock" -t set -n $requests -P 16 --csv |
+        awk -F'"' '$2 == "SET" { print $4 }')
+    read -r after _ <"/proc/${pid[$1]}/schedstat"
+    [ -n "$rate" ] && ((after > before)) && echo "$(((after - before) / requests)) $rate"
+}
+
+# SET/s varies too much to show a cost. So the server takes short turns with a native one, all on one
+# core, and their processor times are compared. The row of "native" tells how exact that is.
+measure_redis() { # TARGET COMMAND...
+    local core turn plain_ns ns rate
+    core=$(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status)
+    if start_redis plain taskset -c "$core" && start_redis redis taskset -c "$core" "${@:2}"; then
+        for ((turn = 0; turn < 5; turn++)); do
+            read -r plain_ns _ < <(redis_turn plain "$core") || break
+            read -r ns rate < <(redis_turn redis "$core") || break
+            record clocks "$1" redis_per_s "$rate"
+            record clocks "$1" redis_request_ns "$ns"
+            record clocks "$1" redis_above_native_permille $(((1000 * ns + plain_ns / 2) / plain_ns - 1000))
+        done
+    fi
+    stop plain
     stop redis
-    rm -f "$socket"
+    rm -f "$work"/{plain,redis}.sock
 }
 
 measure_clocks() { # TARGET
@@ -32,6 +54,7 @@ measure_clocks() { # TARGET
         ;;
     esac
     "${under[@]}" "$build/bench/clock" | while read -r metric value; do record clocks "$1" "$metric" "$value"; done
-    # Under libfaketime redis-server does not start.
-    [ "$1" = libfaketime ] || ! command -v redis-server >/dev/null || measure_redis "$1" "${under[@]}"
+    # Under libfaketime redis-server does not start. No two servers are equally fast: so there are several.
+    [ "$1" = libfaketime ] || ! command -v redis-server >/dev/null ||
+        for _ in 1 2 3 4 5; do measure_redis "$1" "${under[@]}"; done
 }

@@ -118,11 +118,14 @@ function print_maelstrom() {
     printf "%-60s %9s\n", "sever maelstrom, messages/s between them", cell("maelstrom", "messages", "per_s", "%d", 1)
 }
 function print_clocks(    i, n, target) {
-    printf "\n%-24s %12s %16s %14s\n", "clock an hour ahead", "reading, ns", "system call, ns", "redis, SET/s"
+    printf "\n%-24s %12s %16s %14s %16s %16s\n", "clock an hour ahead", "reading, ns", "system call, ns", "redis, SET/s", \
+        "its CPU, ns/SET", "above native, %"
     n = split("native;replaced;replaced, drift;preloaded;libfaketime", target, ";")
     for (i = 1; i <= n; i++)
-        printf "%-24s %12s %16s %14s\n", target[i], cell("clocks", target[i], "reading_ns", "%.1f", 1), \
-            cell("clocks", target[i], "system_call_ns", "%d", 1), cell("clocks", target[i], "redis_per_s", "%d", 1)
+        printf "%-24s %12s %16s %14s %16s %16s\n", target[i], cell("clocks", target[i], "reading_ns", "%.1f", 1), \
+            cell("clocks", target[i], "system_call_ns", "%d", 1), cell("clocks", target[i], "redis_per_s", "%d", 1), \
+            cell("clocks", target[i], "redis_request_ns", "%d", 1), \
+            cell("clocks", target[i], "redis_above_native_permille", "%+.1f", 0.1)
 }
 function clock_goal(target) {
     if (has("clocks", target, "reading_ns") && has("clocks", "native", "reading_ns"))
