@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -119,11 +118,6 @@ int clock_environment_prepare(struct session *session, json_t *clock, const char
     if (!code && reached && (traced || needed))
         *launch = (struct clock_launch){clock_tracer_start(getenv(CLOCK_PAGE_ENVIRONMENT)),
                                         needed && !anyway};
-    if (launch->tracer >= 0 && program_misses_waits(program))
-        fprintf(stderr,
-                "severctl: %s is static and position-independent: its waits until a time of day "
-                "will be off by the clock's offset\n",
-                program);
     return code;
 }
 

@@ -162,12 +162,3 @@ int program_check_clock(const char *command, const char *library, bool vdso, str
     text_free(&first);
     return code;
 }
-
-bool program_misses_waits(const char *command)
-{
-    struct text path = {0};
-    find_program(command, &path);
-    struct clock_program kind = clock_program_inspect_path(text_get(&path));
-    text_free(&path);
-    return kind.is_static && !kind.is_low && !kind.is_go;
-}

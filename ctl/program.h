@@ -14,7 +14,4 @@
  * at. vdso: it is to have the replaced vDSO, which reaches static programs and Go. */
 int program_check_clock(const char *command, const char *library, bool vdso, struct error *error);
 
-/* Whether the replaced vDSO would shift its readings, while nothing converts its waits. */
-bool program_misses_waits(const char *command);
-
 #endif

@@ -164,14 +164,20 @@ void proc_tree_free(struct proc_tree *tree)
     *tree = (struct proc_tree){0};
 }
 
+/* t: under a tracer, such as the clock's. */
+static bool stands(const struct proc_stat *stat)
+{
+    return stat->state == 'T' || stat->state == 't';
+}
+
 /* A parent in vfork sleeps uninterruptibly until its child execs; when the child is stopped before
  * that, the parent can't run either, and never shows T. */
 bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index)
 {
     const struct proc_stat *stat = &tree->items[index].stat;
-    bool stopped = stat->state == 'T';
+    bool stopped = stands(stat);
     for (size_t i = index + 1; stat->state == 'D' && i < tree->count; i++)
-        stopped |= tree->items[i].stat.parent == stat->pid && tree->items[i].stat.state == 'T';
+        stopped |= tree->items[i].stat.parent == stat->pid && stands(&tree->items[i].stat);
     return stopped;
 }
 

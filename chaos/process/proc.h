@@ -42,7 +42,7 @@ struct proc_tree {
 };
 void proc_read_tree(const pid_t *roots, size_t root_count, struct proc_tree *tree);
 void proc_tree_free(struct proc_tree *tree);
-/* True when it is in state T, or waits in vfork for a child that is. */
+/* True when it is in state T or t, or waits in vfork for a child that is. */
 bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index);
 
 /* Calls fn with the inode of every socket that the process has open, until it returns false. */

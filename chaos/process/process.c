@@ -387,16 +387,18 @@ void process_end(struct process *process, uint64_t patience_ns)
 }
 
 /* Signals what is not yet as wanted: parents before their children to stop them, so that a shell
- * does not see its job stop, and the other way round to continue. How many there were, of all. */
+ * does not see its job stop, and the other way round to continue. How many there were, of all.
+ * State t does not tell a pause from a halt for a tracer: there the signal is sent, and trusted. */
 static size_t push_towards(const struct proc_tree *tree, bool stopped)
 {
     size_t wrong = 0;
     for (size_t i = 0; i < tree->count; i++) {
         size_t k = stopped ? i : tree->count - 1 - i;
-        if (proc_tree_is_stopped(tree, k) == stopped)
+        bool traced = tree->items[k].stat.state == 't';
+        if (!traced && proc_tree_is_stopped(tree, k) == stopped)
             continue;
         kill(tree->items[k].stat.pid, stopped ? SIGSTOP : SIGCONT);
-        wrong++;
+        wrong += !traced;
     }
     return wrong;
 }

@@ -1,9 +1,9 @@
 /* Theory of operation: the filter forbids nothing. It reports execve, and waits until a moment of
  * the wall clock whose instruction lies in the lowest 4 GiB. Only a program that is linked to a
- * fixed address has code there, and only a static one makes system calls from it: libc.so, whose
- * waits the preload library has converted, lies above, and so does the replaced vDSO, which repeats
- * the call. For all other numbers the kernel knows the answer beforehand, and does not run the
- * filter. */
+ * fixed address or was moved (vdso/move.c) has code there, and only a static one makes system calls
+ * from it: libc.so, whose waits the preload library has converted, lies above, and so does the
+ * replaced vDSO, which repeats the call. For all other numbers the kernel knows the answer
+ * beforehand, and does not run the filter. */
 #include "proxy/clock/clock_filter.h"
 
 #include <errno.h>

@@ -4,13 +4,12 @@
  * the process would have to be able to open.
  *
  * Signals that come meanwhile are passed on: after an exec none has a handler, and a stop takes
- * effect when the tracer lets go. */
+ * effect afterwards. */
 #include "proxy/clock/clock_inject.h"
 
 #include <elf.h>
 #include <errno.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
 #include <sys/syscall.h>
@@ -21,7 +20,6 @@
 #include "proxy/clock/clock_machine.h"
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/clock_process.h"
-#include "proxy/clock/vdso/image.h"
 
 #if MACHINE_ARCHITECTURE
 
@@ -76,15 +74,47 @@ static bool copy_to(pid_t pid, uintptr_t place, const void *bytes, size_t size)
     return process_vm_writev(pid, &here, 1, &there, 1, 0) == (ssize_t)size;
 }
 
-void clock_inject_image(pid_t pid, const char *page)
+void clock_inject_image(pid_t pid, const struct image_orders *orders)
 {
     struct user_regs_struct registers = {0};
     if (!advance(pid, 1) || !move_registers(pid, PTRACE_GETREGSET, &registers))
         return;
     uintptr_t image = map_memory(pid, registers);
     if (image && copy_to(pid, image, &clock_image, clock_image_bytes) &&
-        copy_to(pid, image + IMAGE_PATH_AT, page, strlen(page)))
+        copy_to(pid, image + IMAGE_ORDERS_AT, orders, sizeof(*orders)))
         machine_enter(&registers, image + clock_image.e_entry);
+    move_registers(pid, PTRACE_SETREGSET, &registers);
+}
+
+/* Whether ERESTARTSYS of this call is the filter's: a futex with a deadline has other codes. */
+static bool was_held(const struct user_regs_struct *registers)
+{
+    long number = machine_call_number(registers);
+    return number == SYS_execve || number == SYS_execveat || number == SYS_timer_settime ||
+           number == SYS_timerfd_settime ||
+           (number == SYS_futex && machine_fourth_argument(registers));
+}
+
+/* Those end a call such as epoll_wait without a handler, traced or not. */
+static bool is_job_control(int number)
+{
+    return number == SIGSTOP || number == SIGTSTP || number == SIGTTIN || number == SIGTTOU ||
+           number == SIGCONT;
+}
+
+/* A traced thread is woken also by signals that it ignores: hence the second case. */
+void clock_inject_restart(pid_t pid, int signal_number)
+{
+    enum { RESTART_ALWAYS = 513, RESTART_UNLESS_HANDLED = 514 }; /* ERESTARTNOINTR, -NOHAND */
+    struct user_regs_struct registers = {0};
+    if (!move_registers(pid, PTRACE_GETREGSET, &registers) || machine_call_number(&registers) < 0)
+        return;
+    if (machine_result(&registers) == -CLOCK_INJECT_RESTART && was_held(&registers))
+        machine_set_result(&registers, -RESTART_ALWAYS);
+    else if (machine_result(&registers) == -EINTR && !is_job_control(signal_number))
+        machine_set_result(&registers, -RESTART_UNLESS_HANDLED);
+    else
+        return;
     move_registers(pid, PTRACE_SETREGSET, &registers);
 }
 
@@ -124,10 +154,16 @@ void clock_inject_wait(pid_t pid)
 
 #else /* no filter is installed, so nobody comes here */
 
-void clock_inject_image(pid_t pid, const char *page)
+void clock_inject_image(pid_t pid, const struct image_orders *orders)
 {
     (void)pid;
-    (void)page;
+    (void)orders;
+}
+
+void clock_inject_restart(pid_t pid, int signal_number)
+{
+    (void)pid;
+    (void)signal_number;
 }
 
 bool clock_inject_converts(pid_t pid)

@@ -6,11 +6,16 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "proxy/clock/vdso/image.h"
+
 enum { CLOCK_INJECT_RESTART = 512 }; /* the kernel's ERESTARTSYS: the call is to be made again */
 
-/* At its exec stop: gives it the replaced vDSO, and has it start there. page: a path below
- * PATH_MAX. */
-void clock_inject_image(pid_t pid, const char *page);
+/* At its exec stop: gives it the replaced vDSO, and has it start there. */
+void clock_inject_image(pid_t pid, const struct image_orders *orders);
+
+/* It is about to get that signal: a call which that would not have ended without filter and tracer
+ * is made again. */
+void clock_inject_restart(pid_t pid, int signal_number);
 
 /* Whether its deadlines are the image's to convert just now. It need not be stopped. */
 bool clock_inject_converts(pid_t pid);

@@ -22,6 +22,16 @@ static inline long machine_result(const struct user_regs_struct *registers)
     return (long)registers->rax;
 }
 
+static inline void machine_set_result(struct user_regs_struct *registers, long result)
+{
+    registers->rax = (unsigned long)result;
+}
+
+static inline unsigned long machine_fourth_argument(const struct user_regs_struct *registers)
+{
+    return registers->r10;
+}
+
 static inline void machine_prepare_call(struct user_regs_struct *registers, unsigned long number,
                                         const unsigned long arguments[6])
 {

@@ -3,16 +3,15 @@
  * fail. */
 #include "proxy/clock/clock_process.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "proxy/clock/clock_page.h"
-#include "proxy/clock/clock_program.h"
 #include "proxy/clock/vdso/image.h"
 
 static int open_file(pid_t pid, const char *name)
@@ -64,6 +63,7 @@ static void take_mapping(void *context, const char *line)
         reader->maps->image = begin == reader->code_end ? begin - IMAGE_PAGE_AT : 0;
     }
     reader->maps->has_library |= path && strstr(path, "/libsever-clock.so");
+    reader->maps->is_low |= end <= UINT32_MAX && strlen(rest) > 3 && rest[3] == 'x';
     reader->code_end =
         !path && end - begin >= IMAGE_PAGE_AT && strncmp(rest, " r-xp", 5) == 0 ? end : 0;
 }
@@ -88,7 +88,7 @@ static void take_variable(void *context, const char *line)
         snprintf(process->page, sizeof(process->page), "%s", line + strlen(key));
 }
 
-static struct clock_program inspect_program(pid_t pid)
+struct clock_program clock_process_program(pid_t pid)
 {
     char path[64];
     snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
@@ -103,18 +103,31 @@ static void find_library(void *context, const char *line)
         *found = strstr(line, "libsever-clock.so") != NULL;
 }
 
-bool clock_process_takes_image(pid_t pid, bool anyway)
+bool clock_process_names_library(pid_t pid)
 {
-    struct stat status;
-    bool has_library = false;
-    int fd = open_file(pid, "exe");
+    bool found = false;
+    each_line(pid, "environ", '\0', find_library, &found);
+    return found;
+}
+
+bool clock_process_has_thread(pid_t pid, bool (*matches)(const void *context, pid_t thread),
+                              const void *context)
+{
+    _Alignas(struct dirent64) char part[4096];
+    bool found = false;
+    int fd = open_file(pid, "task");
     if (fd < 0)
-        return anyway;
-    struct clock_program program = clock_program_inspect(fd);
-    bool plain = fstat(fd, &status) == 0 && !(status.st_mode & (S_ISUID | S_ISGID));
+        return false;
+    for (ssize_t got; (got = getdents64(fd, part, sizeof(part))) > 0;) {
+        for (ssize_t at = 0; at < got;) {
+            const struct dirent64 *entry = (const void *)(part + at);
+            pid_t thread = (pid_t)strtol(entry->d_name, NULL, 10);
+            found |= thread > 0 && matches(context, thread);
+            at += entry->d_reclen;
+        }
+    }
     close(fd);
-    each_line(pid, "environ", '\0', find_library, &has_library);
-    return plain && (anyway || has_library || program.is_static || program.is_go);
+    return found;
 }
 
 static void judge(const struct clock_maps *maps, struct clock_program program,
@@ -122,13 +135,13 @@ static void judge(const struct clock_maps *maps, struct clock_program program,
 {
     if (maps->image) {
         process->readings = "vDSO";
-        process->waits = maps->has_library                     ? "library"
-                         : program.is_static && program.is_low ? "tracer"
-                         : program.is_go                       ? "runtime"
-                                                               : NULL;
+        process->waits = maps->has_library                   ? "library"
+                         : program.is_static && maps->is_low ? "tracer"
+                         : program.is_go                     ? "runtime"
+                                                             : NULL;
         if (!process->waits)
             process->why =
-                program.is_static ? "static and position-independent" : "without the library";
+                program.is_static ? "static, and not movable below 4 GiB" : "without the library";
     } else if (program.is_go || program.is_static) {
         process->why = program.is_go ? "a Go program whose vDSO was not replaced"
                                      : "a static program whose vDSO was not replaced";
@@ -152,6 +165,6 @@ bool clock_process_inspect(pid_t pid, struct clock_process *process)
     if (code)
         process->why = "as far as is known: its memory map may not be read";
     else
-        judge(&maps, inspect_program(pid), process);
+        judge(&maps, clock_process_program(pid), process);
     return true;
 }

@@ -7,19 +7,25 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "proxy/clock/clock_program.h"
+
 struct clock_maps {
     uintptr_t image; /* the address of the replaced vDSO; 0: it has none */
     bool has_library;
+    bool is_low;         /* it has code in the lowest 4 GiB (clock_filter.c) */
     char page[PATH_MAX]; /* the clock page that it maps; "": none */
 };
 
 /* Allocates nothing. -ESRCH: it has ended; -EACCES: it may not be looked at. */
 int clock_process_read_maps(pid_t pid, struct clock_maps *maps);
 
-/* Whether the program that it has just executed is to get the replaced vDSO. Never a set-ID one;
- * one whose waits need the library and whose LD_PRELOAD lacks it, only `anyway`.
- * Allocates nothing. */
-bool clock_process_takes_image(pid_t pid, bool anyway);
+/* What it has executed, and whether with the library in LD_PRELOAD. Neither allocates. */
+struct clock_program clock_process_program(pid_t pid);
+bool clock_process_names_library(pid_t pid);
+
+/* Whether `matches` is true of any thread of this thread's process. Allocates nothing. */
+bool clock_process_has_thread(pid_t pid, bool (*matches)(const void *context, pid_t thread),
+                              const void *context);
 
 struct clock_process {
     char name[16];

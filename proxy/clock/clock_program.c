@@ -14,11 +14,10 @@
 
 #include "proxy/base/guard.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/text.h"
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/preload/kernel.h"
 
-enum { NOTES_MAX = 4096, MEASUREMENTS = 64 };
+enum { NOTES_MAX = 4096, DYNAMIC_MAX = 128, MEASUREMENTS = 64 };
 
 void clock_program_find_library(char *path, size_t size)
 {
@@ -35,13 +34,10 @@ void clock_program_find_library(char *path, size_t size)
         return;
     slash[1] = '\0';
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && !path[0]; i++) {
-        struct text candidate = {0};
-        text_append(&candidate, "%s%s", program, places[i]);
-        char *resolved = realpath(text_get(&candidate), NULL);
-        if (resolved && strlen(resolved) < size)
-            snprintf(path, size, "%s", resolved);
-        free(resolved);
-        text_free(&candidate);
+        char candidate[PATH_MAX + 32], resolved[PATH_MAX];
+        snprintf(candidate, sizeof(candidate), "%s%s", program, places[i]);
+        if (realpath(candidate, resolved) && strlen(resolved) < size)
+            memcpy(path, resolved, strlen(resolved) + 1);
     }
 }
 
@@ -67,6 +63,19 @@ static bool has_go_note(int fd, const ElfW(Phdr) * segment)
     return got > 0 && memmem(notes, (size_t)got, note, sizeof(note));
 }
 
+/* Otherwise it is a library; and the library that runs without an interpreter is ld.so. */
+static bool is_marked_as_program(int fd, const ElfW(Phdr) * segment)
+{
+    ElfW(Dyn) entries[DYNAMIC_MAX] = {0};
+    if (pread(fd, entries, sizeof(entries), (off_t)segment->p_offset) < 0)
+        return false;
+    for (size_t i = 0; i < DYNAMIC_MAX && entries[i].d_tag != DT_NULL; i++)
+        if (entries[i].d_tag == DT_DEBUG ||
+            (entries[i].d_tag == DT_FLAGS_1 && entries[i].d_un.d_val & DF_1_PIE))
+            return true;
+    return false;
+}
+
 struct clock_program clock_program_inspect(int fd)
 {
     ElfW(Ehdr) header;
@@ -75,15 +84,17 @@ struct clock_program clock_program_inspect(int fd)
         memcmp(header.e_ident, ELFMAG, SELFMAG) != 0 ||
         header.e_ident[EI_CLASS] != (sizeof(long) == 8 ? ELFCLASS64 : ELFCLASS32))
         return (struct clock_program){0};
-    struct clock_program program = {.is_static = true,
-                                    .is_low = header.e_type == ET_EXEC &&
-                                              (uint64_t)header.e_entry >> 32 == 0};
+    struct clock_program program = {.is_static = true, .entry = header.e_entry};
     for (size_t i = 0; i < header.e_phnum; i++) {
         off_t place = (off_t)(header.e_phoff + i * sizeof(segment));
         if (pread(fd, &segment, sizeof(segment), place) != (ssize_t)sizeof(segment))
             break;
         program.is_static &= segment.p_type != PT_INTERP;
         program.is_go |= segment.p_type == PT_NOTE && has_go_note(fd, &segment);
+        if (segment.p_type == PT_DYNAMIC && header.e_type == ET_DYN) {
+            program.is_movable = is_marked_as_program(fd, &segment);
+            program.is_static &= program.is_movable;
+        }
     }
     return program;
 }
@@ -91,11 +102,13 @@ struct clock_program clock_program_inspect(int fd)
 struct clock_program clock_program_inspect_path(const char *path)
 {
     struct clock_program program = {0};
+    struct stat status;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd >= 0) {
         program = clock_program_inspect(fd);
         close(fd);
     }
+    program.is_set_id = stat(path, &status) == 0 && status.st_mode & (S_ISUID | S_ISGID);
     return program;
 }
 

@@ -9,7 +9,7 @@
 #include "proxy/base/error.h"
 
 /* The library beside the running program, as built (../lib) or installed (../lib/sever): an
- * absolute path, "" when there is none. */
+ * absolute path, "" when there is none. Allocates nothing. */
 void clock_program_find_library(char *path, size_t size);
 
 /* Whether the file at `path`, which a severd has named, is a clock page, and one that only this
@@ -18,9 +18,11 @@ int clock_program_check_page(const char *path, struct error *error);
 
 struct clock_program {
     bool is_static, is_go; /* the library does not reach it */
-    bool is_low;           /* linked to a fixed address in the lowest 4 GiB (clock_filter.c) */
+    bool is_movable;       /* position-independent */
+    bool is_set_id;
+    uintptr_t entry; /* as it is linked */
 };
-/* All false when it is no ELF file of this class, or can't be read. */
+/* All zero when it is no ELF file of this class, or can't be read; but a path tells is_set_id. */
 struct clock_program clock_program_inspect(int fd);
 struct clock_program clock_program_inspect_path(const char *path);
 

@@ -1,11 +1,7 @@
 /* Theory of operation
  *
- * A process that is traced all its life can't be debugged, fails under LeakSanitizer, stops in
- * another state, and pays for each signal. So a thread is traced only for the length of an exec: a
- * seccomp filter (clock_filter.c) holds each execve until the tracer has attached; at the exec stop
- * the image is put in (clock_inject.c), and the tracer lets go. It also interrupts the thread, so
- * that there is a stop to let go at if the exec fails. Who can't be attached to, being in a
- * debugger, just goes on.
+ * A seccomp filter (clock_filter.c) holds each execve of the node until the tracer's worker
+ * (clock_worker.c) has seen to it.
  *
  * With nobody to listen to the filter, execve fails with ENOSYS. So the tracer is two processes in
  * a session of their own, deaf to all signals but SIGKILL and SIGSTOP: a worker, and its parent,
@@ -19,19 +15,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <linux/seccomp.h>
-#include <poll.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/ptrace.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -39,8 +28,8 @@
 
 #include "proxy/base/kernel.h"
 #include "proxy/clock/clock_filter.h"
-#include "proxy/clock/clock_inject.h"
 #include "proxy/clock/clock_process.h"
+#include "proxy/clock/clock_worker.h"
 
 #define TRACER_NAME "sever-clock"
 
@@ -104,99 +93,7 @@ static struct message hear(int channel)
     return message;
 }
 
-/* ---- the worker ------------------------------------------------------------------------------ */
-
-static bool attach(pid_t pid)
-{
-    return ptrace(PTRACE_SEIZE, pid, 0L, (long)(PTRACE_O_TRACEEXEC | PTRACE_O_TRACESYSGOOD)) == 0;
-}
-
-/* With the signal that it has stopped for, if any. */
-static void let_go(pid_t pid, int status)
-{
-    ptrace(PTRACE_DETACH, pid, 0L, (long)(status >> 16 ? 0 : WSTOPSIG(status)));
-}
-
-/* The call goes on, or fails with `code`. */
-static void answer(int listener, uint64_t id, int code)
-{
-    struct seccomp_notif_resp response = {
-        .id = id, .error = code, .flags = code ? 0 : (uint32_t)SECCOMP_USER_NOTIF_FLAG_CONTINUE};
-    ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
-}
-
-/* Attached to when its call was gone: the pid may be another's by now, so it is only let go. */
-static pid_t stranger;
-
-static bool attach_caller(int listener, const struct seccomp_notif *call)
-{
-    if (!attach((pid_t)call->pid))
-        return false;
-    if (ioctl(listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &call->id))
-        stranger = (pid_t)call->pid;
-    return true;
-}
-
-static void take_call(int listener, struct seccomp_notif *call)
-{
-    memset(call, 0, sizeof(*call));
-    if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, call))
-        return;
-    pid_t pid = (pid_t)call->pid;
-    if (clock_filter_is_wait(call->data.nr)) {
-        bool stops = clock_inject_converts(pid) && attach_caller(listener, call) &&
-                     ptrace(PTRACE_INTERRUPT, pid, 0L, 0L) == 0;
-        answer(listener, call->id, stops ? -CLOCK_INJECT_RESTART : 0);
-        return;
-    }
-    /* An interrupt after the answer can hit the call that follows a failed exec. One before it
-     * ends the exec itself, unless the kernel holds that. */
-    bool attached = attach_caller(listener, call), held = clock_filter_holds_calls();
-    if (attached && held)
-        ptrace(PTRACE_INTERRUPT, pid, 0L, 0L);
-    answer(listener, call->id, 0);
-    if (attached && !held)
-        ptrace(PTRACE_INTERRUPT, pid, 0L, 0L);
-}
-
-static void take_stops(int signals, const char *page)
-{
-    struct signalfd_siginfo ignored;
-    int status;
-    (void)!read(signals, &ignored, sizeof(ignored));
-    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG | __WALL)) > 0;) {
-        if (pid == stranger)
-            stranger = 0;
-        else if (status >> 16 == PTRACE_EVENT_EXEC &&
-                 clock_process_takes_image(pid, clock_tracer_is_asked_for()))
-            clock_inject_image(pid, page);
-        else if (status >> 16 == PTRACE_EVENT_STOP)
-            clock_inject_wait(pid);
-        if (WIFSTOPPED(status))
-            let_go(pid, status);
-    }
-}
-
-/* call: the last one that was read, maybe by a worker that was killed before it answered. */
-static _Noreturn void work(int listener, int signals, struct seccomp_notif *call, const char *page)
-{
-    struct pollfd events[] = {{.fd = listener, .events = POLLIN},
-                              {.fd = signals, .events = POLLIN}};
-    /* Until a call has been read, a signal can end it with EINTR: so be first, where allowed. */
-    sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1});
-    answer(listener, call->id, 0);
-    while (!(events[0].revents & POLLHUP)) {
-        if (poll(events, 2, -1) <= 0)
-            continue;
-        if (events[1].revents)
-            take_stops(signals, page);
-        if (events[0].revents & POLLIN)
-            take_call(listener, call);
-    }
-    _exit(0);
-}
-
-/* ---- its parent ------------------------------------------------------------------------------ */
+/* ---- the worker's parent --------------------------------------------------------------------- */
 
 /* Who looks for the program by its command line must not find its tracer. */
 static void take_name(void)
@@ -213,44 +110,30 @@ static void take_name(void)
     prctl(PR_SET_NAME, TRACER_NAME);
 }
 
-static int try_attaching(pid_t pid)
-{
-    int status;
-    if (!attach(pid) || ptrace(PTRACE_INTERRUPT, pid, 0L, 0L) ||
-        waitpid(pid, &status, __WALL) != pid)
-        return -errno;
-    let_go(pid, status);
-    return 0;
-}
-
 /* The filter's descriptor, or -1. */
 static int await_joiner(int channel)
 {
     tell(channel, 0, -1);
     struct message hello = hear(channel);
-    int code = hello.code ? hello.code : try_attaching(hello.sender);
+    int code = hello.code ? hello.code : clock_worker_try(hello.sender);
     return tell(channel, code, -1) || code ? -1 : hear(channel).fd;
 }
 
 /* With the channel as its only descriptor, 0. */
-static _Noreturn void trace(const char *named_page)
+static _Noreturn void trace(const char *page)
 {
-    char page[PATH_MAX];
-    sigset_t child;
-    snprintf(page, sizeof(page), "%s", named_page); /* it may lie in the command line */
+    struct clock_worker worker = {.anyway = clock_tracer_is_asked_for()};
+    struct image_orders *orders = &worker.orders;
+    snprintf(orders->page, sizeof(orders->page), "%s", page); /* it may lie in the command line */
+    clock_program_find_library(orders->library, sizeof(orders->library));
     take_name();
-    sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
-    sigemptyset(&child);
-    sigaddset(&child, SIGCHLD);
-    int signals = signalfd(-1, &child, SFD_NONBLOCK), status;
-    struct seccomp_notif *call =
-        mmap(NULL, sizeof(*call), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    int listener = signals < 0 || call == MAP_FAILED ? -1 : await_joiner(STDIN_FILENO);
-    while (listener >= 0) {
-        pid_t worker = fork_with(SIGCHLD);
-        if (worker <= 0) /* without a child it does the work itself */
-            work(listener, signals, call, page);
-        if (waitpid(worker, &status, 0) != worker || status == 0)
+    worker.listener = clock_worker_prepare(&worker) ? await_joiner(STDIN_FILENO) : -1;
+    while (worker.listener >= 0) {
+        int status;
+        pid_t child = fork_with(SIGCHLD);
+        if (child <= 0) /* without a child it does the work itself */
+            clock_worker_run(&worker);
+        if (waitpid(child, &status, 0) != child || status == 0)
             break;
     }
     _exit(0);

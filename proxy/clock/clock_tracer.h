@@ -13,7 +13,7 @@
 
 #include "proxy/base/error.h"
 
-/* "library": no tracer is started. "vdso": every join insists, and programs that lack the
+/* "library": no tracer is started. "vdso": every join insists, and programs that can't load the
  * library are shifted too. */
 #define CLOCK_MEANS_ENVIRONMENT "SEVER_CLOCK"
 

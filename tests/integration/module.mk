@@ -13,6 +13,21 @@ $(FAILING_LIBRARY): $(FAILING_OBJECT)
 	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) -shared -Wl,-z,defs $^ -ldl -o $@
 $(BUILD)/tests/integration/test_torture: | $(FAILING_LIBRARY)
 
+# One program, linked in each way that matters to a clock (test_clock_vdso), whatever CONFIG says.
+probe_dynamic := gcc
+probe_static := gcc -static
+probe_pie := gcc -static-pie
+probe_sanitized := gcc -fsanitize=address
+probe_musl := musl-gcc -static
+probe_musl-dynamic := musl-gcc
+CLOCK_PROBES := $(addprefix $(BUILD)/probes/,dynamic static pie sanitized musl musl-dynamic)
+$(CLOCK_PROBES): tests/integration/clock/probe.c proxy/clock/preload/kernel.h
+	$(call say,LINK,$@)mkdir -p $(@D) && $(probe_$(@F)) -I. -D_GNU_SOURCE $< -o $@
+$(BUILD)/probes/ntp.py: tests/integration/clock/ntp.py
+	@install -D -m 644 $< $@
+$(BUILD)/tests/integration/test_clock_vdso: | $(CLOCK_PROBES) $(BUILD)/probes/ntp.py
+$(BUILD)/tests/integration/test_severctl: | $(BUILD)/probes/static
+
 .PHONY: torture
 torture: $(PROGRAMS) $(BUILD)/tests/integration/test_torture ## fail each allocation and system call of severd in turn (long)
 	@SEVER_TORTURE=all $(RUN_ENV) $(BUILD)/tests/integration/test_torture

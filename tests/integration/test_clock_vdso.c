@@ -6,45 +6,30 @@
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/clock_machine.h"
 
-static char programs[] = "/var/tmp/sever-vdso-XXXXXX";
-
-static int build_programs(void **state)
-{
-    static const char script[] =
-        "set -e; cd \"${SEVER_SOURCE_DIR:-.}\"; cp tests/integration/clock/ntp.py $0\n"
-        "source='-I. -D_GNU_SOURCE tests/integration/clock/probe.c'\n"
-        "gcc -c $source -o $0/probe.o; musl-gcc -static $source -o $0/musl; cd $0\n"
-        "gcc probe.o -o dynamic; gcc -static probe.o -o static; gcc -static-pie probe.o -o pie\n"
-        "gcc -fsanitize=leak probe.o -o sanitized; chmod -R a+rX .";
-    struct text output = {0};
-    (void)state;
-    child_needs("musl-gcc");
-    assert_non_null(files_begin(programs));
-    if (child_run((const char *const[]){"sh", "-c", script, programs, NULL}, NULL, NULL, &output))
-        fail_msg("%s", text_get(&output));
-    text_free(&output);
-    return 0;
-}
-
-static int remove_programs(void **state)
-{
-    (void)state;
-    return files_end(programs);
-}
+/* For scripts. A tracer is found by MARK in the environment, which it shares with nobody else's. */
+static const char functions[] =
+    "n1() { severctl lab exec n1 -- \"$@\"; }; quietly() { severctl \"$@\" >/dev/null; }\n"
+    "tracers() { for tracer in $(pgrep -x sever-clock); do\n"
+    "  grep -qsz MARK=$PWD /proc/$tracer/environ && echo $tracer; done; }\n"
+    "worker() { pgrep -P $(tracers | paste -sd,); }\n"
+    "await() { while ((SECONDS < 600)) && now=$(cat /proc/$1/status) && ! [[ $now =~ $2 ]]\n"
+    "  do sleep 0.001; done; }\n";
 
 /* In a lab whose n1 is an hour ahead, as the fixture's user. `n1 COMMAND` runs one there. */
 static void expect_output(struct fixture *fixture, const char *script, const char *wanted)
 {
     struct text whole = {0}, output = {0};
     struct line line;
+    char programs[PATH_MAX];
     if (!MACHINE_ARCHITECTURE)
         skip();
-    text_append(
-        &whole,
-        "PATH=$(realpath \"${0%%/*}\"):%s:/usr/bin:/bin; programs=%s; cd %s\n"
-        "n1() { severctl lab exec n1 -- \"$@\"; }; quietly() { severctl \"$@\" >/dev/null; }\n"
-        "quietly lab up 2; quietly clock n1 +1h\n%s",
-        programs, programs, fixture->severd.directory, script);
+    files_find_built("probes", programs, sizeof(programs));
+    text_append(&whole,
+                "programs=$(realpath '%s')\n"
+                "PATH=$(realpath \"${0%%/*}\"):$programs:/usr/bin:/bin; cd %s\n"
+                "%squietly lab up 2; quietly clock n1 +1h\n"
+                "%s",
+                programs, fixture->severd.directory, functions, script);
     begin_line(&line, fixture);
     line.count--;
     add(&line, "bash");
@@ -64,7 +49,7 @@ static void any_program_is_shifted_once(void **state)
                   "musl)' | uniq -c\n"
                   "severctl exec n1 -- static; severctl lab exec n2 -- static\n"
                   "SEVER_CLOCK=vdso severctl exec n1 -- sh -c 'exec severctl exec n2 -- static'",
-                  "      8 3600000\n3600000\n0\n0\n");
+                  "      9 3600000\n3600000\n0\n0\n");
 }
 
 static void a_change_is_there_at_the_next_reading(void **state)
@@ -83,17 +68,76 @@ static void waits_last_as_long_as_asked(void **state)
 {
     expect_output(*state,
                   "for rule in +1h -1h freeze; do quietly clock n1 $rule\n"
-                  "  n1 sh -c 'static wait & musl wait & dynamic wait; wait'; done | uniq -c",
-                  "      9 waited\n");
+                  "  n1 sh -c 'for each in static pie musl dynamic musl-dynamic; do $each wait & "
+                  "done; wait'\n"
+                  "done | uniq -c",
+                  "     15 waited\n");
 }
 
-static void nobody_stays_traced(void **state)
+static void no_dynamic_program_stays_traced(void **state)
 {
     expect_output(*state,
                   "n1 grep -E 'TracerPid|NoNewPrivs' /proc/self/status\n"
                   "severctl exec n1 -- grep NoNewPrivs /proc/self/status\n"
-                  "n1 dynamic signals; n1 sh -c 'kill -TERM $$'; echo $?",
-                  "TracerPid:\t0\nNoNewPrivs:\t0\nNoNewPrivs:\t0\na b\n143\n");
+                  "n1 static start /bin/grep TracerPid /proc/self/status | uniq -c\n"
+                  "n1 sh -c 'kill -TERM $$'; echo $?",
+                  "TracerPid:\t0\nNoNewPrivs:\t0\nNoNewPrivs:\t0\n      4 TracerPid:\t0\n143\n");
+}
+
+/* The signal comes, and is taken, while the tracer is stopped. A read still ends with EINTR. */
+static void a_signal_fails_no_call_that_waits_for_the_tracer(void **state)
+{
+    expect_output(*state,
+                  "export SEVER_CLOCK=vdso; mkfifo in out\n"
+                  "for program in pie musl \"env -i $programs/dynamic\"; do\n"
+                  "  MARK=$PWD severctl exec n1 -- $program signals <in >out & worker=\n"
+                  "  while read said <&4 && [[ $said = [0-9]* ]]; do\n"
+                  "    : ${worker:=$(worker)}; kill -STOP $worker; await $worker State:.T\n"
+                  "    echo >&3; read <&4; await $said State:.S\n"
+                  "    kill -ALRM $said; await $said ShdPnd:.0{16}; kill -CONT $worker\n"
+                  "  done 3>in 4<out\n"
+                  "  echo $said; wait; while [ \"$(tracers)\" ]; do sleep 0.01; done\n"
+                  "done | uniq -c; rm in out",
+                  "      3 a b\n");
+}
+
+static void signals_do_to_a_traced_program_what_they_did(void **state)
+{
+    expect_output(
+        *state,
+        "mkfifo in out; severctl exec n1 -- static input <in >out &\n"
+        "{ read pid <&4; await $pid State:.S; kill -WINCH $pid; await $pid ShdPnd:.0{16}\n"
+        "  echo >&3; cat <&4; } 3>in 4<out; wait\n"
+        "exec 2>/dev/null; set -m; severctl exec n1 -- static follow <in >out &\n"
+        "exec 3>in 4<out; rm in out; echo >&3; read <&4\n"
+        "kill -STOP $!; wait $!; echo $?; echo >&3; read -t 0.05 <&4 || echo stands\n"
+        "kill -CONT $!; head -1 <&4; set +m; kill $!; cat <&4\n"
+        "ulimit -c 0; [ $UID = 0 ] || user=-c\n"
+        "unshare $user -pf --mount-proc severctl exec n1 -- static crash; echo $?",
+        "1\n147\nstands\n3600000\n132\n");
+}
+
+static void threads_may_exec_at_once(void **state)
+{
+    expect_output(*state, "for each in dynamic static; do n1 $each race $(seq 30); done",
+                  "3600000\n3600000\n");
+}
+
+static void a_traced_node_can_be_paused(void **state)
+{
+    expect_output(
+        *state,
+        "echo '{name: x, duration: 700ms, expect: [availability at least 1%],\n"
+        "  cluster: {nodes: 1, ports: {client: 6379}, command: [static, start,\n"
+        "    /usr/bin/redis-server, --bind, \"{address}\", --port, \"{port.client}\", --save, "
+        "\"\"]},\n"
+        "  workload: {kind: register, clients: 1, rate: 50, timeout: 1s,\n"
+        "    mix: {read: 50, write: 50}},\n"
+        "  timeline: [{at: 100ms, clock: {node: n1, offset: +1h}}, {at: 200ms, pause: n1},\n"
+        "    {at: 300ms, resume: n1}]}' >x.yaml\n"
+        "said=$(sever run x.yaml --out x 2>&1) || echo \"$said\"\n"
+        "grep -o 'waits by [a-z]*' x/journal.json | sort -u; rm -r x x.yaml",
+        "waits by library\nwaits by tracer\n");
 }
 
 /* The node says what it has and ends, and so does the run. */
@@ -128,25 +172,43 @@ static void process_1_has_no_child_to_wait_for(void **state)
                   "-1 3600000\n");
 }
 
-static void waits_that_nothing_converts_are_avoided_or_told(void **state)
+static void a_cleared_environment_is_lent_the_library(void **state)
 {
-    expect_output(*state,
-                  "n1 env -i $programs/dynamic; n1 env -i $programs/dynamic wait\n"
-                  "SEVER_CLOCK=vdso n1 env -i $programs/dynamic\n"
-                  "cp $programs/static set-id; chmod u+s set-id; n1 env ./set-id; rm set-id\n"
-                  "n1 pie 2>&1 | cut -d: -f2",
-                  "0\nwaited\n3600000\n0\n pie is static and position-independent\n3600000\n");
+    expect_output(
+        *state,
+        "for program in $programs/{dynamic,musl-dynamic,sanitized}; do\n"
+        "  n1 env -i A=a $program environment; n1 env -i $program wait\n"
+        "done | sort | uniq -c\n"
+        "n1 env -i LD_PRELOAD=libm.so.6 A=a $programs/dynamic environment\n"
+        "n1 env LD_PRELOAD=libm.so.6 grep -oE 'libm.so|libsever' /proc/self/maps | sort -u",
+        "      3 A=a 3600000\n      3 waited\nLD_PRELOAD=libm.so.6 A=a "
+        "3600000\nlibm.so\nlibsever\n");
 }
 
-/* The tracer is found by the environment, which it shares with nobody else's. */
+static void who_cannot_have_the_library_keeps_true_time(void **state)
+{
+    expect_output(*state,
+                  "long=LD_PRELOAD=$(printf %4096s); n1 env \"$long\" dynamic\n"
+                  "SEVER_CLOCK=vdso n1 env \"$long\" dynamic\n"
+                  "cp $programs/static set-id; chmod u+s set-id; n1 env ./set-id; rm set-id",
+                  "0\n3600000\n0\n");
+}
+
+static void the_dynamic_linker_is_no_static_program(void **state)
+{
+    expect_output(*state,
+                  "command=\"/lib64/ld-linux-x86-64.so.2 $programs/dynamic\"\n"
+                  "SEVER_CLOCK=library n1 $command; n1 $command wait\n"
+                  "n1 env -i $command environment; n1 env -i $command wait",
+                  "3600000\nwaited\n3600000\nwaited\n");
+}
+
 static void either_half_of_the_tracer_may_be_killed(void **state)
 {
     expect_output(*state,
                   "coproc MARK=$PWD n1 sh -c 'while read line; do static; done'\n"
                   "ask() { echo >&${COPROC[1]}; read ms <&${COPROC[0]}; echo $ms; }\n"
-                  "tracers() { for pid in $(pgrep -x sever-clock); do\n"
-                  "  grep -qsz MARK=$PWD /proc/$pid/environ && echo $pid; done; }\n"
-                  "ask; worker=$(pgrep -P $(tracers | paste -sd,)); parent=$(ps -o ppid= $worker)\n"
+                  "ask; worker=$(worker); parent=$(ps -o ppid= $worker)\n"
                   "kill -KILL $worker; ask; kill -KILL $parent; ask\n"
                   "quietly lab down; while [ \"$(tracers)\" ]; do sleep 0.01; done",
                   "3600000\n3600000\n3600000\n");
@@ -165,7 +227,7 @@ static void each_process_is_told_with_its_means(void **state)
 {
     expect_output(
         *state,
-        "exec 3< <(yes | n1 static follow) 4< <(yes | n1 pie follow 2>/dev/null) 5< <(yes | n1 "
+        "exec 3< <(yes | n1 static follow) 4< <(yes | n1 pie follow) 5< <(yes | n1 "
         "dynamic "
         "follow)\n"
         "export SEVER_CLOCK=library\n"
@@ -176,7 +238,7 @@ static void each_process_is_told_with_its_means(void **state)
         "severctl doctor | grep -c NOTHING; exec 2>&-",
         "dynamic library library\ndynamic vDSO library\n"
         "musl NOTHING nothing a static program whose vDSO was not replaced\n"
-        "pie vDSO nothing static and position-independent\nstatic vDSO tracer\n3600000\n1\n");
+        "pie vDSO tracer\nstatic vDSO tracer\n3600000\n1\n");
 }
 
 /* Leases run on the monotonic clock: one of a minute outlives a jump of two hours. */
@@ -215,17 +277,22 @@ int main(void)
         LAB_TEST(any_program_is_shifted_once),
         LAB_TEST(a_change_is_there_at_the_next_reading),
         LAB_TEST(waits_last_as_long_as_asked),
-        LAB_TEST(nobody_stays_traced),
+        LAB_TEST(no_dynamic_program_stays_traced),
+        LAB_TEST(a_signal_fails_no_call_that_waits_for_the_tracer),
+        LAB_TEST(signals_do_to_a_traced_program_what_they_did),
+        LAB_TEST(threads_may_exec_at_once),
+        cmocka_unit_test_setup_teardown(a_traced_node_can_be_paused, set_up, tear_down),
         LAB_TEST(a_dynamic_command_is_spared),
         LAB_TEST(a_failed_exec_interrupts_nothing),
         LAB_TEST(process_1_has_no_child_to_wait_for),
-        LAB_TEST(waits_that_nothing_converts_are_avoided_or_told),
+        LAB_TEST(a_cleared_environment_is_lent_the_library),
+        LAB_TEST(who_cannot_have_the_library_keeps_true_time),
+        cmocka_unit_test_setup_teardown(the_dynamic_linker_is_no_static_program, set_up, tear_down),
         LAB_TEST(either_half_of_the_tracer_may_be_killed),
         LAB_TEST(without_ptrace_the_library_does_it),
         LAB_TEST(each_process_is_told_with_its_means),
         LAB_TEST(etcd_has_the_clock_of_its_node),
         LAB_TEST(a_time_server_lies_in_a_lab_and_on_a_route),
     };
-    return cmocka_run_group_tests_name("integration/clock_vdso", tests, build_programs,
-                                       remove_programs);
+    return cmocka_run_group_tests_name("integration/clock_vdso", tests, NULL, NULL);
 }

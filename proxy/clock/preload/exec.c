@@ -1,4 +1,4 @@
-/* While an execve waits for the tracer to take note of it (clock_tracer.c), a signal can end it
+/* While an execve waits for the tracer to take note of it (clock_worker.c), a signal can end it
  * with EINTR. No program expects that, and shells would meet it whenever a job ends: so it is tried
  * again. The real functions are looked up at the start, for these are called after vfork.
  * posix_spawn, system and popen need nothing: their child has no signal handlers. */

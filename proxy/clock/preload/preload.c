@@ -66,6 +66,13 @@ int preload_shifted_time(clockid_t clock, struct timespec *time)
     return read(clock, time);
 }
 
+bool preload_has_replaced_vdso(void)
+{
+    if (!shifted_clock)
+        find_clocks();
+    return shifted_clock != shift_here;
+}
+
 static void explain(const char *path, const char *reason)
 {
     if (!getenv(CLOCK_DEBUG_ENVIRONMENT))

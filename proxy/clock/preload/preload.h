@@ -12,6 +12,8 @@
 /* The library is compiled with -fvisibility=hidden: only what stands in for libc is seen. */
 #define PRELOAD_EXPORTED __attribute__((visibility("default")))
 
+#define PRELOAD_VARIABLE "LD_PRELOAD="
+
 typedef int (*preload_clock_fn)(clockid_t clock, struct timespec *time);
 
 #if defined(__aarch64__) || defined(__powerpc__) || defined(__s390__)
@@ -35,6 +37,9 @@ int preload_real_time(clockid_t clock, struct timespec *time);
 
 /* The clock as this process sees it: 0 or negative errno. */
 int preload_shifted_time(clockid_t clock, struct timespec *time);
+
+/* Whether libc's own readings are shifted, too. */
+bool preload_has_replaced_vdso(void);
 
 /* The page of this process; one of true time when it has none. Never NULL. */
 const struct clock_page *preload_page(void);

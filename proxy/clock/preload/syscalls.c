@@ -34,6 +34,16 @@ static long tell_time(long number, long a, long b)
     return result;
 }
 
+/* See exec.c. */
+static long execute(long number, long a, long b, long c, long d, long e)
+{
+    long result;
+    do
+        result = kernel_call(number, a, b, c, d, e, 0);
+    while (result == -EINTR);
+    return result;
+}
+
 static long answer(long result)
 {
     if (result >= 0 || result <= -4096)
@@ -54,6 +64,9 @@ long preload_syscall(long number, long a, long b, long c, long d, long e, long f
     case SYS_time:
 #endif
         return answer(tell_time(number, a, b));
+    case SYS_execve:
+    case SYS_execveat:
+        return answer(execute(number, a, b, c, d, e));
     default:
         return answer(deadline_call(number, a, b, c, d, e, f));
     }

@@ -23,6 +23,23 @@ static uintptr_t find_next(_Atomic uintptr_t *slot, const char *name)
     return address;
 }
 
+extern const char *glibc_version(void) __asm__("gnu_get_libc_version") __attribute__((weak));
+
+/* Where a thread waits for another, musl reads the clock itself and gives the kernel an interval.
+ * With a replaced vDSO that is right as it is. */
+static clockid_t thread_clock(clockid_t clock)
+{
+    return !glibc_version && preload_has_replaced_vdso() ? CLOCK_MONOTONIC : clock;
+}
+
+/* But not for a mutex that inherits priority, which its first word tells. */
+static clockid_t mutex_clock(const void *mutex)
+{
+    enum { MUSL_INHERITS = 8 };
+    bool inherits = !glibc_version && *(const int *)mutex & MUSL_INHERITS;
+    return inherits ? CLOCK_REALTIME : thread_clock(CLOCK_REALTIME);
+}
+
 /* Defines FUNCTION, whose deadline is measured on CLOCK: the same call with the deadline converted.
  * libc's symbol is looked up once for each function, and lives in a slot of its own. */
 #define PRELOAD_WAIT(type, function, clock, parameters, arguments)                                 \
@@ -40,28 +57,28 @@ PRELOAD_WAIT(int, clock_nanosleep, flags &TIMER_ABSTIME ? clock : CLOCK_MONOTONI
               struct timespec *remaining),
              (clock, flags, until, remaining))
 
-PRELOAD_WAIT(int, pthread_cond_timedwait, deadline_guess_clock(deadline),
+PRELOAD_WAIT(int, pthread_cond_timedwait, thread_clock(deadline_guess_clock(deadline)),
              (pthread_cond_t * condition, pthread_mutex_t *mutex, const struct timespec *deadline),
              (condition, mutex, until))
 PRELOAD_WAIT(int, pthread_cond_clockwait, clock,
              (pthread_cond_t * condition, pthread_mutex_t *mutex, clockid_t clock,
               const struct timespec *deadline),
              (condition, mutex, clock, until))
-PRELOAD_WAIT(int, cnd_timedwait, CLOCK_REALTIME,
+PRELOAD_WAIT(int, cnd_timedwait, thread_clock(CLOCK_REALTIME),
              (cnd_t * condition, mtx_t *mutex, const struct timespec *deadline),
              (condition, mutex, until))
 
-PRELOAD_WAIT(int, pthread_mutex_timedlock, CLOCK_REALTIME,
+PRELOAD_WAIT(int, pthread_mutex_timedlock, mutex_clock(mutex),
              (pthread_mutex_t * mutex, const struct timespec *deadline), (mutex, until))
 PRELOAD_WAIT(int, pthread_mutex_clocklock, clock,
              (pthread_mutex_t * mutex, clockid_t clock, const struct timespec *deadline),
              (mutex, clock, until))
-PRELOAD_WAIT(int, mtx_timedlock, CLOCK_REALTIME, (mtx_t * mutex, const struct timespec *deadline),
-             (mutex, until))
+PRELOAD_WAIT(int, mtx_timedlock, thread_clock(CLOCK_REALTIME),
+             (mtx_t * mutex, const struct timespec *deadline), (mutex, until))
 
-PRELOAD_WAIT(int, pthread_rwlock_timedrdlock, CLOCK_REALTIME,
+PRELOAD_WAIT(int, pthread_rwlock_timedrdlock, thread_clock(CLOCK_REALTIME),
              (pthread_rwlock_t * lock, const struct timespec *deadline), (lock, until))
-PRELOAD_WAIT(int, pthread_rwlock_timedwrlock, CLOCK_REALTIME,
+PRELOAD_WAIT(int, pthread_rwlock_timedwrlock, thread_clock(CLOCK_REALTIME),
              (pthread_rwlock_t * lock, const struct timespec *deadline), (lock, until))
 PRELOAD_WAIT(int, pthread_rwlock_clockrdlock, clock,
              (pthread_rwlock_t * lock, clockid_t clock, const struct timespec *deadline),
@@ -70,14 +87,14 @@ PRELOAD_WAIT(int, pthread_rwlock_clockwrlock, clock,
              (pthread_rwlock_t * lock, clockid_t clock, const struct timespec *deadline),
              (lock, clock, until))
 
-PRELOAD_WAIT(int, pthread_timedjoin_np, CLOCK_REALTIME,
+PRELOAD_WAIT(int, pthread_timedjoin_np, thread_clock(CLOCK_REALTIME),
              (pthread_t thread, void **result, const struct timespec *deadline),
              (thread, result, until))
 PRELOAD_WAIT(int, pthread_clockjoin_np, clock,
              (pthread_t thread, void **result, clockid_t clock, const struct timespec *deadline),
              (thread, result, clock, until))
 
-PRELOAD_WAIT(int, sem_timedwait, CLOCK_REALTIME,
+PRELOAD_WAIT(int, sem_timedwait, thread_clock(CLOCK_REALTIME),
              (sem_t * semaphore, const struct timespec *deadline), (semaphore, until))
 PRELOAD_WAIT(int, sem_clockwait, clock,
              (sem_t * semaphore, clockid_t clock, const struct timespec *deadline),

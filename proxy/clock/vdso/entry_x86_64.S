@@ -36,13 +36,16 @@ image_entry:
     jmp *%rcx
     .cfi_endproc
 
-/* The stack as execve has left it; rcx: the program's own entry. */
+/* The stack as execve has left it; rcx: the program's own entry. The stack may grow by two
+ * words (start.h). */
 start:
-    mov %rcx, %rbx
     mov %rsp, %rdi
+    mov %rcx, %rsi
+    sub $16, %rsp
     call image_start
-    mov %rbx, %rcx
-    .irp register, eax, ebx, edx, esi, edi, r8d, r9d, r10d, r11d
+    mov %rax, %rsp
+    mov %rdx, %rcx
+    .irp register, eax, edx, esi, edi, r8d, r9d, r10d, r11d
     xor %\register, %\register
     .endr
     jmp *%rcx

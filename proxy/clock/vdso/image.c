@@ -13,6 +13,7 @@
 
 #include "proxy/clock/preload/deadlines.h"
 #include "proxy/clock/preload/kernel.h"
+#include "proxy/clock/vdso/start.h"
 
 extern const char image[] __asm__("__ehdr_start") __attribute__((visibility("hidden")));
 
@@ -88,8 +89,13 @@ EXPORT(preload_page, exported_page, PRELOAD_PAGE_SYMBOL);
 
 /* ---- called from entry_*.S ---- */
 
+struct registers {
+    uintptr_t *stack;
+    uintptr_t entry;
+};
+
 long image_wait(long number, const long arguments[6]);
-void image_start(uintptr_t *stack);
+struct registers image_start(uintptr_t *stack, uintptr_t entry);
 
 long image_wait(long number, const long arguments[6])
 {
@@ -107,26 +113,44 @@ static bool find_kernel(uintptr_t vdso)
     return real_clock && real_day && real_resolution && real_cpu;
 }
 
-/* The entry of that type, or the last one, whose value is 0. */
-static Elf64_auxv_t *find_entry(Elf64_auxv_t *vector, uint64_t type)
+static void read_start(struct start *start, uintptr_t *stack, uintptr_t linked_entry)
 {
-    while (vector->a_type != type && vector->a_type != AT_NULL)
-        vector++;
-    return vector;
+    const char **variable = (const char **)(stack + 1 + stack[0] + 1); /* behind argc and argv */
+    start->stack = stack;
+    start->environment = variable;
+    while (*variable)
+        variable++;
+    start->vector = (Elf64_auxv_t *)(variable + 1);
+    start->segments = (const Elf64_Phdr *)start_find(start, AT_PHDR)->a_un.a_val;
+    start->segment_count = start_find(start, AT_PHNUM)->a_un.a_val;
+    start->bias = start_find(start, AT_ENTRY)->a_un.a_val - linked_entry;
 }
 
 /* The environment may name another page than the tracer's: severctl exec inside of a node. */
-void image_start(uintptr_t *stack)
+static const char *choose_page(const struct start *start, const char *ordered)
 {
-    const char *path = NULL, *reason;
-    uintptr_t *word = stack + 1 + stack[0] + 1; /* behind argc and argv */
-    for (; *word; word++)
-        path = path ? path : preload_after((const char *)*word, CLOCK_PAGE_ENVIRONMENT "=");
-    Elf64_auxv_t *vector = (Elf64_auxv_t *)(word + 1), *vdso = find_entry(vector, AT_SYSINFO_EHDR);
-    if (!path || find_entry(vector, AT_SECURE)->a_un.a_val)
-        path = (const char *)((uintptr_t)image + IMAGE_PATH_AT);
-    bool found = find_kernel(vdso->a_un.a_val);
-    kernel_call(SYS_mprotect, (long)image, IMAGE_BYTES, PROT_READ | PROT_EXEC, 0, 0, 0);
-    if (found && preload_map_page(path, preload_page(), &reason))
+    const char *named = NULL;
+    for (const char **variable = start->environment; *variable && !named; variable++)
+        named = preload_after(*variable, CLOCK_PAGE_ENVIRONMENT "=");
+    return named && !start_find(start, AT_SECURE)->a_un.a_val ? named : ordered;
+}
+
+/* Returns what the program starts with. */
+struct registers image_start(uintptr_t *stack, uintptr_t entry)
+{
+    const struct image_orders *orders = (const void *)((uintptr_t)image + IMAGE_ORDERS_AT);
+    char *room = (char *)((uintptr_t)image + IMAGE_ROOM_AT);
+    struct start start;
+    read_start(&start, stack, orders->linked_entry);
+    const char *page = choose_page(&start, orders->page), *reason;
+    Elf64_auxv_t *vdso = start_find(&start, AT_SYSINFO_EHDR);
+    bool lacks = orders->lacks_library && !start_lend_library(&start, orders->library, room);
+    bool shifts = (!lacks || orders->shifts_without) && find_kernel(vdso->a_un.a_val);
+    if (shifts && orders->moves)
+        entry += start_move_down(&start);
+    kernel_call(SYS_mprotect, (long)image, IMAGE_ROOM_AT, PROT_READ | PROT_EXEC, 0, 0, 0);
+    kernel_call(SYS_mprotect, (long)room, PATH_MAX, PROT_READ | PROT_WRITE, 0, 0, 0);
+    if (shifts && preload_map_page(page, preload_page(), &reason))
         vdso->a_un.a_val = (uintptr_t)image;
+    return (struct registers){start.stack, entry};
 }

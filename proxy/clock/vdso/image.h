@@ -1,19 +1,34 @@
 /* The replaced vDSO in a process, as the tracer and the image itself know it:
  *
  *   0                  the ELF image, one segment, without relocations   private, r-x
- *   IMAGE_PATH_AT      the path of the node's clock page
+ *   IMAGE_ORDERS_AT    a struct image_orders
  *   IMAGE_PAGE_AT      the clock page                                    shared, r--
+ *   IMAGE_ROOM_AT      an LD_PRELOAD that is lent to the program         private, rw-
  *
  * The ELF entry starts the image, and then the program. IMAGE_WAIT_ENTRY bytes behind it is the way
  * in for a system call whose deadline is to be converted. */
 #ifndef SEVER_CLOCK_VDSO_IMAGE_H
 #define SEVER_CLOCK_VDSO_IMAGE_H
 
+#include <linux/limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
 enum {
-    IMAGE_PATH_AT = 4 * 4096,
-    IMAGE_PAGE_AT = 5 * 4096,
-    IMAGE_BYTES = 6 * 4096,
+    IMAGE_ORDERS_AT = 4 * 4096,
+    IMAGE_PAGE_AT = 7 * 4096,
+    IMAGE_ROOM_AT = 8 * 4096,
+    IMAGE_BYTES = 9 * 4096,
     IMAGE_WAIT_ENTRY = 8
+};
+
+/* What the tracer tells it of the program. */
+struct image_orders {
+    uintptr_t linked_entry;
+    bool moves;          /* it is to be moved into the lowest 4 GiB */
+    bool lacks_library;  /* it is to be lent that */
+    bool shifts_without; /* its readings are shifted even if that fails */
+    char page[PATH_MAX], library[PATH_MAX];
 };
 
 #endif

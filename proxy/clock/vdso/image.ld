@@ -22,7 +22,7 @@ SECTIONS {
     /DISCARD/ : { *(.note*) *(.comment) }
 }
 ASSERT(SIZEOF(.rela) == 0, "nothing relocates the image: it must hold no address")
-ASSERT(ADDR(.text) + SIZEOF(.text) <= 3 * 4096, "the image comes too near to IMAGE_PATH_AT")
+ASSERT(ADDR(.text) + SIZEOF(.text) <= 4 * 4096, "the image reaches beyond IMAGE_ORDERS_AT")
 VERSION {
     LINUX_2.6 { global: __vdso_*; clock_gettime; gettimeofday; time; clock_getres; getcpu; getrandom; __sever_*; local: *; };
 }

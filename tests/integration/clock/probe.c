@@ -1,6 +1,7 @@
 /* A program for test_clock_vdso.c, which links it in several ways. Its first argument says what it
  * does. True time is what the raw system call tells. */
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
 #include <semaphore.h>
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/time.h>
@@ -21,7 +23,7 @@
 #include "proxy/clock/preload/kernel.h"
 
 #define SECOND INT64_C(1000000000)
-#define WAIT_NS (SECOND / 50)
+#define WAIT_NS (SECOND / 100)
 #define REQUIRE(condition) require(condition, #condition)
 
 static void require(int holds, const char *what)
@@ -94,7 +96,7 @@ static void *execute(void *arguments)
     return NULL;
 }
 
-/* Three times: by vfork with an empty environment, by fork, and from a second thread. */
+/* Four times: by vfork with an empty environment, by fork, by execveat, and in a thread. */
 static void start_all_ways(char **argv)
 {
     pid_t child;
@@ -105,20 +107,84 @@ static void start_all_ways(char **argv)
     if (fork() == 0)
         execute(argv);
     wait(NULL);
+    if (fork() == 0)
+        REQUIRE(syscall(SYS_execveat, open(argv[0], O_PATH), "", argv, environ, AT_EMPTY_PATH) ==
+                0);
+    wait(NULL);
     pthread_create(&thread, NULL, execute, argv);
     pause();
 }
 
-static void exec_under_signals(char **argv)
+static void *fail_to_execute(void *argv)
 {
-    setitimer(ITIMER_REAL, &(struct itimerval){{0, 500}, {0, 500}}, NULL);
-    for (int i = 0; i < 150; i++) {
-        REQUIRE(execv("/nowhere", argv) < 0 && errno == ENOENT);
-        REQUIRE(execl("/nowhere", "x", NULL) < 0 && errno == ENOENT);
-        REQUIRE(execlp("/nowhere", "x", NULL) < 0 && errno == ENOENT);
-    }
-    setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
+    while (execv("/nowhere", argv) < 0)
+        REQUIRE(errno == ENOENT);
+    return NULL;
+}
+
+/* Itself with one argument less, while other threads try, too. */
+static void execute_in_a_race(int argc, char **argv)
+{
+    pthread_t thread;
+    argv[argc - 1] = NULL;
+    for (int i = 0; i < 6; i++)
+        pthread_create(&thread, NULL, i < 4 ? fail_to_execute : execute, argv);
+    fail_to_execute(argv);
+}
+
+/* The test stops the tracer, has the call begin, and sends SIGALRM to the thread named here. */
+static void await_turn(void)
+{
+    handler_ms = 0;
+    dprintf(STDOUT_FILENO, "%ld\n", syscall(SYS_gettid));
+    REQUIRE(getchar() == '\n');
+    dprintf(STDOUT_FILENO, "calling\n");
+}
+
+#define UNDER_A_SIGNAL(condition) (await_turn(), REQUIRE((condition) && handler_ms))
+
+static void *call_under_signals(void *argv)
+{
+    const struct itimerspec past = {.it_value.tv_sec = 1};
+    int fd = timerfd_create(CLOCK_MONOTONIC, 0);
+    UNDER_A_SIGNAL(execv("/nowhere", argv) < 0 && errno == ENOENT);
+    UNDER_A_SIGNAL(execl("/nowhere", "x", NULL) < 0 && errno == ENOENT);
+    UNDER_A_SIGNAL(execlp("/nowhere", "x", NULL) < 0 && errno == ENOENT);
+    UNDER_A_SIGNAL(syscall(SYS_execveat, 0, "/nowhere", argv, environ, 0) < 0 && errno == ENOENT);
+    if (!getauxval(AT_BASE)) /* static */
+        UNDER_A_SIGNAL(timerfd_settime(fd, TFD_TIMER_ABSTIME, &past, NULL) == 0);
+    UNDER_A_SIGNAL(getchar() == EOF && errno == EINTR);
     execle("/bin/sh", "sh", "-c", "echo $0 $B", "a", NULL, (const char *[]){"B=b", NULL});
+    return NULL;
+}
+
+static void run_in_thread_of_child(void *(*run)(void *), void *argument)
+{
+    pthread_t thread;
+    if (fork() == 0 && pthread_create(&thread, NULL, run, argument) == 0)
+        pthread_join(thread, NULL);
+    wait(NULL);
+}
+
+static void await_input(void)
+{
+    struct epoll_event event = {.events = EPOLLIN};
+    int fd = epoll_create1(0);
+    epoll_ctl(fd, EPOLL_CTL_ADD, STDIN_FILENO, &event);
+    dprintf(STDOUT_FILENO, "%d\n", getpid());
+    printf("%d\n", epoll_wait(fd, &event, 1, -1));
+}
+
+/* And finds the auxiliary vector behind it, as Go does. */
+static void tell_environment(char **variable)
+{
+    for (; *variable; variable++)
+        printf("%s ", *variable);
+    const uintptr_t *entry = (const uintptr_t *)(variable + 1);
+    while (entry[0] != AT_NULL && entry[0] != AT_SYSINFO_EHDR)
+        entry += 2;
+    REQUIRE(entry[1] == getauxval(AT_SYSINFO_EHDR));
+    tell_offset();
 }
 
 static void wait_after_failed_execs(char **argv)
@@ -151,6 +217,27 @@ static void *wait_long(void *until)
     return NULL;
 }
 
+static void *wait_for_mutex(void *mutex)
+{
+    struct timespec until = begin_wait(WAIT_NS);
+    REQUIRE(pthread_mutex_timedlock(mutex, &until) == ETIMEDOUT && has_waited());
+    return NULL;
+}
+
+static void withhold_mutex(int protocol)
+{
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_mutexattr_t kind;
+    pthread_mutexattr_init(&kind);
+    pthread_mutexattr_setprotocol(&kind, protocol);
+    pthread_mutex_init(&mutex, &kind);
+    pthread_mutex_lock(&mutex);
+    pthread_create(&thread, NULL, wait_for_mutex, &mutex);
+    pthread_join(thread, NULL);
+    pthread_mutex_unlock(&mutex);
+}
+
 /* One that is too long lasts an hour, which the test does not wait for. */
 static void wait_all_ways(void)
 {
@@ -167,6 +254,8 @@ static void wait_all_ways(void)
     timerfd_settime(fd, TFD_TIMER_ABSTIME, &(struct itimerspec){.it_value = begin_wait(WAIT_NS)},
                     NULL);
     REQUIRE(read(fd, &count, sizeof(count)) > 0 && has_waited());
+    withhold_mutex(PTHREAD_PRIO_NONE);
+    withhold_mutex(PTHREAD_PRIO_INHERIT);
     REQUIRE(pthread_cancel(thread) == 0 && pthread_join(thread, &result) == 0 &&
             result == PTHREAD_CANCELED);
     printf("waited\n");
@@ -193,7 +282,15 @@ int main(int argc, char **argv)
     else if (strcmp(role, "forbid") == 0)
         forbid_ptrace(argv + 2);
     else if (strcmp(role, "signals") == 0)
-        exec_under_signals(argv);
+        run_in_thread_of_child(call_under_signals, argv);
+    else if (strcmp(role, "race") == 0)
+        execute_in_a_race(argc, argv);
+    else if (strcmp(role, "input") == 0)
+        await_input();
+    else if (strcmp(role, "environment") == 0)
+        tell_environment(argv + argc + 1);
+    else if (strcmp(role, "crash") == 0)
+        __builtin_trap();
     else if (strcmp(role, "fail") == 0)
         wait_after_failed_execs(argv);
     else if (strcmp(role, "childless") == 0)

@@ -1,0 +1,244 @@
+/* Theory of operation
+ *
+ * A process that is traced all its life can't be debugged, fails under LeakSanitizer, and pays for
+ * each signal. So most threads are only visited, for the length of an exec: the filter holds each
+ * execve until the worker has attached; at the exec stop the image is put in (clock_inject.c), and
+ * the worker lets go. It also interrupts the thread, so that there is a stop to let go at if the
+ * exec fails. Who can't be attached to, being in a debugger, just goes on.
+ *
+ * Until the worker has read of a call, a signal ends it, and after a handler without SA_RESTART it
+ * fails with EINTR: no program expects that of execve. The library repeats the call, and Go has no
+ * such handlers. Programs that are neither dynamic nor Go, and set-ID ones, are kept: they stay
+ * attached up to their next exec, with their threads and forks. Each signal stops them before the
+ * kernel has decided between EINTR and a restart, and the worker decides for it. */
+#include "proxy/clock/clock_worker.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/ptrace.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proxy/clock/clock_filter.h"
+#include "proxy/clock/clock_inject.h"
+#include "proxy/clock/clock_process.h"
+
+enum { THREAD_IDS = 1 << 22 }; /* the kernel's PID_MAX_LIMIT */
+
+/* Until its next stop. A thread that stops without having been visited is a kept one. */
+enum mark {
+    MARK_VISITED = 1,
+    MARK_WAITS = 2,    /* interrupted to have its deadline converted */
+    MARK_STRANGER = 4, /* attached to when its call was gone: the id may be another's by now */
+};
+
+enum {
+    VISIT_OPTIONS = PTRACE_O_TRACEEXEC | PTRACE_O_TRACESYSGOOD,
+    KEEP_OPTIONS = VISIT_OPTIONS | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK,
+};
+
+static bool attach(pid_t pid)
+{
+    return ptrace(PTRACE_SEIZE, pid, 0L, (long)VISIT_OPTIONS) == 0;
+}
+
+static bool is_attached(pid_t pid)
+{
+    siginfo_t ignored;
+    return waitid(P_PID, (id_t)pid, &ignored, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0;
+}
+
+static bool interrupt(pid_t pid)
+{
+    return ptrace(PTRACE_INTERRUPT, pid, 0L, 0L) == 0;
+}
+
+/* ---- stops ----------------------------------------------------------------------------------- */
+
+/* The one that it is about to get; 0 at any other stop. */
+static int signal_of(int status)
+{
+    return status >> 16 ? 0 : WSTOPSIG(status);
+}
+
+static void let_go(pid_t pid, int status)
+{
+    ptrace(PTRACE_DETACH, pid, 0L, (long)signal_of(status));
+}
+
+/* One that a signal has stopped stays so until SIGCONT. */
+static void keep(pid_t pid, int status)
+{
+    bool paused = status >> 16 == PTRACE_EVENT_STOP && WSTOPSIG(status) != SIGTRAP;
+    ptrace(paused ? PTRACE_LISTEN : PTRACE_CONT, pid, 0L, (long)signal_of(status));
+}
+
+/* At the exec stop. Whether it is to be kept; then it stops once more, and tells of a SIGSTOP that
+ * came meanwhile. */
+static bool start_program(struct clock_worker *self, pid_t pid)
+{
+    unsigned long former_id = 0; /* who execs takes the id of the first thread */
+    ptrace(PTRACE_GETEVENTMSG, pid, 0L, &former_id);
+    self->marks[former_id % THREAD_IDS] = 0;
+
+    struct clock_program program = clock_process_program(pid);
+    struct image_orders *orders = &self->orders;
+    orders->linked_entry = program.entry;
+    orders->moves = program.is_static && program.is_movable && !program.is_go;
+    orders->lacks_library = !program.is_static && !clock_process_names_library(pid);
+    orders->shifts_without = self->anyway || program.is_go;
+    if (program.entry && !program.is_set_id)
+        clock_inject_image(pid, orders);
+    return (program.is_static || program.is_set_id) && !program.is_go &&
+           ptrace(PTRACE_SETOPTIONS, pid, 0L, (long)KEEP_OPTIONS) == 0 && interrupt(pid);
+}
+
+/* Who crashes is let go: its handler may call a debugger, and a traced process 1 would not die. */
+static bool is_crash(int number)
+{
+    return number == SIGSEGV || number == SIGBUS || number == SIGILL || number == SIGFPE;
+}
+
+/* Whether it is kept. */
+static bool attend(struct clock_worker *self, pid_t pid, int status, unsigned marks)
+{
+    if (status >> 16 == PTRACE_EVENT_EXEC)
+        return start_program(self, pid);
+    if (signal_of(status))
+        clock_inject_restart(pid, signal_of(status));
+    else if (marks & MARK_WAITS)
+        clock_inject_wait(pid);
+    return !(marks & MARK_VISITED) && !is_crash(signal_of(status));
+}
+
+static void take_stops(struct clock_worker *self)
+{
+    struct signalfd_siginfo ignored;
+    int status;
+    (void)!read(self->signals, &ignored, sizeof(ignored));
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG | __WALL)) > 0;) {
+        unsigned marks = self->marks[pid];
+        self->marks[pid] = 0;
+        if (!WIFSTOPPED(status))
+            continue;
+        if (!(marks & MARK_STRANGER) && attend(self, pid, status, marks))
+            keep(pid, status);
+        else
+            let_go(pid, status);
+    }
+}
+
+/* ---- calls ----------------------------------------------------------------------------------- */
+
+/* The call goes on, or fails with `code`. */
+static void answer(const struct clock_worker *self, int code)
+{
+    struct seccomp_notif_resp response = {
+        .id = self->call->id,
+        .error = code,
+        .flags = code ? 0 : (uint32_t)SECCOMP_USER_NOTIF_FLAG_CONTINUE};
+    ioctl(self->listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
+}
+
+static bool is_visited(const void *context, pid_t thread)
+{
+    const struct clock_worker *self = context;
+    return self->marks[thread] & (MARK_VISITED | MARK_STRANGER) && is_attached(thread);
+}
+
+/* Attaching waits for an exec of the thread's process, and that for us to reap its other threads:
+ * so only one of them is visited at a time. */
+static bool visit(struct clock_worker *self, pid_t pid)
+{
+    if (is_attached(pid))
+        return false;
+    while (clock_process_has_thread(pid, is_visited, self)) {
+        poll(&(struct pollfd){.fd = self->signals, .events = POLLIN}, 1, -1);
+        take_stops(self);
+    }
+    if (!attach(pid))
+        return false;
+    bool gone = ioctl(self->listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &self->call->id) != 0;
+    self->marks[pid] = gone ? MARK_STRANGER : MARK_VISITED;
+    return true;
+}
+
+static void take_wait(struct clock_worker *self, pid_t pid)
+{
+    bool stops =
+        clock_inject_converts(pid) && (is_attached(pid) || visit(self, pid)) && interrupt(pid);
+    if (stops)
+        self->marks[pid] |= MARK_WAITS;
+    answer(self, stops ? -CLOCK_INJECT_RESTART : 0);
+}
+
+/* An interrupt after the answer can hit the call that follows a failed exec. One before it ends
+ * the exec itself, unless the kernel holds that. */
+static void take_exec(struct clock_worker *self, pid_t pid)
+{
+    bool visited = visit(self, pid), held = clock_filter_holds_calls();
+    if (visited && held)
+        interrupt(pid);
+    answer(self, 0);
+    if (visited && !held)
+        interrupt(pid);
+}
+
+static void take_call(struct clock_worker *self)
+{
+    memset(self->call, 0, sizeof(*self->call));
+    if (ioctl(self->listener, SECCOMP_IOCTL_NOTIF_RECV, self->call))
+        return;
+    if (clock_filter_is_wait(self->call->data.nr))
+        take_wait(self, (pid_t)self->call->pid);
+    else
+        take_exec(self, (pid_t)self->call->pid);
+}
+
+/* ---- its life -------------------------------------------------------------------------------- */
+
+bool clock_worker_prepare(struct clock_worker *self)
+{
+    const int rights = PROT_READ | PROT_WRITE;
+    sigset_t child;
+    sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    sigemptyset(&child);
+    sigaddset(&child, SIGCHLD);
+    self->signals = signalfd(-1, &child, SFD_NONBLOCK);
+    self->call = mmap(NULL, sizeof(*self->call), rights, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    self->marks = mmap(NULL, THREAD_IDS, rights, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return self->signals >= 0 && self->call != MAP_FAILED && self->marks != MAP_FAILED;
+}
+
+int clock_worker_try(pid_t pid)
+{
+    int status;
+    if (!attach(pid) || !interrupt(pid) || waitpid(pid, &status, __WALL) != pid)
+        return -errno;
+    let_go(pid, status);
+    return 0;
+}
+
+_Noreturn void clock_worker_run(struct clock_worker *self)
+{
+    struct pollfd events[] = {{.fd = self->listener, .events = POLLIN},
+                              {.fd = self->signals, .events = POLLIN}};
+    /* Whenever it has work, a thread of the node stands still: so be first, where allowed. */
+    sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1});
+    answer(self, 0); /* what the worker before had read when it was killed */
+    while (!(events[0].revents & POLLHUP)) {
+        if (poll(events, 2, -1) <= 0)
+            continue;
+        if (events[0].revents & POLLIN)
+            take_call(self);
+        if (events[1].revents)
+            take_stops(self);
+    }
+    _exit(0);
+}
