@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -203,6 +204,12 @@ static const char *advice(int code)
 static int start(struct program *self, struct process *process, int *output, struct error *error)
 {
     int in[2], out[2];
+    pthread_mutex_lock(&self->lock);
+    struct process_setup setup = self->setup.process;
+    int network = self->setup.network;
+    pthread_mutex_unlock(&self->lock);
+    if (network && setns(network, CLONE_NEWNET) < 0)
+        return error_set(error, -errno, "can't enter its node's network: %s", strerror(errno));
     if (pipe2(in, O_CLOEXEC) < 0)
         return error_set(error, -errno, "can't make a pipe: %s%s", strerror(errno), advice(-errno));
     if (pipe2(out, O_CLOEXEC) < 0) {
@@ -211,7 +218,6 @@ static int start(struct program *self, struct process *process, int *output, str
         close(in[1]);
         return code;
     }
-    struct process_setup setup = self->setup.process;
     setup.input = in[0];
     setup.output = out[1];
     fcntl(in[1], F_SETFL, O_NONBLOCK);
@@ -405,6 +411,21 @@ int program_open(const struct program_setup *setup, struct program **out, struct
     }
     *out = self;
     return 0;
+}
+
+void program_move(struct program *self, int network, char *const *arguments,
+                  char *const *environment)
+{
+    pthread_mutex_lock(&self->lock);
+    if (self->setup.network != network) {
+        self->setup.network = network;
+        self->setup.process.arguments = arguments;
+        self->setup.process.environment = environment;
+        self->state = STARTING;
+        self->again = true;
+        eventfd_write(self->wake_fd, 1);
+    }
+    pthread_mutex_unlock(&self->lock);
 }
 
 void program_close(struct program *self)

@@ -23,6 +23,7 @@ struct program_setup {
     struct process_setup process; /* borrowed, as what is behind the following */
     const char *node;             /* whom it speaks with: node_id */
     json_t *nodes;                /* all of them: node_ids */
+    int network;                  /* an open network namespace to run in; 0: none */
     bool shared;
     bool ours; /* sever itself: it is told its deadlines, and keeps them */
 };
@@ -31,6 +32,9 @@ struct program;
 
 /* Begins to start it. -EMFILE and the like. */
 int program_open(const struct program_setup *setup, struct program **program, struct error *error);
+/* Starts it anew with these, unless it is in that network already. */
+void program_move(struct program *program, int network, char *const *arguments,
+                  char *const *environment);
 /* Ends it, and waits until it is gone. */
 void program_close(struct program *program);
 

@@ -23,6 +23,7 @@ struct beside {           /* a node */
     struct program *program;
     struct program *shared; /* by the node's clients */
     struct watch *watch;
+    const struct programs_node *_Atomic now;
 };
 
 struct programs {
@@ -44,6 +45,7 @@ struct programs *programs_create(const struct programs_setup *setup)
     pthread_mutex_init(&self->watch_lock, NULL);
     for (size_t i = 0; i < cluster->node_count; i++) {
         pthread_mutex_init(&self->nodes[i].lock, NULL);
+        self->nodes[i].now = &setup->nodes[i];
         json_array_append_new(self->names, json_string(cluster->nodes[i]));
     }
     return self;
@@ -69,6 +71,11 @@ void programs_free(struct programs *self)
     free(self);
 }
 
+void programs_move(struct programs *self, size_t node, const struct programs_node *now)
+{
+    self->nodes[node].now = now;
+}
+
 const struct experiment_client *programs_client(const struct programs *self)
 {
     return self->client;
@@ -87,7 +94,7 @@ uint64_t programs_since_ns(const struct programs *self, size_t node)
 /* ---- starting -------------------------------------------------------------------------------- */
 
 static struct program *start(struct programs *self, size_t node, const struct programs_place *place,
-                             pid_t home, bool visits, struct error *error)
+                             pid_t home, int network, bool visits, struct error *error)
 {
     struct program *program = NULL;
     struct program_setup setup = {
@@ -100,6 +107,7 @@ static struct program *start(struct programs *self, size_t node, const struct pr
                     .visits = visits,
                     .privileged = self->setup.cluster->privileged},
         .node = programs_node_name(self, node),
+        .network = network,
         .nodes = self->names,
         .shared = self->client->shared,
         .ours = self->client->command.count == 0,
@@ -110,10 +118,14 @@ static struct program *start(struct programs *self, size_t node, const struct pr
 /* With the node's lock held. */
 static struct program *program_beside(struct programs *self, size_t node, struct error *error)
 {
-    const struct programs_node *place = &self->setup.nodes[node];
+    const struct programs_node *place = self->nodes[node].now;
     struct beside *beside = &self->nodes[node];
     if (!beside->program)
-        beside->program = start(self, node, &place->inside, place->home, true, error);
+        beside->program =
+            start(self, node, &place->inside, place->home, place->network, true, error);
+    else
+        program_move(beside->program, place->network, place->inside.arguments,
+                     place->inside.environment);
     return beside->program;
 }
 
@@ -122,15 +134,18 @@ static struct program *program_beside(struct programs *self, size_t node, struct
 struct program *programs_enter(struct programs *self, unsigned client, struct error *error)
 {
     size_t node = client % self->setup.cluster->node_count;
-    const struct programs_place *place = &self->setup.nodes[node].outside;
+    const struct programs_node *now = self->nodes[node].now;
+    const struct programs_place *place = &now->outside;
     struct beside *beside = &self->nodes[node];
     const pid_t *homes = self->setup.client_homes;
     pid_t home = homes ? homes[client % self->setup.client_home_count] : 0;
     if (!self->client->shared)
-        return start(self, node, place, home, false, error);
+        return start(self, node, place, home, now->network, false, error);
     pthread_mutex_lock(&beside->lock);
     if (!beside->shared)
-        beside->shared = start(self, node, place, home, false, error);
+        beside->shared = start(self, node, place, home, now->network, false, error);
+    else
+        program_move(beside->shared, now->network, place->arguments, place->environment);
     struct program *program = beside->shared;
     pthread_mutex_unlock(&beside->lock);
     return program;

@@ -21,6 +21,7 @@ struct programs_place {
 struct programs_node {
     struct programs_place outside, inside;
     pid_t home;                       /* in a lab; else 0 */
+    int network;                      /* as program_setup has it */
     const _Atomic uint64_t *since_ns; /* what was asked of it before then tells nothing any more */
 };
 
@@ -36,6 +37,9 @@ struct programs;
 struct programs *programs_create(const struct programs_setup *setup);
 /* Ends all that are left. */
 void programs_free(struct programs *programs);
+/* The node is there now (borrowed). Its programs are started anew, each when it is next entered or
+ * asked about the node. */
+void programs_move(struct programs *programs, size_t node, const struct programs_node *now);
 
 const struct experiment_client *programs_client(const struct programs *programs);
 const char *programs_node_name(const struct programs *programs, size_t node);

@@ -11,11 +11,17 @@
 
 enum { ENVIRONMENT_MAX = 128, LEADER_LINE_MAX = 256, PATH_LENGTH_MAX = 1024 };
 
-/* Words that mean something else where a node may stand. */
-static const char *const reserved[] = {"leader",   "follower", "rest",   "all",   "majority",
-                                       "minority", "before",   "during", "after", "at"};
+bool reader_is_reserved(const char *name)
+{
+    static const char *const reserved[] = {"leader",   "follower", "rest",   "all",   "majority",
+                                           "minority", "before",   "during", "after", "at"};
+    for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+        if (strcmp(name, reserved[i]) == 0)
+            return true;
+    return false;
+}
 
-static int check_node_name(const struct reader *reader, const struct document_node *node,
+int reader_check_node_name(const struct reader *reader, const struct document_node *node,
                            const char *name)
 {
     static const char allowed[] =
@@ -26,11 +32,9 @@ static int check_node_name(const struct reader *reader, const struct document_no
             "'%.60s' can't name a node: write letters, digits, '_', '.' and '-', a "
             "letter or digit first",
             name);
-    for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
-        if (strcmp(name, reserved[i]) == 0)
-            return reader_refuse(reader, node,
-                                 "'%s' means something else in the timeline: choose another name",
-                                 name);
+    if (reader_is_reserved(name))
+        return reader_refuse(
+            reader, node, "'%s' means something else in the timeline: choose another name", name);
     if (reader_is_node(reader, name))
         return reader_refuse(reader, node, "node '%s' is there already: name each node once", name);
     return 0;
@@ -48,7 +52,7 @@ static int read_node_names(const struct reader *reader, const struct document_no
         result =
             reader_line(reader, node->items[i], "the node's name", RULESET_NAME_MAX - 1, &name);
         if (!result)
-            result = check_node_name(reader, node->items[i], name);
+            result = reader_check_node_name(reader, node->items[i], name);
         if (!result)
             snprintf(cluster->nodes[cluster->node_count++], RULESET_NAME_MAX, "%s", name);
     }
@@ -71,12 +75,12 @@ static int read_nodes(const struct reader *reader, const struct document_node *n
     return 0;
 }
 
-/* Routes are made for ports; a lab needs none. */
+/* Routes are made for ports; other networks need none. */
 static int read_ports(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct document_node *node = document_get(map, "ports");
-    if (!node && cluster->network == EXPERIMENT_LAB)
+    if (!node && cluster->network != EXPERIMENT_ROUTES)
         return 0;
     if (!node)
         return reader_refuse(reader, map, "the cluster has no 'ports': add the key");
@@ -142,7 +146,8 @@ static int read_ready(const struct reader *reader, const struct document_node *n
                                     3600 * NS_PER_S, &reader->experiment->cluster.ready_within_ns);
 }
 
-static const char *const networks[] = {[EXPERIMENT_ROUTES] = "routes", [EXPERIMENT_LAB] = "lab"};
+static const char *const networks[] = {
+    [EXPERIMENT_ROUTES] = "routes", [EXPERIMENT_LAB] = "lab", [EXPERIMENT_ADOPT] = "adopt"};
 
 const char *experiment_network_name(enum experiment_network network)
 {
@@ -158,7 +163,7 @@ int experiment_parse_network(const char *text, enum experiment_network *network,
         *network = (enum experiment_network)i;
         return 0;
     }
-    return error_set(error, -EINVAL, "unknown network '%.60s': write routes or lab", text);
+    return error_set(error, -EINVAL, "unknown network '%.60s': write routes, lab or adopt", text);
 }
 
 static int read_network(const struct reader *reader, const struct document_node *node)
@@ -332,16 +337,20 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
         "nodes",  "command", "ports",   "peers",         "environment", "leader",
         "ready",  "system",  "files",   "init",          "also",        "overrides",
         "first",  "user",    "network", "minority_exit", "private",     "privileged",
-        "subnet", "start",   "once",    "client"};
+        "subnet", "start",   "once",    "client",        "adopt"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;
     const char *text;
-    int result = reader_check_map(reader, node, "the cluster", keys, KEYS, REQUIRED);
+    int result = reader_check_map(reader, node, "the cluster", keys, KEYS, 0);
     if (!result)
         result = read_network(reader, document_get(node, "network"));
+    bool adopts = !result && (reader_adopts(reader) || document_get(node, "adopt"));
+    if (!result && !adopts)
+        result = reader_check_map(reader, node, "the cluster", keys, KEYS, REQUIRED);
     if (!result)
-        result = read_nodes(reader, document_get(node, "nodes"));
+        result = adopts ? reader_read_adopt(reader, node)
+                        : read_nodes(reader, document_get(node, "nodes"));
     if (!result)
         result = read_ports(reader, node);
     const struct document_node *part = result ? NULL : document_get(node, "peers");
@@ -358,11 +367,14 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
         if (!result)
             cluster->leader_line = memory_copy_text(text);
     }
-    if (!result)
+    if (!result && !adopts)
         result = reader_read_launches(reader, node);
     if (!result)
         result = read_optional(reader, node);
     if (!result)
         result = reader_read_client(reader, node);
+    const char *usual = system_type_of(cluster->system)->leader_line;
+    if (adopts && usual && !cluster->leader_line)
+        cluster->leader_line = memory_copy_text(usual);
     return result ? result : check_start(reader, node);
 }

@@ -50,6 +50,8 @@ static int read_root(const struct reader *reader, const struct document *documen
         result = reader_read_cluster(reader, document_get(root, "cluster"));
     if (!result)
         result = reader_read_workload(reader, document_get(root, "workload"));
+    if (!result)
+        result = reader_check_own_keys(reader, document_get(root, "cluster"));
     const struct document_node *timeline = document_get(root, "timeline");
     if (!result && timeline)
         result = reader_read_timeline(reader, timeline);
@@ -78,11 +80,13 @@ static int read_cluster_alone(const struct reader *reader, const struct document
     return reader_read_cluster(reader, cluster);
 }
 
-static int parse(const char *text, size_t length, const char *file, struct experiment *experiment,
+static int parse(const char *text, size_t length, const char *file,
+                 const struct experiment_adoption *adoption, struct experiment *experiment,
                  int (*read)(const struct reader *, const struct document *), struct error *error)
 {
     *experiment = (struct experiment){0};
-    struct reader reader = {.file = file, .error = error, .experiment = experiment};
+    struct reader reader = {
+        .file = file, .error = error, .experiment = experiment, .adoption = adoption};
     if (length > EXPERIMENT_TEXT_MAX)
         return error_set_at(error, -EINVAL, file,
                             "larger than %d bytes: too long for an experiment",
@@ -101,7 +105,14 @@ static int parse(const char *text, size_t length, const char *file, struct exper
 int experiment_parse(const char *text, size_t length, const char *file,
                      struct experiment *experiment, struct error *error)
 {
-    return parse(text, length, file, experiment, read_root, error);
+    return parse(text, length, file, NULL, experiment, read_root, error);
+}
+
+int experiment_parse_adopted(const char *text, size_t length, const char *file,
+                             const struct experiment_adoption *adoption,
+                             struct experiment *experiment, struct error *error)
+{
+    return parse(text, length, file, adoption, experiment, read_root, error);
 }
 
 int experiment_read(const struct document *document, const char *file,
@@ -118,7 +129,7 @@ int experiment_read(const struct document *document, const char *file,
 int experiment_parse_cluster(const char *text, size_t length, const char *file,
                              struct experiment *experiment, struct error *error)
 {
-    return parse(text, length, file, experiment, read_cluster_alone, error);
+    return parse(text, length, file, NULL, experiment, read_cluster_alone, error);
 }
 
 static void free_step(struct experiment_step *step)
@@ -157,6 +168,7 @@ void experiment_free(struct experiment *experiment)
     }
     free_words(&cluster->private_folders);
     free_words(&cluster->once);
+    free_words(&cluster->targets);
     experiment_free_client(&cluster->client);
     free(cluster->launches);
     free(cluster->environment);

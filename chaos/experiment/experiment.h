@@ -32,6 +32,8 @@
  *                                         # again and again until it exits with 0
  *     client: {command: [./driver.py, "{address}"]}
  *                                         # of `system: client`: see client.c
+ *     adopt: shop                         # [none] what runs already, in place of nodes, command
+ *                                         # and all else that starts something: see adopt.c
  *   workload:
  *     kind: register                      # required; register: read, write, cas; set: unique
  *                                         # elements are added; list-append: transactions; kv:
@@ -73,7 +75,7 @@
  * by seed). GROUP is a comma list of NODEs, `+K` (K further members by seed) or `rest` (all that
  * are in no group; at most once). With "->" between two groups a split and a cut are one way, with
  * "<->" both ways; a split takes the nodes' clients along, a cut does not. LINK is "NODE->NODE" or
- * "NODE<->NODE".
+ * "NODE<->NODE". Of an adopted cluster, groups and links may also have `host`, `peers` and `world`.
  *
  * Expectations are sentences:
  *   linearizable
@@ -126,6 +128,7 @@ enum {
     EXPERIMENT_STATUSES = 256,    /* with which a process can exit */
     EXPERIMENT_MIX_MAX = 3,       /* different things that a workload's client does */
     EXPERIMENT_VARIABLES_MAX = 4, /* that stand for an operation in a question */
+    EXPERIMENT_PREFIX_MAX = 24,
 };
 
 /* What each is like: type.h. */
@@ -205,21 +208,24 @@ struct experiment_client {
     size_t environment_count;
 };
 
-/* What is between the nodes: routes of severd on loopback addresses, or its lab. */
-enum experiment_network { EXPERIMENT_ROUTES, EXPERIMENT_LAB };
+/* What is between the nodes: routes of severd on loopback addresses, its lab, or the cables of
+ * nodes that it has adopted. */
+enum experiment_network { EXPERIMENT_ROUTES, EXPERIMENT_LAB, EXPERIMENT_ADOPT };
 
 struct experiment_cluster {
     enum experiment_system system;
     bool speaks; /* the system is known; else (sever wrap) nobody knows how to ask a node */
     enum experiment_network network;
     char (*nodes)[RULESET_NAME_MAX];
-    size_t node_count;
-    struct experiment_launch *launches;      /* per node */
-    char first[RULESET_NAME_MAX];            /* "": all are started at once */
-    bool one_by_one;                         /* each answers before the next is started */
-    struct experiment_words once;            /* count 0: nothing is run when all have started */
-    struct experiment_client client;         /* of EXPERIMENT_CLIENT */
-    char user[RULESET_NAME_MAX];             /* "": as sever itself */
+    size_t node_count;                  /* 0: they are yet to be adopted */
+    struct experiment_words targets;    /* of EXPERIMENT_ADOPT, as severd takes them */
+    char prefix[EXPERIMENT_PREFIX_MAX]; /* there: before each key and table of a run; else "" */
+    struct experiment_launch *launches; /* per node; NULL of adopted ones */
+    char first[RULESET_NAME_MAX];       /* "": all are started at once */
+    bool one_by_one;                    /* each answers before the next is started */
+    struct experiment_words once;       /* count 0: nothing is run when all have started */
+    struct experiment_client client;    /* of EXPERIMENT_CLIENT */
+    char user[RULESET_NAME_MAX];        /* "": as sever itself */
     struct experiment_words private_folders; /* of a lab's nodes: each has its own; absolute */
     char subnet[128];                        /* of a lab, as wrap's --subnet; "": the default */
     bool privileged; /* in a lab: programs keep capabilities that reach beyond the node */
@@ -259,8 +265,9 @@ enum experiment_selector_kind {
     EXPERIMENT_NODE_NAMED,
     EXPERIMENT_NODE_LEADER,
     EXPERIMENT_NODE_FOLLOWER,
-    EXPERIMENT_NODE_MORE, /* +count, in groups only */
-    EXPERIMENT_NODE_REST, /* in groups only */
+    EXPERIMENT_NODE_MORE,    /* +count, in groups only */
+    EXPERIMENT_NODE_REST,    /* in groups only */
+    EXPERIMENT_NODE_OUTSIDE, /* host, peers or world, by name; in groups and links only */
 };
 
 struct experiment_selector {
@@ -327,7 +334,17 @@ struct experiment {
  * -EINVAL with *error; *experiment is then empty. */
 int experiment_parse(const char *text, size_t length, const char *file,
                      struct experiment *experiment, struct error *error);
-/* The same of a text that is a tree already (document.h). */
+struct experiment_adoption {
+    char nodes[EXPERIMENT_NODES_MAX][RULESET_NAME_MAX];
+    size_t node_count; /* not 0 */
+    char prefix[EXPERIMENT_PREFIX_MAX];
+};
+/* A text with `adopt` has no nodes, and experiment_parse takes any name for one. This reads it
+ * again, when they are known. */
+int experiment_parse_adopted(const char *text, size_t length, const char *file,
+                             const struct experiment_adoption *adoption,
+                             struct experiment *experiment, struct error *error);
+/* As experiment_parse, of a text that is a tree already (document.h). */
 struct document;
 int experiment_read(const struct document *document, const char *file,
                     struct experiment *experiment, struct error *error);
@@ -337,7 +354,7 @@ int experiment_parse_cluster(const char *text, size_t length, const char *file,
                              struct experiment *experiment, struct error *error);
 void experiment_free(struct experiment *experiment);
 
-/* "routes" or "lab". -EINVAL. */
+/* "routes", "lab" or "adopt". -EINVAL. */
 int experiment_parse_network(const char *text, enum experiment_network *network,
                              struct error *error);
 const char *experiment_network_name(enum experiment_network network);

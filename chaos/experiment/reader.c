@@ -203,14 +203,15 @@ bool reader_is_node(const struct reader *reader, const char *name)
     for (size_t i = 0; i < cluster->node_count; i++)
         if (strcmp(cluster->nodes[i], name) == 0)
             return true;
-    return false;
+    return reader_awaits_nodes(reader) && *name && strlen(name) < RULESET_NAME_MAX &&
+           !reader_is_reserved(name) && !reader_is_outside(reader, name);
 }
 
 const char *reader_node_list(const struct reader *reader, char *buffer)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     size_t used = 0;
-    buffer[0] = '\0';
+    snprintf(buffer, READER_LIST_MAX, "%s", reader_awaits_nodes(reader) ? "the nodes" : "");
     for (size_t i = 0; i < cluster->node_count; i++) {
         size_t room = READER_LIST_MAX - used;
         if (strlen(cluster->nodes[i]) + 8 > room) {

@@ -13,6 +13,7 @@ struct reader {
     const char *file;
     struct error *error;
     struct experiment *experiment;
+    const struct experiment_adoption *adoption; /* NULL: none, or not yet */
 };
 
 int reader_refuse(const struct reader *reader, const struct document_node *node, const char *format,
@@ -44,6 +45,16 @@ int reader_one_of(const struct reader *reader, const struct document_node *node,
 /* Appends "a, b or c"; returns the text. */
 const char *reader_append_choice(struct text *out, const char *const *words, size_t count);
 
+bool reader_adopts(const struct reader *reader);
+/* The nodes are yet to be adopted: any name may be one, and there may be any number of them. */
+bool reader_awaits_nodes(const struct reader *reader);
+/* host, peers or world, where nodes are adopted. */
+bool reader_is_outside(const struct reader *reader, const char *name);
+/* Whether the word means something else where a node may stand. */
+bool reader_is_reserved(const char *name);
+/* Whether one more node can have it. */
+int reader_check_node_name(const struct reader *reader, const struct document_node *node,
+                           const char *name);
 bool reader_is_node(const struct reader *reader, const char *name);
 /* "n1, n2, n3" cut to fit; for messages. Returns buffer. */
 enum { READER_LIST_MAX = 160 };
@@ -51,6 +62,10 @@ const char *reader_node_list(const struct reader *reader, char *buffer);
 
 /* One section each, in its own file. They fill reader->experiment, which the caller frees. */
 int reader_read_cluster(const struct reader *reader, const struct document_node *node);
+/* `adopt`, and the nodes if they are known; and whether the client of such a cluster, whose
+ * workload is read, keeps away from what was there before. */
+int reader_read_adopt(const struct reader *reader, const struct document_node *cluster);
+int reader_check_own_keys(const struct reader *reader, const struct document_node *cluster);
 /* Command, init, files, also and overrides of the cluster, whose nodes and ports are known. */
 enum { READER_ARGUMENT_MAX = 4096 };
 int reader_read_launches(const struct reader *reader, const struct document_node *cluster);

@@ -37,8 +37,9 @@ static int refuse_node(const struct reader *reader, const struct document_node *
                          name, reader_node_list(reader, list));
 }
 
-int reader_read_selector(const struct reader *reader, const struct document_node *node,
-                         const char *text, size_t length, struct experiment_selector *selector)
+/* Of a group or a link: it may be outside of the cluster. */
+static int read_end(const struct reader *reader, const struct document_node *node, const char *text,
+                    size_t length, struct experiment_selector *selector)
 {
     trim(&text, &length);
     char name[RULESET_NAME_MAX];
@@ -57,11 +58,30 @@ int reader_read_selector(const struct reader *reader, const struct document_node
         selector->kind = leader ? EXPERIMENT_NODE_LEADER : EXPERIMENT_NODE_FOLLOWER;
         return 0;
     }
-    if (length >= sizeof(name) || !reader_is_node(reader, name))
+    bool outside = reader_is_outside(reader, name);
+    if (length >= sizeof(name) || !(outside || reader_is_node(reader, name)))
         return refuse_node(reader, node, name);
-    selector->kind = EXPERIMENT_NODE_NAMED;
+    selector->kind = outside ? EXPERIMENT_NODE_OUTSIDE : EXPERIMENT_NODE_NAMED;
     snprintf(selector->name, sizeof(selector->name), "%s", name);
     return 0;
+}
+
+int reader_read_selector(const struct reader *reader, const struct document_node *node,
+                         const char *text, size_t length, struct experiment_selector *selector)
+{
+    int result = read_end(reader, node, text, length, selector);
+    if (!result && selector->kind == EXPERIMENT_NODE_OUTSIDE)
+        return reader_refuse(reader, node,
+                             "'%s' is outside of the cluster: only groups and links have it, as in "
+                             "cut: \"rest<->%s\"",
+                             selector->name, selector->name);
+    return result;
+}
+
+static int refuse_outside(const struct reader *reader, const struct document_node *node)
+{
+    return reader_refuse(reader, node,
+                         "only what a node sends or gets crosses severd: write a node on one side");
 }
 
 /* "+K" and "rest" are for groups only. */
@@ -74,7 +94,7 @@ static int read_member(const struct reader *reader, const struct document_node *
         return 0;
     }
     if (length == 0 || text[0] != '+')
-        return reader_read_selector(reader, node, text, length, selector);
+        return read_end(reader, node, text, length, selector);
     char digits[8];
     int64_t count;
     snprintf(digits, sizeof(digits), "%.*s", (int)(length - 1 < 7 ? length - 1 : 7), text + 1);
@@ -144,9 +164,13 @@ static int check_size(const struct reader *reader, const struct document_node *n
     for (size_t i = 0; i < step->group_count; i++)
         for (size_t j = 0; j < step->groups[i].count; j++) {
             const struct experiment_selector *member = &step->groups[i].members[j];
-            wanted += member->kind == EXPERIMENT_NODE_MORE ? member->count : 1;
+            wanted += member->kind == EXPERIMENT_NODE_MORE
+                          ? member->count
+                          : member->kind != EXPERIMENT_NODE_OUTSIDE;
         }
-    if (wanted > have)
+    if (wanted == 0)
+        return refuse_outside(reader, node);
+    if (wanted > have && !reader_awaits_nodes(reader))
         return reader_refuse(reader, node,
                              "the %s needs %zu nodes (rest is at least one) and the cluster has "
                              "%zu",
@@ -218,11 +242,13 @@ int reader_read_link(const struct reader *reader, const struct document_node *no
                              "'%.60s' is not a link: write n1->n2 (one way) or n1<->n2 (both ways)",
                              text);
     const char *to = arrow + (step->both_ways ? 3 : 2);
-    result = reader_read_selector(reader, node, text, (size_t)(arrow - text), &step->from);
+    result = read_end(reader, node, text, (size_t)(arrow - text), &step->from);
     if (!result)
-        result = reader_read_selector(reader, node, to, strlen(to), &step->to);
+        result = read_end(reader, node, to, strlen(to), &step->to);
     if (result)
         return result;
+    if (step->from.kind == EXPERIMENT_NODE_OUTSIDE && step->to.kind == EXPERIMENT_NODE_OUTSIDE)
+        return refuse_outside(reader, node);
     bool same = step->from.kind == step->to.kind && strcmp(step->from.name, step->to.name) == 0;
     if (same)
         return reader_refuse(reader, node,

@@ -168,9 +168,13 @@ static int check(const struct reader *reader, const char *template, bool peers,
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     static const char *const fixed[] = {"name", "id", "address", "dir", "peers"};
     enum { FIXED = sizeof(fixed) / sizeof(fixed[0]) };
-    struct experiment_pair
-        variables[FIXED + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX + EXPERIMENT_VARIABLES_MAX];
+    struct experiment_pair variables[FIXED + 1 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX +
+                                     EXPERIMENT_VARIABLES_MAX];
     size_t count = 0;
+    if (reader_awaits_nodes(reader))
+        return 0; /* their addresses are variables */
+    if (reader_adopts(reader))
+        variables[count++] = stand_in("prefix");
     for (size_t i = 0; i < (peers ? FIXED : FIXED - 1); i++)
         variables[count++] = stand_in(fixed[i]);
     for (size_t i = 0; i < cluster->port_count; i++)

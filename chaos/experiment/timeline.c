@@ -67,7 +67,7 @@ static int read_node(struct timeline *timeline, const struct document_node *valu
 static int read_isolate(struct timeline *timeline, const struct document_node *value,
                         struct experiment_step *step)
 {
-    if (timeline->reader->experiment->cluster.node_count < 2)
+    if (timeline->reader->experiment->cluster.node_count == 1)
         return reader_refuse(timeline->reader, value,
                              "a cluster of one node has nothing to isolate it from");
     return read_node(timeline, value, step);
@@ -140,6 +140,10 @@ static int read_fault(struct timeline *timeline, const struct document_node *val
 static int read_clock(struct timeline *timeline, const struct document_node *value,
                       struct experiment_step *step)
 {
+    if (reader_adopts(timeline->reader))
+        return reader_refuse(timeline->reader, value,
+                             "a process gets its clock when it starts, and adopted ones run "
+                             "already: take the step out, or let sever start the cluster");
     int result = reader_read_clock(timeline->reader, value, step);
     return result ? result : read_node(timeline, document_get(value, "node"), step);
 }

@@ -9,6 +9,7 @@
 /* Tells its INFO: "role:leader". */
 static const struct system_type raftkv = {
     .name = "raftkv",
+    .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_SET] = true,
                   [EXPERIMENT_KV] = true,
@@ -22,6 +23,7 @@ static const struct system_type raftkv = {
  */
 static const struct system_type etcd = {
     .name = "etcd",
+    .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
     .has_terms = true,
     .tells_ready = true,
@@ -31,6 +33,7 @@ static const struct system_type etcd = {
  * others are in step, and every sentinel knows all. */
 static const struct system_type redis = {
     .name = "redis",
+    .leader_line = "role:master",
     .workloads = {[EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_KV] = true,
@@ -43,6 +46,7 @@ static const struct system_type redis = {
  * others are in step. */
 static const struct system_type postgres = {
     .name = "postgres",
+    .leader_line = "role:primary",
     .workloads = {[EXPERIMENT_SET] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
     .tells_ready = true,
 };

@@ -22,9 +22,10 @@ struct system_type {
     /* Its clients are programs that connect themselves: they need no port of ours, and an answer
      * may be theirs, not the node's. */
     bool answers_by_program;
-    bool leaderless;   /* every node is as good as another, to read all there is */
-    const char *lacks; /* a part of mixes that its clients don't have; NULL: none */
-    int leaves_with;   /* status, besides 0, with which a server may end for want of a majority */
+    bool leaderless;         /* every node is as good as another, to read all there is */
+    const char *leader_line; /* of an adopted cluster whose file has none; NULL: none */
+    const char *lacks;       /* a part of mixes that its clients don't have; NULL: none */
+    int leaves_with; /* status, besides 0, with which a server may end for want of a majority */
 };
 
 struct workload_mix {

@@ -24,7 +24,12 @@ static int read_port(const struct reader *reader, const struct document_node *wo
         if (strcmp(names[i], name) == 0)
             snprintf(port, RULESET_NAME_MAX, "%s", name);
     }
-    if (port[0] == '\0')
+    if (cluster->port_count == 0)
+        result = reader_refuse(
+            reader, node ? node : workload,
+            "the cluster has no 'ports': add the one that clients use, as in ports: {%s: 6379}",
+            name);
+    else if (port[0] == '\0')
         result = reader_refuse(reader, node ? node : workload,
                                "the cluster has no port '%s': write %s: with one of %s", name, key,
                                text_get(&list));

@@ -89,7 +89,8 @@ const struct address *lab_public_addresses(const struct lab *lab)
 
 const struct address *lab_private_address(const struct lab *lab, size_t node)
 {
-    return &lab->nodes[node].private_address;
+    const struct lab_site *site = lab->nodes[node].site;
+    return site ? &site->address : &lab->nodes[node].private_address;
 }
 
 const struct address *lab_client_addresses(const struct lab *lab)
@@ -135,15 +136,16 @@ int lab_go_to_client(const struct lab *lab, unsigned client, struct error *error
 void lab_append_side(const struct lab *lab, size_t node, json_t *group)
 {
     json_array_append_new(group, json_string(lab_node_name(lab, node)));
-    lab->network->append_clients(lab, node, group);
+    if (lab->network->append_clients)
+        lab->network->append_clients(lab, node, group);
 }
 
 int lab_check_bypass(struct lab *lab, struct error *error)
 {
-    return lab->network->check_bypass(lab, error);
+    return lab->network->check_bypass ? lab->network->check_bypass(lab, error) : 0;
 }
 
 const char *lab_fault_unavailable(const struct lab *lab, const struct ruleset_fault *fault)
 {
-    return lab->network->unavailable(lab, fault);
+    return lab->network->unavailable ? lab->network->unavailable(lab, fault) : NULL;
 }

@@ -23,7 +23,7 @@
 #include "chaos/workload/driver.h"
 
 struct lab_clients {
-    struct programs_node *nodes;
+    struct programs_node *nodes; /* one for each node, then one for each move: at most one a step */
     size_t node_count;
 };
 
@@ -133,6 +133,8 @@ static int prepare_node(struct lab *lab, size_t i, struct programs_node *node, s
     const char *directory = lab->nodes[i].directory;
     struct text path = {0};
     text_append(&path, "%.*s/clients.log", (int)(strrchr(directory, '/') - directory), directory);
+    const struct lab_site *site = lab->nodes[i].site;
+    node->network = site ? site->network : 0;
     node->home = lab->nodes[i].home;
     node->since_ns = &lab->nodes[i].since_ns;
     int code = prepare_place(lab, places, i, text_get(&path), &node->inside, error);
@@ -152,7 +154,8 @@ int lab_clients_prepare(struct lab *lab, struct error *error)
         return 0;
     lab->clients = memory_allocate_zeroed(1, sizeof(*lab->clients));
     lab->clients->node_count = lab->node_count;
-    lab->clients->nodes = memory_allocate_zeroed(lab->node_count, sizeof(lab->clients->nodes[0]));
+    lab->clients->nodes = memory_allocate_zeroed(lab->node_count + lab->experiment->step_count,
+                                                 sizeof(lab->clients->nodes[0]));
     for (size_t i = 0; code == 0 && i < lab->node_count; i++)
         code = prepare_node(lab, i, &lab->clients->nodes[i], error);
     if (code < 0)
@@ -163,6 +166,18 @@ int lab_clients_prepare(struct lab *lab, struct error *error)
                                          .client_home_count = lab->client_node_count};
     lab->programs = programs_create(&setup);
     return 0;
+}
+
+int lab_clients_move(struct lab *lab, size_t node, int network, struct error *error)
+{
+    if (!lab->programs)
+        return 0;
+    struct programs_node *now = &lab->clients->nodes[lab->clients->node_count++];
+    int code = prepare_node(lab, node, now, error);
+    now->network = network;
+    if (code == 0)
+        programs_move(lab->programs, node, now);
+    return code;
 }
 
 void lab_append_client_words(const struct lab *lab, struct text *out)

@@ -38,11 +38,19 @@ static bool look_for_listener(void *context, uint32_t inode)
 static struct listeners find_listeners(const struct lab *lab, size_t node)
 {
     const struct sockaddr_in *address =
-        (const struct sockaddr_in *)(const void *)&lab->nodes[node].private_address.storage;
+        (const struct sockaddr_in *)(const void *)&lab_private_address(lab, node)->storage;
     struct listeners listeners = {.address = ntohl(address->sin_addr.s_addr),
                                   .port = lab_workload_port(lab->experiment)};
     proc_each_listener(look_at_listener, &listeners);
     return listeners;
+}
+
+bool lab_is_listening(const struct lab *lab, size_t node)
+{
+    lab_go_to_node(lab, node, NULL);
+    struct listeners listeners = find_listeners(lab, node);
+    free(listeners.inodes);
+    return listeners.count > 0;
 }
 
 bool lab_ports_are_open(struct lab *lab, size_t node, uint64_t timeout_ns)
@@ -51,7 +59,7 @@ bool lab_ports_are_open(struct lab *lab, size_t node, uint64_t timeout_ns)
     uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
     bool open = lab_go_to_node(lab, node, NULL) == 0;
     for (size_t i = 0; open && i < cluster->port_count; i++) {
-        struct address target = lab->nodes[node].private_address;
+        struct address target = *lab_private_address(lab, node);
         struct resp_connection connection;
         resp_init(&connection);
         address_set_port(&target, cluster->ports[i].port);

@@ -123,6 +123,11 @@ static int start_severd(struct lab *lab, unsigned port, struct error *error)
     return code;
 }
 
+void lab_end_severd(struct lab *lab)
+{
+    process_end(&lab->severd, SEVERD_END_S * NS_PER_S);
+}
+
 /* ---- the whole ------------------------------------------------------------------------------- */
 
 int lab_create(const struct lab_setup *setup, struct lab **out, struct error *error)
@@ -138,12 +143,13 @@ int lab_create(const struct lab_setup *setup, struct lab **out, struct error *er
     lab->file_folder = memory_copy_text(setup->file_folder ? setup->file_folder : ".");
     lab->wanted_subnet = setup->subnet ? setup->subnet : setup->experiment->cluster.subnet;
     lab->progress = setup->progress;
-    lab->progress_context = setup->context;
+    lab->on_adoption = setup->on_adoption;
+    lab->context = setup->context;
     lab->network = network_of(setup->experiment->cluster.network);
     lab->node_count = setup->experiment->cluster.node_count;
-    lab->nodes = memory_allocate_zeroed(lab->node_count, sizeof(*lab->nodes));
-    lab->places = memory_allocate_zeroed(lab->node_count, sizeof(*lab->places));
-    lab->public_addresses = memory_allocate_zeroed(lab->node_count, sizeof(struct address));
+    lab->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*lab->nodes));
+    lab->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*lab->places));
+    lab->public_addresses = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
     lab->subnet.lock = -1;
 
     int code = lab_make_room(setup->experiment, error);
@@ -157,8 +163,10 @@ int lab_create(const struct lab_setup *setup, struct lab **out, struct error *er
         code = lab->network->build(lab, error);
     if (code == 0) {
         set_addresses(lab);
-        code = lab_prepare_nodes(lab, error);
+        code = lab->network->nodes->prepare(lab, error);
     }
+    if (code == 0)
+        code = lab_clients_prepare(lab, error);
     if (code < 0) {
         lab_destroy(lab);
         return code;
@@ -172,7 +180,7 @@ void lab_destroy(struct lab *lab)
     crash_watch_free(&lab->crashes);
     lab_free_nodes(lab);
     wire_client_destroy(lab->client);
-    process_end(&lab->severd, SEVERD_END_S * NS_PER_S);
+    lab_end_severd(lab);
     proc_kill_children(LEFT_PATIENCE_NS);
     lab->network->give_back(lab);
     json_decref(lab->status);
@@ -188,7 +196,10 @@ void lab_destroy(struct lab *lab)
 
 const struct network *network_of(enum experiment_network kind)
 {
-    return kind == EXPERIMENT_LAB ? &network_lab : &network_routes;
+    static const struct network *const networks[] = {[EXPERIMENT_ROUTES] = &network_routes,
+                                                     [EXPERIMENT_LAB] = &network_lab,
+                                                     [EXPERIMENT_ADOPT] = &network_adopt};
+    return networks[kind];
 }
 
 const char *lab_fault_useless(enum experiment_network network, const struct ruleset_fault *fault)

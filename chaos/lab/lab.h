@@ -1,6 +1,7 @@
 /* The cluster of a run: severd, its ruleset, and one process per node, on loopback addresses of
- * its own (chaos/lab/subnet.h) or in a lab of severd's (chaos/lab/network.h). All functions but
- * lab_node_state, lab_query_info and lab_go_to_... are for the thread that made the lab. */
+ * its own (chaos/lab/subnet.h) or in a lab of severd's (chaos/lab/network.h); or nodes that run
+ * already, which severd adopts. All functions but lab_node_state, lab_query_info and lab_go_to_...
+ * are for the thread that made the lab. */
 #ifndef SEVER_CHAOS_LAB_H
 #define SEVER_CHAOS_LAB_H
 
@@ -21,6 +22,10 @@
 /* Every two seconds of something that takes long: what, and for how long it has by now. */
 typedef void (*lab_progress_fn)(void *context, const char *what, double seconds);
 
+/* Nodes have been adopted: the experiment is to be read again, in place, with them. */
+typedef int (*lab_adoption_fn)(void *context, const struct experiment_adoption *adoption,
+                               struct error *error);
+
 struct lab_setup {
     const struct experiment *experiment; /* must outlive the lab */
     const char *directory;               /* absolute; exists; everything goes below it */
@@ -33,9 +38,10 @@ struct lab_setup {
     int abort_fd; /* readable: waits end with -ECANCELED */
     const char
         *subnet; /* of network: lab, "10.77.0.0/24" or "10.77.0.0/24,fd77::/64"; NULL: these */
-    unsigned control_port;    /* of 127.0.0.1, for severd's API beside its socket; 0: none */
-    lab_progress_fn progress; /* of making the lab and starting its nodes; NULL: nobody asks */
-    void *context;            /* of progress */
+    unsigned control_port;       /* of 127.0.0.1, for severd's API beside its socket; 0: none */
+    lab_progress_fn progress;    /* of making the lab and starting its nodes; NULL: nobody asks */
+    lab_adoption_fn on_adoption; /* of network: adopt */
+    void *context;               /* of both */
 };
 
 enum lab_node_state { LAB_DOWN, LAB_RUNNING, LAB_PAUSED };
@@ -45,11 +51,14 @@ struct lab;
 /* Starts severd and puts nodes, clients and what connects them in force. Call before threads start:
  * in a lab this process may change its user namespace. On failure nothing is left. */
 int lab_create(const struct lab_setup *setup, struct lab **lab, struct error *error);
+/* Of adopted nodes, last before lab_destroy, which else does it in silence: their cables are whole,
+ * and what steps have killed or paused runs. */
+int lab_leave(struct lab *lab, struct error *error);
 /* Ends everything that was started, and waits until it is gone. */
 void lab_destroy(struct lab *lab);
 
-/* Starts every node: its files are written, init runs to its end, and then the processes. `first`
- * answers before the others are begun. -ETIMEDOUT, -ECANCELED, -ECHILD. */
+/* Starts every node that is not adopted: its files are written, init runs to its end, and then the
+ * processes. `first` answers before the others are begun. -ETIMEDOUT, -ECANCELED, -ECHILD. */
 int lab_start_nodes(struct lab *lab, uint64_t deadline_ns, struct error *error);
 /* SIGTERM to every node's processes; lab_poll_exit tells when they end. */
 void lab_ask_to_end(struct lab *lab);
@@ -78,6 +87,7 @@ uint16_t lab_sentinel_port(const struct lab *lab); /* 0: none */
 struct programs *lab_programs(const struct lab *lab);
 /* What they last wrote to standard error, a line for each node where that is anything. */
 void lab_append_client_words(const struct lab *lab, struct text *out);
+/* Any thread. Another pointer once an adopted node was started again: its network is new. */
 const struct address *lab_private_address(const struct lab *lab, size_t node);
 /* Per client of the workload: where it dials from; NULL: any address, from where it is. */
 const struct address *lab_client_addresses(const struct lab *lab);
@@ -99,6 +109,8 @@ int lab_node_status(const struct lab *lab, size_t node);
 const char *lab_fault_useless(enum experiment_network network, const struct ruleset_fault *fault);
 /* Why severd can't do it on this machine; NULL when it can. */
 const char *lab_fault_unavailable(const struct lab *lab, const struct ruleset_fault *fault);
+/* -EOPNOTSUPP when a kill, pause, resume or restart can't be done to a node that it may mean. */
+int lab_check_step(const struct lab *lab, const struct experiment_step *step, struct error *error);
 /* What severd said about itself at start (GET /v1/status); borrowed. */
 json_t *lab_severd_status(const struct lab *lab);
 
@@ -126,8 +138,8 @@ bool lab_reads_clock(const struct lab *lab, size_t index, const struct experimen
  * its last words; LAB_EXIT_TEXT_MAX is enough. lab_node_status tells the status. */
 enum { LAB_EXIT_TEXT_MAX = 512 };
 int lab_poll_exit(struct lab *lab, char *what, size_t size);
-/* Kills all nodes, for the run is over. Those that had ended by themselves until then are for
- * lab_poll_exit to find: nobody ends unseen. */
+/* Kills all nodes that are not adopted, for the run is over. Those that had ended by themselves
+ * until then are for lab_poll_exit to find: nobody ends unseen. */
 void lab_end_nodes(struct lab *lab);
 /* Finds a process of a node that has crashed since the last call (ended by SIGSEGV, SIGABRT or the
  * like) though the node's command went on: it is one of several, or was started again. As
@@ -139,5 +151,8 @@ int lab_check_severd(struct lab *lab, struct error *error);
  * address, from whatever address, or that dials a route from an address that is not its own.
  * -EREMOTE with who, to whom. It sees what is established now, over TCP. Nothing can in a lab. */
 int lab_check_bypass(struct lab *lab, struct error *error);
+/* Whether severd has had all packets of adopted nodes since the last call, and only steps have
+ * started them. faulty: a cut or fault was in force meanwhile. -EREMOTE, -ECHILD. */
+int lab_check_hold(struct lab *lab, bool faulty, struct error *error);
 
 #endif

@@ -22,6 +22,16 @@ struct lab_also { /* a further process of a node */
     char *log_path;
 };
 
+/* Where an adopted node is, until it is started again. Other threads may still be at earlier ones,
+ * so all are kept, unchanged, to the end. */
+struct lab_site {
+    int network;            /* its namespace, open */
+    struct address address; /* with the workload's port */
+    pid_t pid;              /* 0: of a bare namespace */
+    int process;            /* pidfd of that */
+    struct lab_site *before;
+};
+
 struct lab_node {
     struct process process;
     struct lab_also *also;
@@ -36,8 +46,9 @@ struct lab_node {
     _Atomic int state; /* enum lab_node_state; observers read it */
     int status;        /* wait status of what ended first, once it is LAB_DOWN */
     struct address private_address;
-    pid_t home;                /* in a lab: its first process; else 0 */
-    _Atomic uint64_t since_ns; /* when something was last done to it */
+    struct lab_site *_Atomic site; /* NULL: it is not adopted */
+    pid_t home;                    /* in a lab: its first process; else 0 */
+    _Atomic uint64_t since_ns;     /* when something was last done to it */
 };
 
 struct lab {
@@ -57,8 +68,10 @@ struct lab {
     char lab_subnet[WIRE_LAB_ADDRESS_MAX];
     char token[WIRE_TOKEN_MAX];
     lab_progress_fn progress; /* NULL: none */
-    void *progress_context;
-    pid_t *client_homes; /* of a lab's client nodes */
+    lab_adoption_fn on_adoption;
+    void *context;           /* of both */
+    struct adopted *adopted; /* NULL: the nodes are ours */
+    pid_t *client_homes;     /* of a lab's client nodes */
     size_t client_node_count;
     struct process severd;
     char *severd_log;
@@ -74,8 +87,10 @@ struct lab {
     struct address *client_addresses; /* per client; NULL: they are where lab_go_to_client goes */
 };
 
-/* Works out commands and environments of all nodes; starts nothing. */
-int lab_prepare_nodes(struct lab *lab, struct error *error);
+void lab_end_severd(struct lab *lab);
+/* Sets its directory and log_path. */
+int lab_make_folders(struct lab *lab, size_t node, struct error *error);
+void lab_set_state(struct lab_node *node, enum lab_node_state state);
 void lab_free_nodes(struct lab *lab);
 /* Its command, and what runs beside that. */
 int lab_start_node(struct lab *lab, size_t node, struct error *error);
@@ -88,6 +103,8 @@ void lab_append_log_tail(const struct lab *lab, const char *path, struct text *m
 int lab_check_alive(struct lab *lab, struct error *error);
 /* Whether all ports of a node take connections, asked there. */
 bool lab_ports_are_open(struct lab *lab, size_t node, uint64_t timeout_ns);
+/* Whether anything listens on the workload's port there; no connection is made. */
+bool lab_is_listening(const struct lab *lab, size_t node);
 /* The port number that the workload uses. */
 uint16_t lab_workload_port(const struct experiment *experiment);
 
@@ -96,6 +113,8 @@ int lab_make_room(const struct experiment *experiment, struct error *error);
 
 /* clients.c: the programs of system: client. Nothing without one. */
 int lab_clients_prepare(struct lab *lab, struct error *error);
+/* The node has another place, in this network namespace. Nothing before they are prepared. */
+int lab_clients_move(struct lab *lab, size_t node, int network, struct error *error);
 void lab_clients_free(struct lab *lab);
 
 /* launch.c: what is written and run before a node's processes start, and what runs beside its
@@ -123,5 +142,8 @@ struct lab_wait {
 };
 /* Call it again and again: every two seconds it tells for how long. */
 void lab_tell_wait(const struct lab *lab, struct lab_wait *wait);
+/* A request to severd that is such a wait, and can be interrupted. */
+int lab_ask_patiently(struct lab *lab, const char *what, const char *method, const char *path,
+                      json_t *body, json_t **answer, struct error *error);
 
 #endif

@@ -12,17 +12,14 @@
  *
  * Nothing goes around severd: the only device leads to it. */
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/lab/lab_internal.h"
 #include "chaos/lab/network.h"
-#include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_entry.h"
 
-#define MAKING_TIMEOUT_NS (120 * NS_PER_S)
 enum { CLIENT_NODES_MAX = 64 }; /* not below EXPERIMENT_NODES_MAX */
 
 static int take_nothing(struct lab *lab, struct error *error)
@@ -136,32 +133,13 @@ static int take_over(struct lab *lab, const struct wire_lab *made, struct error 
     return lab_entry_join(lab->nodes[0].home, error);
 }
 
-struct making {
-    const struct lab *lab;
-    struct lab_wait wait;
-};
-
-static bool wait_on(void *context)
-{
-    struct making *making = context;
-    const struct lab *lab = making->lab;
-    struct pollfd abort = {.fd = lab->abort_fd, .events = POLLIN};
-    lab_tell_wait(lab, &making->wait);
-    return poll(&abort, 1, 0) != 1;
-}
-
 /* Some milliseconds for each node, on a machine that has time. */
 static int ask_for_lab(struct lab *lab, json_t **answer, struct error *error)
 {
-    struct making making = {.lab = lab, .wait = {.what = "making the lab"}};
     json_t *body = encode_wanted(lab, error);
     if (!body)
         return -EINVAL;
-    wire_client_set_timeout(lab->client, MAKING_TIMEOUT_NS);
-    wire_client_set_wait(lab->client, wait_on, &making);
-    int code = wire_client_request(lab->client, "PUT", "/v1/lab", body, answer, error);
-    wire_client_set_wait(lab->client, NULL, NULL);
-    wire_client_set_timeout(lab->client, CONTROL_TIMEOUT_NS);
+    int code = lab_ask_patiently(lab, "making the lab", "PUT", "/v1/lab", body, answer, error);
     json_decref(body);
     return code;
 }
@@ -203,12 +181,6 @@ static void append_clients(const struct lab *lab, size_t node, json_t *group)
     }
 }
 
-static int check_no_bypass(struct lab *lab, struct error *error)
-{
-    (void)lab, (void)error;
-    return 0;
-}
-
 static const char *useless(const struct ruleset_fault *fault)
 {
     return ruleset_fault_acts_on(fault->type, RULESET_UDP)
@@ -216,13 +188,8 @@ static const char *useless(const struct ruleset_fault *fault)
                : "a lab has packets, and it is for streams (network: routes)";
 }
 
-static const char *available(const struct lab *lab, const struct ruleset_fault *fault)
-{
-    (void)lab, (void)fault;
-    return NULL;
-}
-
 const struct network network_lab = {
+    .nodes = &nodes_started,
     .take = take_nothing,
     .build = build,
     .give_back = give_back,
@@ -230,7 +197,5 @@ const struct network network_lab = {
     .go_to_node = go_to_node,
     .go_to_client = go_to_client,
     .append_clients = append_clients,
-    .check_bypass = check_no_bypass,
     .useless = useless,
-    .unavailable = available,
 };

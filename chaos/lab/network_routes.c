@@ -151,6 +151,7 @@ static const char *unavailable(const struct lab *lab, const struct ruleset_fault
 }
 
 const struct network network_routes = {
+    .nodes = &nodes_started,
     .take = take,
     .build = build,
     .give_back = give_back,

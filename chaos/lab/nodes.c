@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/experiment/type.h"
 #include "chaos/lab/environment.h"
 #include "chaos/lab/lab_internal.h"
+#include "chaos/lab/nodes.h"
 #include "chaos/timeline/template.h"
 #include "chaos/workload/driver.h"
 #include "proxy/base/monotonic.h"
@@ -24,7 +24,6 @@
 #include "proxy/clock/clock_program.h"
 
 #define PROOF_PATIENCE_NS (2 * NS_PER_S)
-#define SILENCE_NS (100 * NS_PER_MS)
 
 /* ---- preparing ------------------------------------------------------------------------------- */
 
@@ -88,13 +87,12 @@ static void add_clock(struct lab *lab, const char *page, struct lab_node *node)
     template_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
 }
 
-static int prepare(struct lab *lab, size_t i, json_t *pages, struct error *error)
+int lab_make_folders(struct lab *lab, size_t i, struct error *error)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
     struct lab_node *node = &lab->nodes[i];
     struct text folder = {0};
     char own[PATH_MAX];
-    text_append(&folder, "%s/%s", lab->directory, cluster->nodes[i]);
+    text_append(&folder, "%s/%s", lab->directory, lab_node_name(lab, i));
     node->directory = join(text_get(&folder), "/data");
     node->log_path = join(text_get(&folder), "/log");
     bool made = mkdir(lab_own_path(lab, text_get(&folder), own), 0755) == 0 &&
@@ -102,8 +100,16 @@ static int prepare(struct lab *lab, size_t i, json_t *pages, struct error *error
     text_free(&folder);
     if (!made)
         return error_set_at(error, -errno, node->directory, "can't be made: %s", strerror(errno));
+    return 0;
+}
 
-    int code = template_expand_words(cluster, lab->places, i, node->directory,
+static int prepare(struct lab *lab, size_t i, json_t *pages, struct error *error)
+{
+    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    struct lab_node *node = &lab->nodes[i];
+    int code = lab_make_folders(lab, i, error);
+    if (code == 0)
+        code = template_expand_words(cluster, lab->places, i, node->directory,
                                      &cluster->launches[i].command, "cluster.command",
                                      &node->arguments, error);
     if (code == 0)
@@ -125,14 +131,14 @@ static int prepare(struct lab *lab, size_t i, json_t *pages, struct error *error
     return lab_launch_prepare(lab, i, error);
 }
 
-int lab_prepare_nodes(struct lab *lab, struct error *error)
+static int prepare_all(struct lab *lab, struct error *error)
 {
     json_t *pages = read_clock_pages(lab);
     int code = lab_launch_find_user(lab, error);
     for (size_t i = 0; code == 0 && i < lab->node_count; i++)
         code = prepare(lab, i, pages, error);
     json_decref(pages);
-    return code < 0 ? code : lab_clients_prepare(lab, error);
+    return code;
 }
 
 void lab_free_nodes(struct lab *lab)
@@ -147,12 +153,11 @@ void lab_free_nodes(struct lab *lab)
         free(node->clock.page);
         free(node->directory);
         free(node->log_path);
-        *node = (struct lab_node){0};
     }
 }
 
 /* What was asked before that tells nothing of the node any more. */
-static void set_state(struct lab_node *node, enum lab_node_state state)
+void lab_set_state(struct lab_node *node, enum lab_node_state state)
 {
     atomic_store(&node->since_ns, monotonic_now_ns());
     atomic_store(&node->state, state);
@@ -178,7 +183,7 @@ int lab_start_node(struct lab *lab, size_t i, struct error *error)
     if (code == 0)
         code = lab_launch_also(lab, i, error);
     if (code == 0)
-        set_state(node, LAB_RUNNING);
+        lab_set_state(node, LAB_RUNNING);
     return code;
 }
 
@@ -195,7 +200,7 @@ void lab_ask_to_end(struct lab *lab)
 static void *open_client(const struct lab *lab, size_t i)
 {
     struct driver_place place = {
-        .target = &lab->nodes[i].private_address,
+        .target = lab_private_address(lab, i),
         .abort_fd = lab->abort_fd,
         .node_count = lab->node_count,
         .sentinel_port = lab_sentinel_port(lab),
@@ -231,37 +236,6 @@ int lab_query_info(const struct lab *lab, size_t node, uint64_t timeout_ns, stru
 
 /* ---- faults on processes --------------------------------------------------------------------- */
 
-static int require(const struct lab *lab, size_t i, bool allowed, const char *what,
-                   struct error *error)
-{
-    static const char *const states[] = {"down", "running", "paused"};
-    if (allowed)
-        return 0;
-    return error_set(error, -EINVAL, "%s is %s: it can't be %s", lab_node_name(lab, i),
-                     states[lab_node_state(lab, i)], what);
-}
-
-/* Where a program answers, ports tell, but only of what is dead: for a process that stands still
- * the kernel goes on taking connections. */
-static bool still_serves(struct lab *lab, size_t i)
-{
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
-    if (!system_type_of(cluster->system)->answers_by_program)
-        return lab_node_answers(lab, i, SILENCE_NS);
-    return lab_node_state(lab, i) == LAB_DOWN && cluster->port_count > 0 &&
-           lab_ports_are_open(lab, i, SILENCE_NS);
-}
-
-/* Whatever /proc says, what answers has not stopped. */
-static int require_silence(struct lab *lab, size_t i, const char *what, struct error *error)
-{
-    if (!still_serves(lab, i))
-        return 0;
-    return error_set(
-        error, -EBUSY, "%s was %s and still %s: a process serves it that its command did not start",
-        lab_node_name(lab, i), what, lab->programs ? "has its ports open" : "answers PING");
-}
-
 /* How it ended, and the end of its log. */
 static void describe_exit(const struct lab *lab, const struct process *process, const char *name,
                           const char *log_path, char *what, size_t size)
@@ -289,52 +263,38 @@ static bool kill_all(struct lab_node *node)
 
 void lab_end_nodes(struct lab *lab)
 {
-    for (size_t i = 0; i < lab->node_count; i++) {
+    for (size_t i = 0; !lab->adopted && i < lab->node_count; i++) {
         if (lab_node_state(lab, i) != LAB_DOWN && kill_all(&lab->nodes[i]))
-            set_state(&lab->nodes[i], LAB_DOWN);
+            lab_set_state(&lab->nodes[i], LAB_DOWN);
     }
 }
 
-/* -ECHILD when it had ended by itself. */
-static int end_running(struct lab *lab, size_t i, struct error *error)
+static int kill_node(struct lab *lab, size_t i, char *evidence, size_t evidence_size,
+                     struct error *error)
 {
     struct lab_node *node = &lab->nodes[i];
     bool ran = lab_node_state(lab, i) != LAB_DOWN;
-    set_state(node, LAB_DOWN);
-    if (kill_all(node) || !ran)
+    lab_set_state(node, LAB_DOWN);
+    bool by_us = kill_all(node);
+    process_describe_status(node->status, evidence, evidence_size);
+    if (by_us || !ran)
         return 0;
     char what[LAB_EXIT_TEXT_MAX];
     describe_exit(lab, &node->process, "", node->log_path, what, sizeof(what));
     return error_set(error, -ECHILD, "%s had just %s", lab_node_name(lab, i), what);
 }
 
-int lab_kill(struct lab *lab, size_t i, char *evidence, size_t evidence_size, struct error *error)
-{
-    int code = require(lab, i, lab_node_state(lab, i) != LAB_DOWN, "killed", error);
-    if (code == 0)
-        code = end_running(lab, i, error);
-    if (code < 0)
-        return code;
-    process_describe_status(lab->nodes[i].status, evidence, evidence_size);
-    return require_silence(lab, i, "killed", error);
-}
-
-int lab_pause(struct lab *lab, size_t i, char *evidence, size_t evidence_size, struct error *error)
+static int pause_node(struct lab *lab, size_t i, char *evidence, size_t evidence_size,
+                      struct error *error)
 {
     struct lab_node *node = &lab->nodes[i];
-    int code = require(lab, i, lab_node_state(lab, i) == LAB_RUNNING, "paused", error);
-    if (code < 0)
-        return code;
-    set_state(node, LAB_PAUSED);
     size_t count = 0;
-    code = process_pause(&node->process, PROOF_PATIENCE_NS, &count, error);
+    int code = process_pause(&node->process, PROOF_PATIENCE_NS, &count, error);
     for (size_t k = 0; code == 0 && k < node->also_count; k++) {
         size_t more = 0;
         code = process_pause(&node->also[k].process, PROOF_PATIENCE_NS, &more, error);
         count += more;
     }
-    if (code == 0)
-        code = require_silence(lab, i, "stopped", error);
     int length = snprintf(evidence, evidence_size, "pid %d", (int)node->process.pid);
     if (count > 1)
         length += snprintf(evidence + length, evidence_size - (size_t)length, " and %zu below it",
@@ -344,46 +304,39 @@ int lab_pause(struct lab *lab, size_t i, char *evidence, size_t evidence_size, s
     return code;
 }
 
-int lab_resume(struct lab *lab, size_t i, char *evidence, size_t evidence_size, struct error *error)
+static int resume_node(struct lab *lab, size_t i, char *evidence, size_t evidence_size,
+                       struct error *error)
 {
     struct lab_node *node = &lab->nodes[i];
-    int code = require(lab, i, lab_node_state(lab, i) == LAB_PAUSED, "resumed", error);
-    if (code < 0)
-        return code;
-    code = process_resume(&node->process, PROOF_PATIENCE_NS, error);
+    int code = process_resume(&node->process, PROOF_PATIENCE_NS, error);
     for (size_t k = 0; code == 0 && k < node->also_count; k++)
         code = process_resume(&node->also[k].process, PROOF_PATIENCE_NS, error);
-    if (code == 0)
-        set_state(node, LAB_RUNNING);
     snprintf(evidence, evidence_size, "pid %d runs again", (int)node->process.pid);
     return code;
 }
 
-int lab_restart(struct lab *lab, size_t i, struct error *error)
+static bool has_ended(struct lab *lab, size_t i, char *what, size_t size)
 {
-    int code = end_running(lab, i, error);
-    return code < 0 ? code : lab_start_node(lab, i, error);
+    struct lab_node *node = &lab->nodes[i];
+    bool ended = !process_poll(&node->process);
+    struct lab_also *also = ended ? NULL : lab_launch_poll_also(node);
+    if (!ended && !also)
+        return false;
+    node->status = ended ? node->process.status : also->process.status;
+    if (ended)
+        describe_exit(lab, &node->process, "", node->log_path, what, size);
+    else
+        describe_exit(lab, &also->process,
+                      lab->experiment->cluster.launches[i].also[also - node->also].name,
+                      also->log_path, what, size);
+    return true;
 }
 
-int lab_poll_exit(struct lab *lab, char *what, size_t size)
-{
-    for (size_t i = 0; i < lab->node_count; i++) {
-        struct lab_node *node = &lab->nodes[i];
-        if (lab_node_state(lab, i) == LAB_DOWN)
-            continue;
-        bool ended = !process_poll(&node->process);
-        struct lab_also *also = ended ? NULL : lab_launch_poll_also(node);
-        if (!ended && !also)
-            continue;
-        set_state(node, LAB_DOWN);
-        node->status = ended ? node->process.status : also->process.status;
-        if (ended)
-            describe_exit(lab, &node->process, "", node->log_path, what, size);
-        else
-            describe_exit(lab, &also->process,
-                          lab->experiment->cluster.launches[i].also[also - node->also].name,
-                          also->log_path, what, size);
-        return (int)i;
-    }
-    return -1;
-}
+const struct nodes nodes_started = {
+    .prepare = prepare_all,
+    .kill = kill_node,
+    .pause = pause_node,
+    .resume = resume_node,
+    .start = lab_start_node,
+    .has_ended = has_ended,
+};

@@ -87,9 +87,9 @@ static bool wait_until(const struct observer *observer, uint64_t due_ns)
     return ppoll(&stop, 1, &timeout, NULL) != 1;
 }
 
-static void *watch(void *context)
+/* Until the node has moved; false: until the observer is to stop. */
+static bool watch_here(struct watched *self)
 {
-    struct watched *self = context;
     struct observer *observer = self->observer;
     struct driver_place place = {
         .target = lab_private_address(observer->lab, self->node),
@@ -99,15 +99,23 @@ static void *watch(void *context)
         .programs = lab_programs(observer->lab),
         .node = self->node,
     };
-    uint64_t round_ns;
+    bool goes_on = true;
     if (lab_go_to_node(observer->lab, self->node, NULL) < 0)
-        return NULL; /* severd is gone, which others notice */
+        return false; /* severd is gone, which others notice */
     void *client = observer->driver->open(&place);
-    do {
-        round_ns = monotonic_now_ns();
+    while (goes_on && place.target == lab_private_address(observer->lab, self->node)) {
+        uint64_t round_ns = monotonic_now_ns();
         look(self, client);
-    } while (wait_until(observer, round_ns + ROUND_NS));
+        goes_on = wait_until(observer, round_ns + ROUND_NS);
+    }
     observer->driver->close(client);
+    return goes_on;
+}
+
+static void *watch(void *context)
+{
+    while (watch_here(context))
+        ;
     return NULL;
 }
 

@@ -173,8 +173,14 @@ static int blame_node(struct lab *lab, size_t i, struct error *error)
         text_append(&why, "is not ready: %s%s", lab->programs ? "" : "it waits for ", waiting);
     else
         text_append(&why, "is not ready");
-    text_append(&why, " (its log: %s%s)", lab->nodes[i].log_path,
-                lab->programs ? "; its clients': clients.log beside it" : "");
+    if (lab->adopted)
+        text_append(
+            &why,
+            "; it is asked at %s (if it is no server of the cluster, adopt only those that are)",
+            lab_node_address(lab, i));
+    else
+        text_append(&why, " (its log: %s%s)", lab->nodes[i].log_path,
+                    lab->programs ? "; its clients': clients.log beside it" : "");
     lab_append_log_tail(lab, lab->nodes[i].log_path, &why);
     error_set(error, -ETIMEDOUT, "%s %s", lab_node_name(lab, i), text_get(&why));
     text_free(&info);
@@ -237,6 +243,8 @@ int lab_start_nodes(struct lab *lab, uint64_t deadline_ns, struct error *error)
     const char *first = lab->experiment->cluster.first;
     bool one_by_one = lab->experiment->cluster.one_by_one;
     int code = 0;
+    if (lab->adopted)
+        return 0;
     for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
         if (strcmp(lab_node_name(lab, i), first) != 0)
             continue;

@@ -1,6 +1,10 @@
 /* Telling of a wait that takes long. */
+#include <poll.h>
+
 #include "chaos/lab/lab_internal.h"
 #include "proxy/base/monotonic.h"
+
+#define MAKING_TIMEOUT_NS (120 * NS_PER_S)
 
 void lab_tell_wait(const struct lab *lab, struct lab_wait *wait)
 {
@@ -10,6 +14,31 @@ void lab_tell_wait(const struct lab *lab, struct lab_wait *wait)
     if (!lab->progress || now_ns - wait->told_ns < 2 * NS_PER_S)
         return;
     wait->told_ns = now_ns;
-    lab->progress(lab->progress_context, wait->what,
-                  (double)(now_ns - wait->began_ns) / (double)NS_PER_S);
+    lab->progress(lab->context, wait->what, (double)(now_ns - wait->began_ns) / (double)NS_PER_S);
+}
+
+struct making {
+    const struct lab *lab;
+    struct lab_wait wait;
+};
+
+static bool wait_on(void *context)
+{
+    struct making *making = context;
+    const struct lab *lab = making->lab;
+    struct pollfd abort = {.fd = lab->abort_fd, .events = POLLIN};
+    lab_tell_wait(lab, &making->wait);
+    return poll(&abort, 1, 0) != 1;
+}
+
+int lab_ask_patiently(struct lab *lab, const char *what, const char *method, const char *path,
+                      json_t *body, json_t **answer, struct error *error)
+{
+    struct making making = {.lab = lab, .wait = {.what = what}};
+    wire_client_set_timeout(lab->client, MAKING_TIMEOUT_NS);
+    wire_client_set_wait(lab->client, wait_on, &making);
+    int code = wire_client_request(lab->client, method, path, body, answer, error);
+    wire_client_set_wait(lab->client, NULL, NULL);
+    wire_client_set_timeout(lab->client, CONTROL_TIMEOUT_NS);
+    return code;
 }

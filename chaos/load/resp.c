@@ -117,10 +117,17 @@ static void append_count(struct text *out, char kind, size_t count)
 
 void resp_append_command(struct text *out, const char *const *words, size_t count)
 {
+    resp_append_prefixed(out, words, count, "", 0);
+}
+
+void resp_append_prefixed(struct text *out, const char *const *words, size_t count,
+                          const char *prefix, size_t keys)
+{
     append_count(out, '*', count);
     for (size_t i = 0; i < count; i++) {
-        size_t length = strlen(words[i]);
-        append_count(out, '$', length);
+        size_t length = strlen(words[i]), before = i > 0 && i <= keys ? strlen(prefix) : 0;
+        append_count(out, '$', before + length);
+        text_append_bytes(out, prefix, before);
         text_append_bytes(out, words[i], length);
         text_append_bytes(out, "\r\n", 2);
     }

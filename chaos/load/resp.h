@@ -33,6 +33,9 @@ long resp_parse_reply(const char *data, size_t length, struct resp_reply *reply)
 
 /* Appends one command: an array of bulk strings. */
 void resp_append_command(struct text *out, const char *const *words, size_t count);
+/* The same with `prefix` before each of the first `keys` arguments. */
+void resp_append_prefixed(struct text *out, const char *const *words, size_t count,
+                          const char *prefix, size_t keys);
 
 /* True when the reply is status or bulk with exactly this text. */
 bool resp_reply_is(const struct resp_reply *reply, const char *text);

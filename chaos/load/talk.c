@@ -33,10 +33,12 @@ static const struct {
     [HISTORY_APPEND] = {"APPEND", driver_judge_string},
 };
 
+/* A command's key is its first argument; WATCH has nothing but keys. */
 void talk_ask(struct talk *talk, const char *const *words, size_t count)
 {
+    size_t keys = strcmp(words[0], "WATCH") == 0 ? count : 1;
     text_clear(&talk->question);
-    resp_append_command(&talk->question, words, count);
+    resp_append_prefixed(&talk->question, words, count, talk->prefix, keys);
 }
 
 static bool counts(const struct history_operation *operation)
@@ -148,10 +150,10 @@ static void ask_elements(struct talk *talk, bool listed)
 
 /* ---- all ------------------------------------------------------------------------------------- */
 
-void talk_begin(struct talk *talk, enum experiment_system system,
+void talk_begin(struct talk *talk, enum experiment_system system, const char *prefix,
                 struct history_operation *operation, struct txn_history *txns)
 {
-    *talk = (struct talk){.operation = operation, .txns = txns};
+    *talk = (struct talk){.prefix = prefix, .operation = operation, .txns = txns};
     if (operation->function == HISTORY_TXN)
         (system == EXPERIMENT_APKV ? talk_begin_bank : talk_begin_transaction)(talk);
     else if (operation->function == HISTORY_LIST)

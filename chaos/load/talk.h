@@ -29,6 +29,7 @@ struct talk {
     int64_t *elements; /* of an ok list: the caller's to free */
     size_t count;
     /* Inside: */
+    const char *prefix;
     struct history_operation *operation;
     struct txn_history *txns, own;
     bool (*take)(struct talk *talk, const struct talk_answer *answer);
@@ -39,9 +40,9 @@ struct talk {
 };
 
 /* The operation's function, key, value and expected are set; talk_take fills outcome, value and
- * reason. txns: of a transaction, which is its last one; its reads are filled in. Both must outlive
- * the talk. */
-void talk_begin(struct talk *talk, enum experiment_system system,
+ * reason. txns: of a transaction, which is its last one; its reads are filled in. prefix: what the
+ * server has before each key. All must outlive the talk. */
+void talk_begin(struct talk *talk, enum experiment_system system, const char *prefix,
                 struct history_operation *operation, struct txn_history *txns);
 /* True: there is another question. */
 bool talk_take(struct talk *talk, const struct talk_answer *answer);

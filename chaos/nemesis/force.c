@@ -39,7 +39,7 @@ static void work_out_cuts(struct nemesis *nemesis)
     state->faults = 0;
     for (size_t i = 0; i < nemesis->active_count; i++) {
         const struct active *active = &nemesis->actives[i];
-        state->faults += active->kind == ACTIVE_FAULT;
+        bool parts = false; /* members; a cut to the outside makes no sides, and is a fault */
         for (size_t k = 0; k < active->link_count; k++) {
             struct ruleset_link link;
             bool both_ways;
@@ -48,8 +48,9 @@ static void work_out_cuts(struct nemesis *nemesis)
             int from = find_node(nemesis, link.from);
             int to = find_node(nemesis, link.to);
             if (from >= 0 && to >= 0)
-                state->cut[(size_t)from * state->count + (size_t)to] = true;
+                parts = state->cut[(size_t)from * state->count + (size_t)to] = true;
         }
+        state->faults += !parts;
     }
 }
 

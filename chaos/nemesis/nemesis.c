@@ -121,6 +121,14 @@ static bool is_partitioned(const struct nemesis *nemesis)
     return false;
 }
 
+/* Also after each step: so no fault comes and goes between two calls. */
+static int check_hold(struct nemesis *nemesis, struct error *error)
+{
+    bool faulty = nemesis->was_faulty || nemesis->active_count > 0;
+    nemesis->was_faulty = nemesis->active_count > 0;
+    return lab_check_hold(nemesis->setup.lab, faulty, error);
+}
+
 static int tick(struct nemesis *nemesis, struct error *error)
 {
     uint64_t now = monotonic_now_ns();
@@ -135,6 +143,8 @@ static int tick(struct nemesis *nemesis, struct error *error)
     if (code == 0 && now >= nemesis->next_proof_ns) {
         nemesis->next_proof_ns = now + PROOF_INTERVAL_NS;
         code = nemesis_look_for_proof(nemesis, false, ACTIVE_PARTITION, NULL, error);
+        if (code == 0)
+            code = check_hold(nemesis, error);
     }
     if (code == 0 && is_partitioned(nemesis) && now >= nemesis->next_bypass_ns) {
         nemesis->next_bypass_ns = now + BYPASS_INTERVAL_NS;
@@ -178,6 +188,9 @@ int nemesis_play(struct nemesis *nemesis, struct error *error)
         }
         if (nemesis->setup.events.on_step)
             nemesis->setup.events.on_step(nemesis->setup.events.context, &nemesis->records[i]);
+        code = check_hold(nemesis, error);
+        if (code < 0)
+            return code;
     }
     return wait_until(nemesis, nemesis->setup.start_ns + experiment->duration_ns, error);
 }
@@ -190,6 +203,8 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
     int code = nemesis_look_for_proof(nemesis, true, ACTIVE_PARTITION, NULL, error);
     if (code == 0)
         code = nemesis_look_for_proof(nemesis, true, ACTIVE_FAULT, NULL, error);
+    if (code == 0)
+        code = check_hold(nemesis, error);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         nemesis_note_clock(nemesis, i, &(struct clock_rule){0});
         if (nemesis->state.restarting[i])

@@ -36,6 +36,7 @@ struct nemesis {
     uint64_t next_clocks_ns;
     uint8_t side[EXPERIMENT_NODES_MAX];
     uint64_t minority_ns[EXPERIMENT_NODES_MAX]; /* when it was last known to be on such a side */
+    bool was_faulty;                            /* the network, at the last lab_check_hold */
     bool finished;                              /* the periods are complete */
     struct nemesis_log logs[EXPERIMENT_NODES_MAX];
 };

@@ -151,27 +151,30 @@ static int set_partition(struct nemesis *nemesis, size_t index, json_t *body, st
     return code;
 }
 
-/* The names of a group's nodes, with the clients that are cut with them or without. */
-static json_t *encode_side(const struct nemesis *nemesis, const int *group_of, size_t group,
-                           bool clients)
+/* The names in a group. A cut leaves the nodes' clients out. */
+static json_t *encode_side(const struct nemesis *nemesis, const struct experiment_step *step,
+                           const int *group_of, size_t group)
 {
     json_t *side = json_array();
     for (size_t i = 0; i < nemesis->state.count; i++) {
         if (group_of[i] != (int)group)
             continue;
-        if (clients)
+        if (step->action != EXPERIMENT_CUT)
             lab_append_side(nemesis->setup.lab, i, side);
         else
             json_array_append_new(side, json_string(lab_node_name(nemesis->setup.lab, i)));
     }
+    for (size_t k = 0; step->groups && select_outside(&step->groups[group], k); k++)
+        json_array_append_new(side, json_string(select_outside(&step->groups[group], k)));
     return side;
 }
 
-static json_t *encode_groups(const struct nemesis *nemesis, const int *group_of, size_t group_count)
+static json_t *encode_groups(const struct nemesis *nemesis, const struct experiment_step *step,
+                             const int *group_of, size_t group_count)
 {
     json_t *groups = json_array();
     for (size_t g = 0; g < group_count; g++)
-        json_array_append_new(groups, encode_side(nemesis, group_of, g, true));
+        json_array_append_new(groups, encode_side(nemesis, step, group_of, g));
     return json_pack("{s:o}", "groups", groups);
 }
 
@@ -179,9 +182,8 @@ static json_t *encode_groups(const struct nemesis *nemesis, const int *group_of,
 static json_t *encode_links(const struct nemesis *nemesis, const int *group_of,
                             const struct experiment_step *step)
 {
-    bool clients = step->action == EXPERIMENT_SPLIT;
-    json_t *from = encode_side(nemesis, group_of, 0, clients), *one, *other;
-    json_t *to = encode_side(nemesis, group_of, 1, clients), *links = json_array();
+    json_t *from = encode_side(nemesis, step, group_of, 0), *one, *other;
+    json_t *to = encode_side(nemesis, step, group_of, 1), *links = json_array();
     const char *arrow = step->both_ways ? "<->" : "->";
     size_t i, k;
     json_array_foreach(from, i, one) json_array_foreach(to, k, other) json_array_append_new(
@@ -202,13 +204,13 @@ static int part(struct nemesis *nemesis, size_t index, struct scene *scene, stru
     if (code < 0)
         return code;
     text_append(became, "%s ", split ? "split" : "cut");
-    select_format_groups(&scene->view, group_of, step->group_count,
+    select_format_groups(&scene->view, group_of, step->groups, step->group_count,
                          in_groups         ? " / "
                          : step->both_ways ? "<->"
                                            : "->",
                          became);
     return set_partition(nemesis, index,
-                         in_groups ? encode_groups(nemesis, group_of, step->group_count)
+                         in_groups ? encode_groups(nemesis, step, group_of, step->group_count)
                                    : encode_links(nemesis, group_of, step),
                          error);
 }
@@ -225,7 +227,7 @@ static int isolate(struct nemesis *nemesis, size_t index, struct scene *scene, s
     for (size_t i = 0; i < nemesis->state.count; i++)
         group_of[i] = i == node ? 0 : 1;
     text_append(became, "isolate %s", scene->view.nodes[node]);
-    return set_partition(nemesis, index, encode_groups(nemesis, group_of, 2), error);
+    return set_partition(nemesis, index, encode_groups(nemesis, step, group_of, 2), error);
 }
 
 void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule)

@@ -34,21 +34,52 @@ bool account_open(struct account *account, int argc, char **argv, void (*print_u
     return true;
 }
 
+static int check_options(const struct account *account, struct error *error)
+{
+    const struct run_options *options = &account->options;
+    bool adopts = account->experiment.cluster.network == EXPERIMENT_ADOPT;
+    if (options->has_network && adopts != (options->network == EXPERIMENT_ADOPT))
+        return error_set_at(
+            error, -EINVAL, "--network", "%s",
+            adopts ? "the file adopts its nodes, which keep their network: leave it out"
+                   : "the file starts its nodes: write 'adopt' there, in place of 'nodes' and "
+                     "'command'");
+    if (adopts && options->extra_count)
+        return error_set_at(error, -EINVAL, "--",
+                            "the file adopts its nodes, which run already: give these arguments "
+                            "where they are started");
+    return 0;
+}
+
 int account_read(struct account *account, struct error *error)
 {
     const struct run_options *options = &account->options;
-    char *content;
-    size_t length;
-    int code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &content, &length, error);
-    if (code < 0)
-        return code;
-    code = experiment_parse(content, length, options->file, &account->experiment, error);
-    free(content);
+    int code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &account->text,
+                                 &account->length, error);
+    if (code == 0)
+        code = experiment_parse(account->text, account->length, options->file, &account->experiment,
+                                error);
+    if (code == 0)
+        code = check_options(account, error);
     if (options->has_seed)
         account->experiment.seed = options->seed;
     if (options->has_network)
         account->experiment.cluster.network = options->network;
     return code;
+}
+
+int account_adopt(struct account *account, const struct experiment_adoption *adoption,
+                  struct error *error)
+{
+    struct experiment whole;
+    int code = experiment_parse_adopted(account->text, account->length, account->options.file,
+                                        adoption, &whole, error);
+    if (code < 0)
+        return code;
+    whole.seed = account->experiment.seed;
+    experiment_free(&account->experiment);
+    account->experiment = whole;
+    return 0;
 }
 
 static int check_model(const struct account *account,
@@ -69,13 +100,17 @@ static int check_step(const struct account *account, const struct lab *lab,
                       const struct experiment_step *step, struct error *error)
 {
     char place[ERROR_PLACE_MAX];
+    snprintf(place, sizeof(place), "%s:%u:%u", account->options.file, step->line, step->column);
+    if (lab && lab_check_step(lab, step, error) < 0) {
+        error_prefix_place(error, place);
+        return -EOPNOTSUPP;
+    }
     if (step->action != EXPERIMENT_FAULT)
         return 0;
     const char *why = lab ? lab_fault_unavailable(lab, &step->fault)
                           : lab_fault_useless(account->experiment.cluster.network, &step->fault);
     if (!why)
         return 0;
-    snprintf(place, sizeof(place), "%s:%u:%u", account->options.file, step->line, step->column);
     return error_set_at(error, -EOPNOTSUPP, place, "'%s' can't be done%s: %s",
                         ruleset_fault_type_name(step->fault.type), lab ? " here" : "", why);
 }
@@ -213,6 +248,7 @@ void account_free(struct account *account)
     experiment_free(&account->experiment);
     if (account->folder > 0)
         close(account->folder);
+    free(account->text);
     free(account->directory);
     free(account->absolute);
 }

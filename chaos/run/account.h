@@ -11,6 +11,8 @@ struct lab;
 struct account {
     struct run_options options;
     struct experiment experiment;
+    char *text; /* of its file */
+    size_t length;
     struct story story;
     struct report report;
     char *directory; /* as told to people; NULL: nothing is written */
@@ -23,6 +25,9 @@ bool account_open(struct account *account, int argc, char **argv, void (*print_u
                   int *code);
 /* The experiment, as the options say. */
 int account_read(struct account *account, struct error *error);
+/* Once more, with the nodes that were adopted. On failure it stays as it was. */
+int account_adopt(struct account *account, const struct experiment_adoption *adoption,
+                  struct error *error);
 /* Refuses what the file may say, but no run can do on this kind of network; and, once severd is
  * there, what it can't do on this machine, though on another it may. lab: NULL before. */
 int account_check(const struct account *account, const struct lab *lab, struct error *error);

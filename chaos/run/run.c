@@ -49,8 +49,8 @@ static void print_usage(FILE *out)
         out,
         "usage: sever run FILE [--seed N] [--network routes|lab] [--out DIR] [--json] [--quiet]\n"
         "                 [-- ARGUMENT...]\n\n"
-        "Starts the cluster that FILE describes, loads it, plays the timeline of faults, and\n"
-        "checks what must hold.\n\n"
+        "Starts the cluster that FILE describes, or adopts one that runs in containers, loads it,\n"
+        "plays the timeline of faults, and checks what must hold.\n\n"
         "  --seed N   of every random choice, instead of the file's\n"
         "  --network  routes or lab, instead of the file's: loopback addresses with severd's\n"
         "             routes between them, or each node in network namespaces of its own\n"
@@ -152,6 +152,18 @@ static int go_to_node(const void *context, size_t node, struct error *error)
     return lab_go_to_node(context, node, error);
 }
 
+static const struct address *locate(const void *context, size_t node)
+{
+    return lab_private_address(context, node);
+}
+
+static int on_adoption(void *context, const struct experiment_adoption *adoption,
+                       struct error *error)
+{
+    struct run *run = context;
+    return account_adopt(&run->account, adoption, error);
+}
+
 static void fill_workload_setup(struct run *run)
 {
     const struct experiment *experiment = &run->account.experiment;
@@ -168,6 +180,8 @@ static void fill_workload_setup(struct run *run)
         .direct = run->direct,
         .go_to_client = go_to_client,
         .go_to_node = go_to_node,
+        .locate = experiment->cluster.network == EXPERIMENT_ADOPT ? locate : NULL,
+        .prefix = experiment->cluster.prefix,
         .context = run->lab,
         .programs = lab_programs(run->lab),
         .tell = tell_waiting,
@@ -205,6 +219,7 @@ static int bring_up(struct run *run, struct error *error)
         .extra_count = run->account.options.extra_count,
         .abort_fd = run->abort_fd,
         .progress = tell_making,
+        .on_adoption = on_adoption,
         .context = run,
     };
     if (experiment->cluster.network == EXPERIMENT_LAB)
@@ -235,8 +250,11 @@ static int bring_up(struct run *run, struct error *error)
         code = prepare_load(run, deadline_ns, error);
     if (code == 0)
         story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN,
-                  "ready after %.2f s: every node answers, and the cluster is empty",
-                  (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S);
+                  "ready after %.2f s: every node answers, and %s%s",
+                  (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
+                  experiment->cluster.prefix[0] ? "this run's keys begin with "
+                                                : "the cluster is empty",
+                  experiment->cluster.prefix);
     return code;
 }
 
@@ -310,7 +328,12 @@ static int play(struct run *run, struct error *error)
 
 static void bring_down(struct run *run)
 {
+    struct error error = {0};
     stop_observing(run);
+    if (run->lab && lab_leave(run->lab, &error) < 0) {
+        command_print_error(&error);
+        report_set_obstacle(&run->account.report, &error);
+    }
     if (run->lab) {
         lab_append_client_words(run->lab, &run->account.report.clients);
         lab_destroy(run->lab);

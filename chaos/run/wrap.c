@@ -166,6 +166,11 @@ static int read_cluster(struct wrap *wrap, struct error *error)
     if (code == 0)
         code = experiment_parse_cluster(content, length, options->file, &wrap->experiment, error);
     free(content);
+    if (code == 0 && wrap->experiment.cluster.network == EXPERIMENT_ADOPT)
+        return error_set_at(
+            error, -EINVAL, options->file,
+            "its cluster runs already, and there is nothing to start: to cut it by hand, start "
+            "severd and say 'severctl adopt' with what the file adopts");
     if (code == 0)
         code = folder_of_file(options->file, &wrap->file_folder, error);
     wrap->experiment.cluster.network = EXPERIMENT_LAB;

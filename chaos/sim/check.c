@@ -28,6 +28,10 @@ static bool is_program(const char *word, const char *program)
 static int check_cluster(const struct experiment_cluster *cluster, struct error *error)
 {
     const struct sim_system *system = systems[cluster->system];
+    if (cluster->network == EXPERIMENT_ADOPT)
+        return error_set_at(
+            error, -EOPNOTSUPP, "cluster.adopt",
+            "sever sim can't play what somebody else has started: run this with sever run");
     if (!system)
         return error_set_at(error, -EOPNOTSUPP, "cluster.system",
                             "sever sim plays raftkv and apkv; run %s with sever run",

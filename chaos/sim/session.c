@@ -145,7 +145,7 @@ void sim_session_operate(struct sim_session *session, struct history_operation *
 {
     struct sim_world *world = session->world;
     session->over = false;
-    talk_begin(&session->talk, world->experiment->cluster.system, operation, txns);
+    talk_begin(&session->talk, world->experiment->cluster.system, "", operation, txns);
     sim_timer_set(&session->timer, deadline_ns);
     ask(session);
 }

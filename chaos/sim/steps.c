@@ -153,7 +153,7 @@ static int part(struct sim_world *world, struct scene *scene, struct error *erro
     if (code < 0)
         return code;
     text_append(&scene->became, "%s ", split ? "split" : "cut");
-    select_format_groups(&scene->view, group_of, step->group_count,
+    select_format_groups(&scene->view, group_of, step->groups, step->group_count,
                          !step->both_ways ? "->"
                          : split          ? " / "
                                           : "<->",

@@ -91,6 +91,8 @@ int select_node(const struct experiment_selector *selector, const struct select_
         return 0;
     case EXPERIMENT_NODE_FOLLOWER:
         return draw_follower(view, taken, stream, node, error);
+    case EXPERIMENT_NODE_OUTSIDE:
+        return error_set(error, -EINVAL, "%s is no node of the cluster", selector->name);
     case EXPERIMENT_NODE_MORE:
     case EXPERIMENT_NODE_REST:
         break;
@@ -117,23 +119,39 @@ int select_step_node(const struct experiment_step *step, const struct select_vie
     return code;
 }
 
+static int select_end(const struct experiment_selector *selector, const struct select_view *view,
+                      bool *taken, struct random_stream *stream, char name[RULESET_NAME_MAX],
+                      struct error *error)
+{
+    size_t node = 0;
+    bool outside = selector->kind == EXPERIMENT_NODE_OUTSIDE;
+    int code = outside ? 0 : select_node(selector, view, taken, stream, &node, error);
+    if (code < 0)
+        return code;
+    taken[node] |= !outside;
+    snprintf(name, RULESET_NAME_MAX, "%s", outside ? selector->name : view->nodes[node]);
+    return 0;
+}
+
 int select_link(const struct experiment_step *step, const struct select_view *view,
                 struct random_stream *stream, struct ruleset_link *link, struct error *error)
 {
-    size_t from = 0, to = 0;
     bool taken[EXPERIMENT_NODES_MAX] = {false};
-    int code = select_node(&step->from, view, NULL, stream, &from, error);
-    if (code == 0) {
-        taken[from] = true;
-        code = select_node(&step->to, view, taken, stream, &to, error);
-    }
-    if (code == 0 && from == to)
-        return error_set(error, -EINVAL, "both ends of the link are %s", view->nodes[from]);
-    if (code == 0) {
-        snprintf(link->from, sizeof(link->from), "%s", view->nodes[from]);
-        snprintf(link->to, sizeof(link->to), "%s", view->nodes[to]);
-    }
+    int code = select_end(&step->from, view, taken, stream, link->from, error);
+    if (code == 0)
+        code = select_end(&step->to, view, taken, stream, link->to, error);
+    if (code == 0 && strcmp(link->from, link->to) == 0)
+        return error_set(error, -EINVAL, "both ends of the link are %s", link->from);
     return code;
+}
+
+const char *select_outside(const struct experiment_group *group, size_t index)
+{
+    for (size_t m = 0; m < group->count; m++) {
+        if (group->members[m].kind == EXPERIMENT_NODE_OUTSIDE && index-- == 0)
+            return group->members[m].name;
+    }
+    return NULL;
 }
 
 static int place(const struct select_view *view, int *group_of, size_t node, size_t group,
@@ -213,7 +231,7 @@ int select_groups(const struct experiment_group *groups, size_t group_count,
             return code;
     }
     for (size_t g = 0; g < group_count; g++) {
-        bool found = false;
+        bool found = select_outside(&groups[g], 0) != NULL;
         for (size_t i = 0; i < view->count; i++)
             found |= group_of[i] == (int)g;
         if (!found)
@@ -222,7 +240,8 @@ int select_groups(const struct experiment_group *groups, size_t group_count,
     return 0;
 }
 
-void select_format_groups(const struct select_view *view, const int *group_of, size_t group_count,
+void select_format_groups(const struct select_view *view, const int *group_of,
+                          const struct experiment_group *groups, size_t group_count,
                           const char *between, struct text *out)
 {
     for (size_t g = 0; g < group_count; g++) {
@@ -233,5 +252,7 @@ void select_format_groups(const struct select_view *view, const int *group_of, s
             text_append(out, "%s%s", separator, view->nodes[i]);
             separator = ",";
         }
+        for (size_t k = 0; select_outside(&groups[g], k); k++)
+            text_append(out, "%s%s", k ? "," : separator, select_outside(&groups[g], k));
     }
 }

@@ -55,8 +55,12 @@ int select_groups(const struct experiment_group *groups, size_t group_count,
                   const struct select_view *view, struct random_stream *stream, int *group_of,
                   struct error *error);
 
+/* The members of a group that are outside of the cluster, from 0; NULL: no more. */
+const char *select_outside(const struct experiment_group *group, size_t index);
+
 /* "n1,n4 / n2,n3,n5", with " / " between them. */
-void select_format_groups(const struct select_view *view, const int *group_of, size_t group_count,
+void select_format_groups(const struct select_view *view, const int *group_of,
+                          const struct experiment_group *groups, size_t group_count,
                           const char *between, struct text *out);
 
 #endif

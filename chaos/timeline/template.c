@@ -5,7 +5,7 @@
 
 #include "proxy/base/text.h"
 
-enum { VARIABLES_MAX = 5 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX };
+enum { VARIABLES_MAX = 6 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX };
 
 struct variables {
     struct experiment_pair pairs[VARIABLES_MAX];
@@ -36,6 +36,8 @@ static void add_common(struct variables *variables, const struct experiment_clus
     snprintf(text, sizeof(text), "%zu", node + 1);
     add(variables, "id", text);
     add(variables, "address", address);
+    if (cluster->prefix[0])
+        add(variables, "prefix", cluster->prefix);
     for (size_t i = 0; i < cluster->port_count; i++) {
         char number[8];
         snprintf(text, sizeof(text), "port.%s", cluster->ports[i].name);

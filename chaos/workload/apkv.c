@@ -34,6 +34,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
                    struct error *error)
 {
     static const char *const words[] = {"DBSIZE"};
+    const struct resp_client *self = client;
     struct resp_reply reply;
     bool sent;
     (void)keys;
@@ -42,7 +43,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
         return code == -ECANCELED ? code : 0;
     if (reply.kind != RESP_INTEGER)
         return error_set(error, 0, "%s answers '%.*s'", node, (int)reply.length, reply.text);
-    return reply.integer == 0
+    return reply.integer == 0 || *driver_prefix(&self->place)
                ? 1
                : error_set(error, -EEXIST,
                            "%s already has keys: an experiment starts with an empty cluster", node);

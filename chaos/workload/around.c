@@ -33,6 +33,8 @@ struct visit {
 
 static const struct address *direct_address(const struct workload_setup *setup, size_t node)
 {
+    if (setup->locate)
+        return setup->locate(setup->context, node);
     return setup->direct ? &setup->direct[node] : &setup->targets[node];
 }
 
@@ -50,6 +52,7 @@ static int make_visit(struct visit *visit, size_t node, uint64_t timeout_ns, uin
         .programs = setup->programs,
         .workload = setup->workload,
         .node = node,
+        .prefix = setup->prefix,
         .since_ns = visit->since_ns,
     };
     visit->node = node;

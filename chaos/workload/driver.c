@@ -33,6 +33,11 @@ const char *driver_password(void)
     return password;
 }
 
+const char *driver_prefix(const struct driver_place *place)
+{
+    return place->prefix ? place->prefix : "";
+}
+
 /* Redis: NOAUTH, WRONGPASS; PostgreSQL: "no password supplied", "password authentication failed";
  * etcd: "user name is empty", "authentication failed". */
 static bool asks_for_login(const char *line)

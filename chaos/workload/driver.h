@@ -33,9 +33,13 @@ struct driver_place {
     struct programs *programs;                  /* client: those of the cluster; borrowed */
     size_t node;                                /* whose place it is */
     const struct experiment_workload *workload; /* for `prepare`; elsewhere NULL */
-    unsigned client;   /* of the workload, from 1; 0: who asks the node itself */
-    uint64_t since_ns; /* `tell`: what a node said of itself before then is over. 0: it is not */
+    unsigned client;    /* of the workload, from 1; 0: who asks the node itself */
+    uint64_t since_ns;  /* `tell`: what a node said of itself before then is over. 0: it is not */
+    const char *prefix; /* of the cluster (experiment.h), borrowed; NULL: none */
 };
+
+/* What the server has before each key; "" where all of it is ours, and has to be empty. */
+const char *driver_prefix(const struct driver_place *place);
 
 struct driver {
     void *(*open)(const struct driver_place *place); /* not connected yet */
@@ -107,8 +111,10 @@ void driver_tell_redis(const char *info, const char *sentinel, bool has_sentinel
 /* Standard base64, of what has few bytes. decode: false when it is not, or does not fit. */
 void driver_append_base64(struct text *out, const void *bytes, size_t length);
 bool driver_decode_base64(const char *text, char *bytes, size_t size, size_t *length);
-/* The request for an operation: path ("/v3/kv/put") and JSON body. Returns the path. */
-const char *driver_build_etcd(const struct history_operation *operation, struct text *body);
+/* The request for an operation: path ("/v3/kv/put") and JSON body. Returns the path. prefix: as
+ * driver_prefix, here and below. */
+const char *driver_build_etcd(const char *prefix, const struct history_operation *operation,
+                              struct text *body);
 /* What an answer means. status: of HTTP. */
 void driver_judge_etcd(struct history_operation *operation, long status, const char *body,
                        size_t length);
@@ -116,13 +122,14 @@ void driver_judge_etcd(struct history_operation *operation, long status, const c
  * writes them if none has changed since. take: fills in what it read, and appends the second one;
  * nothing, when it only reads. 0; -EPROTO: this is no answer to the first; -ERANGE as driver_play.
  */
-void driver_build_etcd_reads(const struct txn_history *txns, struct text *body);
-int driver_take_etcd_reads(struct txn_history *txns, const char *body, size_t length,
-                           struct text *writes);
+void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns, struct text *body);
+int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const char *body,
+                           size_t length, struct text *writes);
 /* The same of a get, whose string is taken, and of an append, which writes. */
-void driver_build_etcd_get(const struct history_operation *operation, struct text *body);
-int driver_take_etcd_get(struct history_operation *operation, const char *body, size_t length,
-                         struct text *write);
+void driver_build_etcd_get(const char *prefix, const struct history_operation *operation,
+                           struct text *body);
+int driver_take_etcd_get(const char *prefix, struct history_operation *operation, const char *body,
+                         size_t length, struct text *write);
 /* The text of an answer that is an error, or its HTTP status. */
 void driver_append_etcd_error(long status, const char *body, size_t length, struct text *out);
 /* What the status answer says, as lines. -EPROTO. */

@@ -232,7 +232,8 @@ static int ask(struct etcd_client *self, const char *path, const struct text *bo
 
 /* What is made of the answer to `reads`, which it appends to *writes when something is to be
  * written. A negative errno: nothing can be. */
-typedef int (*answer_fn)(void *context, const char *body, size_t length, struct text *writes);
+typedef int (*answer_fn)(const char *prefix, void *context, const char *body, size_t length,
+                         struct text *writes);
 
 static int read_and_write(struct etcd_client *self, struct history_operation *operation,
                           const struct text *reads, answer_fn on_answer, void *context,
@@ -244,7 +245,8 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
     int code = ask(self, path, reads, &step, deadline_ns);
     int taken = 0;
     if (step.outcome == HISTORY_OK)
-        taken = on_answer(context, text_get(&self->answer), self->answer.length, &writes);
+        taken = on_answer(driver_prefix(&self->place), context, text_get(&self->answer),
+                          self->answer.length, &writes);
     if (taken < 0)
         driver_refuse(&step, "unexpected answer");
     if (step.outcome == HISTORY_OK && writes.length > 0) {
@@ -261,36 +263,40 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
     return code;
 }
 
-static int take_string(void *context, const char *body, size_t length, struct text *writes)
+static int take_string(const char *prefix, void *context, const char *body, size_t length,
+                       struct text *writes)
 {
-    return driver_take_etcd_get(context, body, length, writes);
+    return driver_take_etcd_get(prefix, context, body, length, writes);
 }
 
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
+    const struct etcd_client *self = client;
     struct text body = {0};
     int code;
     if (operation->function == HISTORY_GET || operation->function == HISTORY_APPEND) {
-        driver_build_etcd_get(operation, &body);
+        driver_build_etcd_get(driver_prefix(&self->place), operation, &body);
         code = read_and_write(client, operation, &body, take_string, operation, deadline_ns);
     } else {
-        const char *path = driver_build_etcd(operation, &body);
+        const char *path = driver_build_etcd(driver_prefix(&self->place), operation, &body);
         code = ask(client, path, &body, operation, deadline_ns);
     }
     text_free(&body);
     return code;
 }
 
-static int take_reads(void *context, const char *body, size_t length, struct text *writes)
+static int take_reads(const char *prefix, void *context, const char *body, size_t length,
+                      struct text *writes)
 {
-    return driver_take_etcd_reads(context, body, length, writes);
+    return driver_take_etcd_reads(prefix, context, body, length, writes);
 }
 
 static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
                     uint64_t deadline_ns)
 {
+    const struct etcd_client *self = client;
     struct text reads = {0};
-    driver_build_etcd_reads(txns, &reads);
+    driver_build_etcd_reads(driver_prefix(&self->place), txns, &reads);
     int code = read_and_write(client, operation, &reads, take_reads, txns, deadline_ns);
     text_free(&reads);
     return code;
@@ -328,8 +334,15 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     struct etcd_client *self = client;
     long status;
     bool sent;
+    struct text first = {0};
+    const char *prefix = driver_prefix(&self->place);
     (void)keys;
-    int code = post(self, "/v3/kv/range", all, false, deadline_ns, &status, &sent);
+    if (*prefix) /* other keys are not ours to read */
+        driver_build_etcd(
+            prefix, &(struct history_operation){.function = HISTORY_READ, .key = "k1"}, &first);
+    int code = post(self, "/v3/kv/range", *prefix ? text_get(&first) : all, false, deadline_ns,
+                    &status, &sent);
+    text_free(&first);
     if (code == 0 && status != HTTP_OK) {
         struct text said = {0};
         driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &said);

@@ -48,6 +48,13 @@ static void append_member(struct text *body, const char *name, const char *value
     text_append(body, "\"");
 }
 
+static void append_key(struct text *body, const char *prefix, const char *key)
+{
+    char whole[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
+    snprintf(whole, sizeof(whole), "%s%s", prefix, key);
+    append_member(body, "key", whole);
+}
+
 static void append_number(struct text *body, const char *name, int64_t number)
 {
     char digits[24];
@@ -62,10 +69,11 @@ static void append_piece(struct text *body, int64_t value)
     append_member(body, "value", piece);
 }
 
-static void append_put(const struct history_operation *operation, struct text *body)
+static void append_put(const char *prefix, const struct history_operation *operation,
+                       struct text *body)
 {
     text_append(body, "{");
-    append_member(body, "key", operation->key);
+    append_key(body, prefix, operation->key);
     text_append(body, ",");
     if (operation->function == HISTORY_PUT)
         append_piece(body, operation->value);
@@ -74,30 +82,32 @@ static void append_put(const struct history_operation *operation, struct text *b
     text_append(body, "}");
 }
 
-static void append_cas(const struct history_operation *operation, struct text *body)
+static void append_cas(const char *prefix, const struct history_operation *operation,
+                       struct text *body)
 {
     text_append(body, "{\"compare\":[{");
-    append_member(body, "key", operation->key);
+    append_key(body, prefix, operation->key);
     text_append(body, ",\"target\":\"VALUE\",\"result\":\"EQUAL\",");
     append_number(body, "value", operation->expected);
     text_append(body, "}],\"success\":[{\"request_put\":");
-    append_put(operation, body);
+    append_put(prefix, operation, body);
     text_append(body, "}]}");
 }
 
-const char *driver_build_etcd(const struct history_operation *operation, struct text *body)
+const char *driver_build_etcd(const char *prefix, const struct history_operation *operation,
+                              struct text *body)
 {
     switch (operation->function) {
     case HISTORY_READ:
         text_append(body, "{");
-        append_member(body, "key", operation->key);
+        append_key(body, prefix, operation->key);
         text_append(body, "}");
         return "/v3/kv/range";
     case HISTORY_CAS:
-        append_cas(operation, body);
+        append_cas(prefix, operation, body);
         return "/v3/kv/txn";
     default:
-        append_put(operation, body);
+        append_put(prefix, operation, body);
         return "/v3/kv/put";
     }
 }
@@ -193,13 +203,13 @@ void driver_judge_etcd(struct history_operation *operation, long status, const c
 
 /* ---- transactions ---------------------------------------------------------------------------- */
 
-void driver_build_etcd_reads(const struct txn_history *txns, struct text *body)
+void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns, struct text *body)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
     text_append(body, "{\"success\":[");
     for (uint32_t i = 0; i < txn->count; i++) {
         text_append(body, "%s{\"request_range\":{", i ? "," : "");
-        append_member(body, "key", txn_key_name(txns, txns->operations[txn->operation + i].key));
+        append_key(body, prefix, txn_key_name(txns, txns->operations[txn->operation + i].key));
         text_append(body, "}}");
     }
     text_append(body, "]}");
@@ -225,25 +235,27 @@ static bool read_found(const json_t *answer, uint32_t i, struct text *text, int6
     return fine;
 }
 
-static void append_request_put(const char *key, const char *value, struct text *puts)
+static void append_request_put(const char *prefix, const char *key, const char *value,
+                               struct text *puts)
 {
     text_append(puts, "%s{\"request_put\":{", puts->length ? "," : "");
-    append_member(puts, "key", key);
+    append_key(puts, prefix, key);
     text_append(puts, ",");
     append_member(puts, "value", value);
     text_append(puts, "}}");
 }
 
-static void append_unchanged(const char *key, int64_t revision, struct text *compares)
+static void append_unchanged(const char *prefix, const char *key, int64_t revision,
+                             struct text *compares)
 {
     text_append(compares, "%s{", compares->length ? "," : "");
-    append_member(compares, "key", key);
+    append_key(compares, prefix, key);
     text_append(compares, ",\"target\":\"MOD\",\"result\":\"EQUAL\",\"mod_revision\":\"%lld\"}",
                 (long long)revision);
 }
 
-int driver_take_etcd_reads(struct txn_history *txns, const char *body, size_t length,
-                           struct text *writes)
+int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const char *body,
+                           size_t length, struct text *writes)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
     struct text compares = {0}, puts = {0}, found = {0}, now = {0};
@@ -257,9 +269,9 @@ int driver_take_etcd_reads(struct txn_history *txns, const char *body, size_t le
         if (code < 0 || !driver_is_first(txns, i))
             continue;
         code = driver_play(txns, key, text_get(&found), found.length, &now);
-        append_unchanged(txn_key_name(txns, key), revision, &compares);
+        append_unchanged(prefix, txn_key_name(txns, key), revision, &compares);
         if (code > 0)
-            append_request_put(txn_key_name(txns, key), text_get(&now), &puts);
+            append_request_put(prefix, txn_key_name(txns, key), text_get(&now), &puts);
     }
     if (code >= 0 && puts.length)
         text_append(writes, "{\"compare\":[%s],\"success\":[%s]}", text_get(&compares),
@@ -272,15 +284,16 @@ int driver_take_etcd_reads(struct txn_history *txns, const char *body, size_t le
     return code < 0 ? code : 0;
 }
 
-void driver_build_etcd_get(const struct history_operation *operation, struct text *body)
+void driver_build_etcd_get(const char *prefix, const struct history_operation *operation,
+                           struct text *body)
 {
     text_append(body, "{\"success\":[{\"request_range\":{");
-    append_member(body, "key", operation->key);
+    append_key(body, prefix, operation->key);
     text_append(body, "}}]}");
 }
 
-int driver_take_etcd_get(struct history_operation *operation, const char *body, size_t length,
-                         struct text *write)
+int driver_take_etcd_get(const char *prefix, struct history_operation *operation, const char *body,
+                         size_t length, struct text *write)
 {
     struct text now = {0}, compare = {0}, put = {0};
     char piece[HISTORY_PIECE_MAX];
@@ -292,8 +305,8 @@ int driver_take_etcd_get(struct history_operation *operation, const char *body, 
     } else if (fine) {
         history_piece(operation->value, piece);
         text_append(&now, "%s", piece);
-        append_unchanged(operation->key, revision, &compare);
-        append_request_put(operation->key, text_get(&now), &put);
+        append_unchanged(prefix, operation->key, revision, &compare);
+        append_request_put(prefix, operation->key, text_get(&now), &put);
         text_append(write, "{\"compare\":[%s],\"success\":[%s]}", text_get(&compare),
                     text_get(&put));
     }

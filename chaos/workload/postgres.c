@@ -34,6 +34,7 @@ struct postgres_client {
     PGconn *connection; /* NULL: none */
     char host[ADDRESS_TEXT_MAX], port[8];
     char name[NAME_BYTES]; /* of its sessions */
+    const char *tables;    /* how their names begin */
     bool given_up;         /* one that may still be at work */
     char warning[256];     /* of the last statement, "": none */
     char refusal[256];     /* why there is no connection */
@@ -68,6 +69,7 @@ static void *open_client(const struct driver_place *place)
 {
     struct postgres_client *self = memory_allocate_zeroed(1, sizeof(*self));
     self->place = *place;
+    self->tables = *driver_prefix(place) ? place->prefix : "sever_";
     address_format(place->target, self->host);
     char *colon = strrchr(self->host, ':');
     if (colon)
@@ -332,23 +334,27 @@ static int carry_out(struct postgres_client *self, struct history_operation *ope
 
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
+    const struct postgres_client *self = client;
     char value[24], piece[HISTORY_PIECE_MAX], statement[256];
-    if (operation->function == HISTORY_GET)
-        return carry_out(client, operation, "SELECT value FROM sever_strings WHERE key = $1",
-                         operation->key, deadline_ns);
+    if (operation->function == HISTORY_GET) {
+        snprintf(statement, sizeof(statement), "SELECT value FROM %sstrings WHERE key = $1",
+                 self->tables);
+        return carry_out(client, operation, statement, operation->key, deadline_ns);
+    }
     if (!history_has_strings(operation->function)) {
         snprintf(value, sizeof(value), "%lld", (long long)operation->value);
-        return carry_out(client, operation,
-                         operation->function == HISTORY_REMOVE
-                             ? "DELETE FROM sever_set WHERE value = $1"
-                             : "INSERT INTO sever_set (value) VALUES ($1)",
-                         value, deadline_ns);
+        snprintf(statement, sizeof(statement),
+                 operation->function == HISTORY_REMOVE ? "DELETE FROM %sset WHERE value = $1"
+                                                       : "INSERT INTO %sset (value) VALUES ($1)",
+                 self->tables);
+        return carry_out(client, operation, statement, value, deadline_ns);
     }
     history_piece(operation->value, piece); /* a number, as we have made it */
     snprintf(statement, sizeof(statement),
-             "INSERT INTO sever_strings VALUES ($1, '%s') ON CONFLICT (key) DO UPDATE SET value = "
-             "%s'%s'",
-             piece, operation->function == HISTORY_APPEND ? "sever_strings.value || " : "", piece);
+             "INSERT INTO %sstrings AS t VALUES ($1, '%s') ON CONFLICT (key) DO UPDATE SET "
+             "value = %s'%s'",
+             self->tables, piece, operation->function == HISTORY_APPEND ? "t.value || " : "",
+             piece);
     return carry_out(client, operation, statement, operation->key, deadline_ns);
 }
 
@@ -364,15 +370,15 @@ static int run_step(struct postgres_client *self, const char *statement, const c
 static int take_step(struct postgres_client *self, struct txn_history *txns, uint32_t step,
                      uint64_t deadline_ns, PGresult **result)
 {
-    static const char select[] =
-        "SELECT array_to_string(elements, ' ') FROM sever_lists WHERE key = $1";
-    char insert[256];
+    char select[128], insert[256];
     struct txn_operation *operation = &txns->operations[step];
     const char *key = txn_key_name(txns, operation->key);
     bool writes = operation->length == TXN_WRITES;
     int64_t value = operation->value;
     int code = 0;
     if (!writes || txns->balances) {
+        snprintf(select, sizeof(select),
+                 "SELECT array_to_string(elements, ' ') FROM %slists WHERE key = $1", self->tables);
         code = run_step(self, select, key, deadline_ns, result);
         if (code < 0)
             return code;
@@ -387,9 +393,9 @@ static int take_step(struct postgres_client *self, struct txn_history *txns, uin
             return code;
     }
     snprintf(insert, sizeof(insert), /* numbers, as we have made them */
-             "INSERT INTO sever_lists VALUES ($1, ARRAY[%lld]) ON CONFLICT (key) DO UPDATE SET "
+             "INSERT INTO %slists AS t VALUES ($1, ARRAY[%lld]) ON CONFLICT (key) DO UPDATE SET "
              "elements = %sARRAY[%lld::bigint]",
-             (long long)value, txns->lists ? "sever_lists.elements || " : "", (long long)value);
+             self->tables, (long long)value, txns->lists ? "t.elements || " : "", (long long)value);
     code = run_step(self, insert, key, deadline_ns, result);
     if (code == 0) {
         PQclear(*result);
@@ -498,15 +504,15 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     enum experiment_workload_kind kind = self->place.workload->kind;
     PGresult *result;
     bool sent;
-    const char *table = kind == EXPERIMENT_SET  ? "sever_set"
-                        : kind == EXPERIMENT_KV ? "sever_strings"
-                                                : "sever_lists";
+    const char *table = kind == EXPERIMENT_SET  ? "set"
+                        : kind == EXPERIMENT_KV ? "strings"
+                                                : "lists";
     const char *columns = kind == EXPERIMENT_SET  ? "value bigint PRIMARY KEY"
                           : kind == EXPERIMENT_KV ? "key text PRIMARY KEY, value text"
                                                   : "key text PRIMARY KEY, elements bigint[]";
     char statement[128];
     (void)keys;
-    snprintf(statement, sizeof(statement), "CREATE TABLE %s (%s)", table, columns);
+    snprintf(statement, sizeof(statement), "CREATE TABLE %s%s (%s)", self->tables, table, columns);
     int code = run(self, statement, NULL, deadline_ns, &result, &sent);
     const char *state = code == 0 ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
     bool there = state && strcmp(state, "42P07") == 0; /* duplicate_table */
@@ -518,8 +524,8 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
         drop(self);
     if (there)
         return error_set(error, -EEXIST,
-                         "%s already has a table %s: an experiment starts with an empty cluster",
-                         node, table);
+                         "%s already has a table %s%s: an experiment starts with an empty cluster",
+                         node, self->tables, table);
     return code == -ECANCELED ? code : done;
 }
 
@@ -558,10 +564,12 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     (void)error;
     struct postgres_client *self = client;
     PGresult *result = NULL;
+    char select[64];
+    snprintf(select, sizeof(select), "SELECT value FROM %sset", self->tables);
     int code =
         self->place.client ? 0 : catch_up(self, deadline_ns); /* clients read what is there */
     if (code == 0)
-        code = query(self, "SELECT value FROM sever_set", deadline_ns, &result);
+        code = query(self, select, deadline_ns, &result);
     if (code < 0)
         return code;
     *count = (size_t)PQntuples(result);

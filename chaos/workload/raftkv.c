@@ -20,9 +20,11 @@ static int tell(void *client, uint64_t deadline_ns, struct text *out)
 }
 
 /* One key: 1 answered and empty, 0 no answer, -EEXIST or -ECANCELED. */
-static int ask_empty(struct resp_client *self, const char *key, const char *node,
+static int ask_empty(struct resp_client *self, const char *name, const char *node,
                      uint64_t deadline_ns, struct error *error)
 {
+    char key[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
+    snprintf(key, sizeof(key), "%s%s", driver_prefix(&self->place), name);
     const char *words[] = {"GET", key};
     struct resp_reply reply;
     bool sent;

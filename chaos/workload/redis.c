@@ -125,6 +125,8 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     struct resp_reply reply;
     bool sent;
     (void)keys;
+    if (*driver_prefix(&self->place))
+        return 1; /* nobody has had keys with it */
     int code = resp_client_call(client, set_alone ? set : all, set_alone ? 2 : 1, deadline_ns,
                                 &reply, &sent, error);
     if (code < 0)

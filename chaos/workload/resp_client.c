@@ -109,7 +109,7 @@ int resp_client_talk(struct resp_client *self, enum experiment_system system,
                      uint64_t deadline_ns)
 {
     struct talk talk;
-    talk_begin(&talk, system, operation, txns);
+    talk_begin(&talk, system, driver_prefix(&self->place), operation, txns);
     converse(self, &talk, deadline_ns);
     talk_end(&talk);
     return talk.code;
@@ -132,7 +132,7 @@ int resp_client_read_set(struct resp_client *self, enum experiment_system system
 {
     struct history_operation operation = {.function = HISTORY_LIST, .key = HISTORY_SET_KEY};
     struct talk talk;
-    talk_begin(&talk, system, &operation, NULL);
+    talk_begin(&talk, system, driver_prefix(&self->place), &operation, NULL);
     converse(self, &talk, deadline_ns);
     talk_end(&talk);
     *values = talk.elements;

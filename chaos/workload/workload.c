@@ -37,7 +37,8 @@ enum { STACK_BYTES = 512 * 1024 };
 struct client_thread {
     struct workload *workload;
     struct workload_client client;
-    void *connection; /* the driver's client */
+    void *connection;             /* the driver's client */
+    const struct address *target; /* of that */
     struct history history;
     size_t node;
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
@@ -106,12 +107,51 @@ static int ask(struct client_thread *self, struct history_operation *operation,
     return driver->operate(self->connection, operation, deadline_ns);
 }
 
+static int go_to_client(const struct workload_setup *setup, unsigned client, struct error *error)
+{
+    return setup->go_to_client ? setup->go_to_client(setup->context, client, error) : 0;
+}
+
+static const struct address *locate(const struct workload_setup *setup, size_t node)
+{
+    return setup->locate ? setup->locate(setup->context, node) : &setup->targets[node];
+}
+
+static void open_connection(struct client_thread *self)
+{
+    const struct workload_setup *setup = &self->workload->setup;
+    struct driver_place place = {
+        .target = self->target,
+        .source = setup->sources ? &setup->sources[self->client.index] : NULL,
+        .abort_fd = self->workload->abort_fd,
+        .node_count = setup->node_count,
+        .sentinel_port = setup->sentinel_port,
+        .programs = setup->programs,
+        .prefix = setup->prefix,
+        .node = self->node,
+        .client = self->client.index + 1,
+    };
+    self->connection = self->workload->driver->open(&place);
+}
+
+static void follow_node(struct client_thread *self)
+{
+    const struct workload_setup *setup = &self->workload->setup;
+    const struct address *target = locate(setup, self->node);
+    if (target == self->target || go_to_client(setup, self->client.index, NULL) < 0)
+        return;
+    self->workload->driver->close(self->connection);
+    self->target = target;
+    open_connection(self);
+}
+
 /* Whether it was answered, or there is no more to try. */
 static bool operate(struct client_thread *self, uint32_t *process, struct workload_attempt *attempt)
 {
     struct workload *workload = self->workload;
     struct history_operation operation = {.process = *process, .client = self->client.index};
     unsigned key;
+    follow_node(self);
     (attempt->number > 1 ? workload_choose_again
                          : workload_choose)(&self->client, &workload->parameters, &operation, &key);
     snprintf(operation.node, sizeof(operation.node), "%s", workload->setup.nodes[self->node]);
@@ -173,22 +213,6 @@ static void miss(struct client_thread *self, uint64_t due_ns)
         return; /* it did not wait: this thread was late, or the end came first */
     snprintf(missed.node, sizeof(missed.node), "%s", workload->setup.nodes[self->node]);
     history_add_missed(&self->history, &missed);
-}
-
-static void open_connection(struct client_thread *self)
-{
-    const struct workload_setup *setup = &self->workload->setup;
-    struct driver_place place = {
-        .target = &setup->targets[self->node],
-        .source = setup->sources ? &setup->sources[self->client.index] : NULL,
-        .abort_fd = self->workload->abort_fd,
-        .node_count = setup->node_count,
-        .sentinel_port = setup->sentinel_port,
-        .programs = setup->programs,
-        .node = self->node,
-        .client = self->client.index + 1,
-    };
-    self->connection = self->workload->driver->open(&place);
 }
 
 /* Says that it is there, and waits for the others. */
@@ -283,17 +307,13 @@ static struct workload *create(const struct workload_setup *setup)
         struct client_thread *client = &workload->clients[i];
         client->workload = workload;
         client->node = i % setup->node_count;
+        client->target = locate(setup, client->node);
         workload_client_init(&client->client, i, setup->seed, workload->parameters.keys);
         if (workload_type_of(workload->parameters.kind)->transactions)
             client->client.txns = client->history.txns =
                 memory_allocate_zeroed(1, sizeof(*client->history.txns));
     }
     return workload;
-}
-
-static int go_to_client(const struct workload_setup *setup, unsigned client, struct error *error)
-{
-    return setup->go_to_client ? setup->go_to_client(setup->context, client, error) : 0;
 }
 
 /* The next one. */

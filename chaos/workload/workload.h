@@ -22,6 +22,7 @@ struct workload_setup {
     enum experiment_system system;
     const struct experiment_workload *workload;
     const char *leader_line;   /* of the cluster; NULL: none */
+    const char *prefix;        /* of the cluster; NULL: none */
     uint16_t sentinel_port;    /* 0: none */
     struct programs *programs; /* of system: client; NULL: none */
     uint64_t seed;
@@ -36,6 +37,9 @@ struct workload_setup {
      * NULL: as clients reach it. */
     const struct address *direct;
     int (*go_to_node)(const void *context, size_t node, struct error *error);
+    /* Where nodes move, instead of `targets` and `direct`; else NULL. Any thread. It is another
+     * pointer after each move: the node's clients then go there again, and connect anew. */
+    const struct address *(*locate)(const void *context, size_t node);
     const void *context;
     /* Every two seconds while workload_prepare waits: what for; NULL: nobody wants to know. */
     void (*tell)(void *teller, const struct error *waiting);

@@ -23,6 +23,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct experiment experiment;
     struct error error = {0};
     int result = experiment_parse((const char *)data, size, "f", &experiment, &error);
+    if (!result && experiment.cluster.network == EXPERIMENT_ADOPT) {
+        static const struct experiment_adoption adoption = {{"n1", "n2", "db"}, 3, "p_"};
+        assert(experiment.cluster.targets.count > 0);
+        experiment_free(&experiment);
+        result =
+            experiment_parse_adopted((const char *)data, size, "f", &adoption, &experiment, &error);
+    }
     if (result) {
         assert(error.message[0] && error.place[0] == 'f');
         assert(!experiment.name && !experiment.steps && !experiment.cluster.nodes);

@@ -30,7 +30,7 @@ $(WASM)/sim.wasm: $(WASM_OBJECTS)
 $(WASM)/list-examples: MODULE = chaos/sim
 $(WASM)/list-examples: $(BUILD)/obj/chaos/sim/wasm/examples.o $$(call all_archives,chaos/sim)
 	$(call say,LINK,$@)$(call link)
-$(WASM)/examples.json: $(WASM)/list-examples $(sort $(filter-out examples/ci/%,$(wildcard examples/*/*.yaml)))
+$(WASM)/examples.json: $(WASM)/list-examples $(sort $(filter-out examples/ci/% examples/compose/%,$(wildcard examples/*/*.yaml)))
 	$(call say,LIST,$@)$^ >$@
 
 $(SIM_PAGE): chaos/sim/wasm/page.sh chaos/sim/page/index.html \

@@ -72,7 +72,7 @@ static void one_question(void **state)
             .function = cases[i].function, .value = 5, .expected = 4};
         struct talk talk;
         snprintf(operation.key, sizeof(operation.key), "%s", cases[i].key);
-        talk_begin(&talk, EXPERIMENT_REDIS, &operation, NULL);
+        talk_begin(&talk, EXPERIMENT_REDIS, "", &operation, NULL);
         converse(&talk, &cases[i].line, 1);
         assert_int_equal(operation.outcome, cases[i].outcome);
     }
@@ -91,14 +91,14 @@ static void all_elements(void **state)
     for (size_t i = 0; i < 2; i++) {
         struct history_operation operation = {.function = HISTORY_LIST, .key = "set"};
         struct talk talk;
-        talk_begin(&talk, cases[i].system, &operation, NULL);
+        talk_begin(&talk, cases[i].system, "", &operation, NULL);
         converse(&talk, &cases[i].line, 1);
         assert_int_equal(operation.outcome, HISTORY_OK);
         assert_int_equal(talk.count, 2);
         assert_int_equal(talk.elements[0], 3);
         assert_int_equal(talk.elements[1], 12);
         free(talk.elements);
-        talk_begin(&talk, cases[i].system, &operation, NULL);
+        talk_begin(&talk, cases[i].system, "", &operation, NULL);
         CONVERSE(&talk, {cases[i].line.question, "-LOADING wait\r\n"});
         assert_int_equal(operation.outcome, HISTORY_FAIL);
         assert_string_equal(operation.reason, "LOADING wait");
@@ -117,7 +117,7 @@ static void begin_txn(struct txn_history *txns, struct talk *talk,
     txn_add(txns, &(struct txn_operation){.key = txn_key(txns, "b")});
     txn_add(txns, &(struct txn_operation){.key = txn_key(txns, "a")});
     *operation = (struct history_operation){.function = HISTORY_TXN};
-    talk_begin(talk, EXPERIMENT_RAFTKV, operation, txns);
+    talk_begin(talk, EXPERIMENT_RAFTKV, "", operation, txns);
 }
 
 static void a_transaction(void **state)
@@ -138,6 +138,20 @@ static void a_transaction(void **state)
     assert_string_equal(text_get(&seen), "[[\"append\",\"a\",9],[\"r\",\"b\",[]],"
                                          "[\"r\",\"a\",[3,7,9]]]");
     text_free(&seen);
+    txn_history_free(&txns);
+}
+
+static void each_key_has_the_prefix_and_nothing_else_has(void **state)
+{
+    (void)state;
+    struct txn_history txns;
+    struct history_operation operation;
+    struct talk talk;
+    begin_txn(&txns, &talk, &operation);
+    talk_end(&talk);
+    talk_begin(&talk, EXPERIMENT_REDIS, "p_", &operation, &txns);
+    CONVERSE(&talk, {"WATCH p_a p_b ", "+OK\r\n"}, {"GET p_a ", "$-1\r\n"}, {"GET p_b ", "$-1\r\n"},
+             {"MULTI ", "+OK\r\n"}, {"SET p_a 9 ", "+QUEUED\r\n"}, {"EXEC ", "*1\r\n+OK\r\n"});
     txn_history_free(&txns);
 }
 
@@ -166,7 +180,7 @@ static void an_addition_to_a_list_is_tried_until_nobody_is_quicker(void **state)
     (void)state;
     struct history_operation operation = {.function = HISTORY_ADD, .key = "set", .value = 5};
     struct talk talk;
-    talk_begin(&talk, EXPERIMENT_RAFTKV, &operation, NULL);
+    talk_begin(&talk, EXPERIMENT_RAFTKV, "", &operation, NULL);
     CONVERSE(&talk, {"WATCH set ", "+OK\r\n"}, {"GET set ", "$-1\r\n"}, {"MULTI ", "+OK\r\n"},
              {"SET set 5 ", "+QUEUED\r\n"}, {"EXEC ", "*-1\r\n"}, {"WATCH set ", "+OK\r\n"},
              {"GET set ", "$1\r\n3\r\n"}, {"MULTI ", "+OK\r\n"}, {"SET set 3 5 ", "+QUEUED\r\n"},
@@ -186,7 +200,7 @@ static void begin_transfer(struct txn_history *txns, struct talk *talk,
     txn_add(txns,
             &(struct txn_operation){.key = txn_key(txns, "k2"), .length = TXN_WRITES, .value = 30});
     *operation = (struct history_operation){.function = HISTORY_TXN};
-    talk_begin(talk, EXPERIMENT_APKV, operation, txns);
+    talk_begin(talk, EXPERIMENT_APKV, "", operation, txns);
 }
 
 static void a_transfer_on_apkv(void **state)
@@ -218,6 +232,7 @@ int main(void)
         cmocka_unit_test(one_question),
         cmocka_unit_test(all_elements),
         cmocka_unit_test(a_transaction),
+        cmocka_unit_test(each_key_has_the_prefix_and_nothing_else_has),
         cmocka_unit_test(a_transaction_without_its_end_did_not_happen),
         cmocka_unit_test(an_addition_to_a_list_is_tried_until_nobody_is_quicker),
         cmocka_unit_test(a_transfer_on_apkv),

@@ -124,7 +124,7 @@ static void nodes_in_no_group_stay_out(void **state)
     int group_of[5];
     assert_int_equal(select_groups(groups, 2, &view, &stream, group_of, NULL), 0);
     assert_int_equal(group_of[2], SELECT_NO_GROUP);
-    select_format_groups(&view, group_of, 2, " / ", &text);
+    select_format_groups(&view, group_of, groups, 2, " / ", &text);
     assert_string_equal(text_get(&text), "n1 / n2,n5");
     text_free(&text);
 }

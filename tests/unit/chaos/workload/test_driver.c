@@ -67,7 +67,7 @@ static void requests_to_etcd(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct history_operation operation = operation_of(cases[i].function);
         struct text body = {0};
-        assert_string_equal(driver_build_etcd(&operation, &body), cases[i].path);
+        assert_string_equal(driver_build_etcd("", &operation, &body), cases[i].path);
         assert_string_equal(text_get(&body), cases[i].body);
         text_free(&body);
     }
@@ -197,12 +197,12 @@ static void transactions_on_etcd_write_if_nothing_has_changed(void **state)
     struct txn_history txns;
     struct text reads = {0}, writes = {0};
     begin_txn(&txns, "a k1 9, r k2, r k1");
-    driver_build_etcd_reads(&txns, &reads);
+    driver_build_etcd_reads("", &txns, &reads);
     assert_string_equal(text_get(&reads), "{\"success\":[{\"request_range\":{\"key\":\"azE=\"}},"
                                           "{\"request_range\":{\"key\":\"azI=\"}},"
                                           "{\"request_range\":{\"key\":\"azE=\"}}]}");
-    assert_int_equal(driver_take_etcd_reads(&txns, lists_of_etcd, strlen(lists_of_etcd), &writes),
-                     0);
+    assert_int_equal(
+        driver_take_etcd_reads("", &txns, lists_of_etcd, strlen(lists_of_etcd), &writes), 0);
     assert_string_equal(
         text_get(&writes),
         "{\"compare\":["
@@ -220,8 +220,8 @@ static void transactions_on_etcd_that_only_read_are_one_request(void **state)
     struct txn_history txns;
     struct text writes = {0};
     begin_txn(&txns, "r k1, r k2, r k1");
-    assert_int_equal(driver_take_etcd_reads(&txns, lists_of_etcd, strlen(lists_of_etcd), &writes),
-                     0);
+    assert_int_equal(
+        driver_take_etcd_reads("", &txns, lists_of_etcd, strlen(lists_of_etcd), &writes), 0);
     assert_int_equal(writes.length, 0);
     assert_saw(&txns, "[[\"r\",\"k1\",[3,7]],[\"r\",\"k2\",[]],[\"r\",\"k1\",[3,7]]]");
 }
@@ -239,7 +239,8 @@ static void answers_of_etcd_that_are_no_lists(void **state)
     struct text writes = {0};
     begin_txn(&txns, "r k1");
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-        assert_int_equal(driver_take_etcd_reads(&txns, bad[i], strlen(bad[i]), &writes), -EPROTO);
+        assert_int_equal(driver_take_etcd_reads("", &txns, bad[i], strlen(bad[i]), &writes),
+                         -EPROTO);
     assert_int_equal(writes.length, 0);
     txn_history_free(&txns);
 }

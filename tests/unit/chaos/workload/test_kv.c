@@ -97,7 +97,7 @@ static void expect_written(const char *answer, const char *expected)
 {
     struct history_operation append = {.function = HISTORY_APPEND, .key = "k1", .value = 7};
     struct text write = {0};
-    assert_int_equal(driver_take_etcd_get(&append, answer, strlen(answer), &write), 0);
+    assert_int_equal(driver_take_etcd_get("", &append, answer, strlen(answer), &write), 0);
     assert_string_equal(text_get(&write), expected);
     text_free(&write);
 }
@@ -111,10 +111,10 @@ static void etcd_appends_if_nothing_was_written_since(void **state)
     struct history_operation get = {.function = HISTORY_GET, .key = "k1"},
                              put = {.function = HISTORY_PUT, .key = "k1", .value = 7};
     struct text text = {0};
-    driver_build_etcd_get(&get, &text);
+    driver_build_etcd_get("", &get, &text);
     assert_string_equal(text_get(&text), "{\"success\":[{\"request_range\":{\"key\":\"azE=\"}}]}");
     text_clear(&text);
-    assert_string_equal(driver_build_etcd(&put, &text), "/v3/kv/put");
+    assert_string_equal(driver_build_etcd("", &put, &text), "/v3/kv/put");
     assert_string_equal(text_get(&text), "{\"key\":\"azE=\",\"value\":\"Nyw=\"}"); /* "7," */
     expect_written(FOUND(TWO),
                    "{\"compare\":[{\"key\":\"azE=\",\"target\":\"MOD\",\"result\":\"EQUAL\",\"mod_"
@@ -124,10 +124,10 @@ static void etcd_appends_if_nothing_was_written_since(void **state)
                               "\"EQUAL\",\"mod_revision\":\"0\"}],\"success\":[{\"request_put\":{"
                               "\"key\":\"azE=\",\"value\":\"Nyw=\"}}]}");
     text_clear(&text);
-    assert_int_equal(driver_take_etcd_get(&get, FOUND(TWO), strlen(FOUND(TWO)), &text), 0);
+    assert_int_equal(driver_take_etcd_get("", &get, FOUND(TWO), strlen(FOUND(TWO)), &text), 0);
     assert_string_equal(get.string, "2,");
     assert_int_equal(text.length, 0);
-    assert_int_equal(driver_take_etcd_get(&get, "{}", 2, &text), -EPROTO);
+    assert_int_equal(driver_take_etcd_get("", &get, "{}", 2, &text), -EPROTO);
     free(get.string);
     text_free(&text);
 }

@@ -1,0 +1,211 @@
+/* Theory of operation
+ *
+ * The run's severd adopts what the file names (POST /v1/adopted), and only then is it known which
+ * nodes there are. When severd ends their cables are whole, so nothing is released.
+ *
+ * Clients are in the network namespace of their node (site.c). That needs no route from the host
+ * and no published port, and they are on their node's side of every cut.
+ *
+ * Unlike in a lab, packets have a way around severd: the kernel lets them pass when severd stands
+ * still, or has lost hold of a device. severd tells of both, and then the run can't go on. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "chaos/lab/adopted.h"
+#include "chaos/lab/network.h"
+#include "chaos/lab/steward.h"
+#include "proxy/base/text_file.h"
+
+/* ---- what severd tells ----------------------------------------------------------------------- */
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+int adopted_refresh(struct lab *lab, struct error *error)
+{
+    json_decref(lab->adopted->told);
+    lab->adopted->told = NULL;
+    return wire_client_request(lab->client, "GET", "/v1/adopted", NULL, &lab->adopted->told, error);
+}
+
+json_t *adopted_told(const struct lab *lab, size_t node)
+{
+    json_t *told;
+    size_t i;
+    json_array_foreach(json_object_get(lab->adopted->told, "nodes"), i, told)
+    {
+        if (strcmp(text_of(told, "name"), lab_node_name(lab, node)) == 0)
+            return told;
+    }
+    return NULL;
+}
+
+const char *adopted_text(const struct lab *lab, size_t node, const char *key)
+{
+    return text_of(adopted_told(lab, node), key);
+}
+
+pid_t adopted_pid(const struct lab *lab, size_t node)
+{
+    return (pid_t)json_integer_value(json_object_get(adopted_told(lab, node), "pid"));
+}
+
+static int require_adopted(const struct lab *lab, size_t node, struct error *error)
+{
+    const char *state = adopted_text(lab, node, "state"),
+               *problem = adopted_text(lab, node, "problem");
+    if (strcmp(state, "adopted") == 0)
+        return 0;
+    return error_set(
+        error, -EREMOTE, "severd does not have the packets of %s, whose state is '%s'%s%s",
+        lab_node_name(lab, node), *state ? state : "released", *problem ? ": " : "", problem);
+}
+
+/* ---- building -------------------------------------------------------------------------------- */
+
+static int take(struct lab *lab, struct error *error)
+{
+    lab->adopted = memory_allocate_zeroed(1, sizeof(*lab->adopted));
+    lab->adopted->steward = steward_start(error);
+    return lab->adopted->steward < 0 ? lab->adopted->steward : 0;
+}
+
+int lab_leave(struct lab *lab, struct error *error)
+{
+    if (!lab->adopted || lab->adopted->steward < 0)
+        return 0;
+    lab_end_severd(lab);
+    int code = steward_end(lab->adopted->steward, error);
+    lab->adopted->steward = -1;
+    return code;
+}
+
+static void give_back(struct lab *lab)
+{
+    lab_leave(lab, NULL);
+    for (size_t i = 0; i < lab->node_count; i++)
+        site_free(lab->nodes[i].site);
+    if (lab->adopted)
+        json_decref(lab->adopted->told);
+    free(lab->adopted);
+}
+
+static int ask_to_adopt(struct lab *lab, struct error *error)
+{
+    const struct experiment_words *targets = &lab->experiment->cluster.targets;
+    json_t *list = json_array(), *body = json_pack("{s:o}", "targets", list);
+    for (size_t i = 0; i < targets->count; i++)
+        json_array_append_new(list, json_string(targets->items[i]));
+    int code =
+        lab_ask_patiently(lab, "adopting", "POST", "/v1/adopted", body, &lab->adopted->told, error);
+    if (code < 0 && code != -ECANCELED)
+        text_file_name(error, "cluster.adopt");
+    json_decref(body);
+    return code;
+}
+
+/* The prefix is not by the seed: a run that is repeated must not find its own keys. */
+static int name_nodes(struct lab *lab, struct error *error)
+{
+    json_t *nodes = json_object_get(lab->adopted->told, "nodes");
+    struct experiment_adoption adoption = {.node_count = json_array_size(nodes)};
+    uint64_t bits;
+    if (adoption.node_count == 0 || adoption.node_count > EXPERIMENT_NODES_MAX)
+        return error_set_at(error, -EINVAL, "cluster.adopt", "that is %zu nodes: name 1 to %d",
+                            adoption.node_count, EXPERIMENT_NODES_MAX);
+    if (getrandom(&bits, sizeof(bits), 0) != sizeof(bits))
+        return error_set(error, -EIO, "can't get random bytes: %s", strerror(errno));
+    snprintf(adoption.prefix, sizeof(adoption.prefix), "sever_%012llx_",
+             (unsigned long long)(bits >> 16));
+    for (size_t i = 0; i < adoption.node_count; i++)
+        snprintf(adoption.nodes[i], RULESET_NAME_MAX, "%s",
+                 text_of(json_array_get(nodes, i), "name"));
+    int code = lab->on_adoption(lab->context, &adoption, error);
+    lab->node_count = lab->experiment->cluster.node_count;
+    return code;
+}
+
+static int build(struct lab *lab, struct error *error)
+{
+    int code = ask_to_adopt(lab, error);
+    if (code == 0)
+        code = name_nodes(lab, error);
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
+        code = require_adopted(lab, i, error);
+        if (code == 0)
+            code = site_take(lab, i, error);
+    }
+    return code;
+}
+
+/* ---- running --------------------------------------------------------------------------------- */
+
+static void describe(const struct lab *lab, struct text *out)
+{
+    text_append(out, "their own network (");
+    for (size_t i = 0; i < lab->node_count; i++)
+        text_append(out, "%s%s %s", i ? ", " : "", lab_node_name(lab, i), lab_node_address(lab, i));
+    text_append(out, ")");
+}
+
+static int go_to_client(const struct lab *lab, unsigned client, struct error *error)
+{
+    return site_enter(lab, client % lab->node_count, error);
+}
+
+static int check_node(const struct lab *lab, size_t node, bool faulty, struct error *error)
+{
+    const struct lab_site *site = lab->nodes[node].site;
+    const char *state = adopted_text(lab, node, "state");
+    pid_t pid = adopted_pid(lab, node);
+    bool down = lab_node_state(lab, node) == LAB_DOWN;
+    if (down && pid && pid != site->pid)
+        return error_set(error, -ECHILD,
+                         "%s had ended and runs again, though no step has started it: has its "
+                         "container a restart policy?",
+                         lab_node_name(lab, node));
+    if (down || site_has_ended(site) || (!faulty && strcmp(state, "joining") == 0))
+        return 0;
+    return require_adopted(lab, node, error);
+}
+
+int lab_check_hold(struct lab *lab, bool faulty, struct error *error)
+{
+    if (!lab->adopted)
+        return 0;
+    int code = adopted_refresh(lab, error);
+    json_int_t lapses = json_integer_value(json_object_get(lab->adopted->told, "lapses"));
+    if (code == 0 && faulty && lapses > lab->adopted->lapses)
+        return error_set(error, -EREMOTE,
+                         "while a fault was in force packets may have passed unjudged, as when "
+                         "severd stands still on a busy machine (its log: %s): run it again",
+                         lab->severd_log);
+    lab->adopted->lapses = lapses;
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
+        code = check_node(lab, i, faulty, error);
+    return code;
+}
+
+static const char *useless(const struct ruleset_fault *fault)
+{
+    return ruleset_fault_acts_on(fault->type, RULESET_UDP)
+               ? NULL
+               : "adopted nodes have packets, and it is for streams (network: routes)";
+}
+
+const struct network network_adopt = {
+    .nodes = &nodes_adopted,
+    .take = take,
+    .build = build,
+    .give_back = give_back,
+    .describe = describe,
+    .go_to_node = site_enter,
+    .go_to_client = go_to_client,
+    .useless = useless,
+};

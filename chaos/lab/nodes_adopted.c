@@ -1,0 +1,213 @@
+/* Nodes that somebody else has started. Only an engine can kill and pause them so that it can be
+ * undone; it is asked by the steward. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "chaos/lab/adopted.h"
+#include "chaos/lab/nodes.h"
+#include "chaos/lab/steward.h"
+#include "proxy/base/text_file.h"
+
+#define STATUS_PATIENCE_NS (2 * NS_PER_S)
+#define ADOPTION_PATIENCE_NS (20 * NS_PER_S)
+enum { PAUSE_MS = 20, CGROUPS_MAX = 64 * 1024 };
+
+static const struct engine_container *container_of(const struct lab *lab, size_t i)
+{
+    return &lab->adopted->nodes[i].container;
+}
+
+static int ask(const struct lab *lab, size_t i, enum engine_verb verb, struct engine_state *state,
+               struct error *error)
+{
+    return steward_ask(lab->adopted->steward, i, container_of(lab, i), verb, state, error);
+}
+
+/* False when the run is interrupted. */
+static bool pause_briefly(const struct lab *lab)
+{
+    struct pollfd abort = {.fd = lab->abort_fd, .events = POLLIN};
+    return poll(&abort, 1, PAUSE_MS) != 1;
+}
+
+/* ---- before ---------------------------------------------------------------------------------- */
+
+static int prepare_one(struct lab *lab, size_t i, struct error *error)
+{
+    struct adopted_node *node = &lab->adopted->nodes[i];
+    struct engine_container *container = &node->container;
+    struct engine_state state = {0};
+    snprintf(container->engine, ENGINE_TEXT_MAX, "%s", adopted_text(lab, i, "engine"));
+    snprintf(container->id, ENGINE_TEXT_MAX, "%s", adopted_text(lab, i, "id"));
+    snprintf(container->name, ENGINE_TEXT_MAX, "%s", adopted_text(lab, i, "container"));
+    int code = container->engine[0] ? ask(lab, i, ENGINE_INSPECT, &state, error) : 0;
+    if (code == 0 && state.paused)
+        return error_set_at(error, -EBUSY, "cluster.adopt", "container %s is paused: unpause it",
+                            container->name);
+    node->ephemeral = state.ephemeral;
+    lab_set_state(&lab->nodes[i], LAB_RUNNING);
+    return code < 0 ? code : lab_make_folders(lab, i, error);
+}
+
+static int prepare(struct lab *lab, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
+        code = prepare_one(lab, i, error);
+    return code;
+}
+
+/* Engines name it by the container's id. What can't be read is left to the engine to refuse. */
+static bool has_cgroup(const struct lab *lab, size_t i)
+{
+    char path[64];
+    struct text groups = {0};
+    snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)adopted_pid(lab, i));
+    bool has = text_file_read(path, CGROUPS_MAX, &groups, NULL) < 0 ||
+               strstr(text_get(&groups), container_of(lab, i)->id);
+    text_free(&groups);
+    return has;
+}
+
+static const char *unable(const struct lab *lab, size_t i, enum experiment_action action)
+{
+    bool ends = action == EXPERIMENT_KILL || action == EXPERIMENT_RESTART;
+    if (!container_of(lab, i)->engine[0])
+        return "it was adopted by its PID or namespace, so no engine would bring it back; adopt a "
+               "container by its name, or isolate the node instead";
+    if (ends && lab->adopted->nodes[i].ephemeral)
+        return "its container is removed when it ends; start it without --rm";
+    if (!ends && !has_cgroup(lab, i))
+        return "its container has no cgroup to freeze, as rootless ones under cgroups v1; kill or "
+               "isolate it instead";
+    return NULL;
+}
+
+/* ---- ends ------------------------------------------------------------------------------------ */
+
+/* -1 when nobody knows it, or not any more. The engine hears of the end later than we do. */
+static int find_exit_code(const struct lab *lab, size_t i, pid_t pid)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + STATUS_PATIENCE_NS;
+    struct engine_state state;
+    do {
+        if (!container_of(lab, i)->engine[0] || ask(lab, i, ENGINE_INSPECT, &state, NULL) < 0)
+            return -1;
+    } while (state.pid == pid && monotonic_now_ns() < deadline_ns && pause_briefly(lab));
+    return state.pid ? -1 : state.exit_code;
+}
+
+/* All that tells of the server in a bare namespace. */
+static bool has_closed_port(struct lab *lab, size_t i)
+{
+    struct adopted_node *node = &lab->adopted->nodes[i];
+    bool before = node->listened;
+    node->listened = lab_is_listening(lab, i);
+    return before && !node->listened;
+}
+
+static bool has_ended(struct lab *lab, size_t i, char *what, size_t size)
+{
+    const struct lab_site *site = lab->nodes[i].site;
+    const char *name = container_of(lab, i)->name;
+    if (site->pid ? !site_has_ended(site) : !has_closed_port(lab, i))
+        return false;
+    int code = find_exit_code(lab, i, site->pid);
+    lab->nodes[i].status = code < 0 ? W_EXITCODE(0, SIGKILL) : W_EXITCODE(code & 0xff, 0);
+    if (code >= 0)
+        snprintf(what, size, "ended by itself, exit status %d (see the logs of container %s)", code,
+                 name);
+    else if (site->pid)
+        snprintf(what, size, "ended by itself: pid %d is gone", (int)site->pid);
+    else
+        snprintf(what, size, "ended by itself: nothing listens on port %u any more",
+                 address_port(&site->address));
+    return true;
+}
+
+/* ---- faults ---------------------------------------------------------------------------------- */
+
+static int change(struct lab *lab, size_t i, enum engine_verb verb, char *evidence, size_t size,
+                  struct error *error)
+{
+    struct engine_state state = {0};
+    int code = ask(lab, i, verb, &state, error);
+    snprintf(evidence, size, "its engine says that container %s %s", container_of(lab, i)->name,
+             state.paused ? "is paused"
+             : state.pid  ? "runs"
+                          : "has ended");
+    if (code == 0 && state.paused != (verb == ENGINE_PAUSE))
+        return error_set(error, -EBUSY, "it was in vain: %s", evidence);
+    return code;
+}
+
+static int pause_node(struct lab *lab, size_t i, char *evidence, size_t size, struct error *error)
+{
+    return change(lab, i, ENGINE_PAUSE, evidence, size, error);
+}
+
+static int resume_node(struct lab *lab, size_t i, char *evidence, size_t size, struct error *error)
+{
+    return change(lab, i, ENGINE_UNPAUSE, evidence, size, error);
+}
+
+/* Under cgroups v1 what is frozen does not die. */
+static int kill_node(struct lab *lab, size_t i, char *evidence, size_t size, struct error *error)
+{
+    char what[LAB_EXIT_TEXT_MAX];
+    enum lab_node_state before = lab_node_state(lab, i);
+    lab_set_state(&lab->nodes[i], LAB_DOWN);
+    if (before == LAB_DOWN)
+        return 0;
+    if (has_ended(lab, i, what, sizeof(what)))
+        return error_set(error, -ECHILD, "%s had just %s", lab_node_name(lab, i), what);
+    int code = before == LAB_PAUSED ? resume_node(lab, i, evidence, size, error) : 0;
+    return code < 0 ? code : change(lab, i, ENGINE_KILL, evidence, size, error);
+}
+
+static int await_adoption(struct lab *lab, size_t i, pid_t pid, struct error *error)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + ADOPTION_PATIENCE_NS;
+    do {
+        int code = adopted_refresh(lab, error);
+        const char *state = adopted_text(lab, i, "state");
+        if (code < 0 || (adopted_pid(lab, i) == pid && strcmp(state, "adopted") == 0))
+            return code;
+        if (!pid || (kill(pid, 0) < 0 && errno == ESRCH))
+            return error_set(error, -ECHILD,
+                             "%s was started and has ended at once: see the logs of container %s",
+                             lab_node_name(lab, i), container_of(lab, i)->name);
+        if (strcmp(state, "failed") == 0 || monotonic_now_ns() >= deadline_ns)
+            return error_set(error, -EREMOTE,
+                             "severd has not adopted %s again, whose state is '%s' %s",
+                             lab_node_name(lab, i), state, adopted_text(lab, i, "problem"));
+    } while (pause_briefly(lab));
+    return error_set(error, -ECANCELED, "interrupted");
+}
+
+static int start_node(struct lab *lab, size_t i, struct error *error)
+{
+    struct engine_state state;
+    int code = ask(lab, i, ENGINE_START, &state, error);
+    if (code == 0)
+        code = await_adoption(lab, i, state.pid, error);
+    if (code == 0)
+        code = site_take(lab, i, error);
+    if (code == 0)
+        lab_set_state(&lab->nodes[i], LAB_RUNNING);
+    return code;
+}
+
+const struct nodes nodes_adopted = {
+    .prepare = prepare,
+    .unable = unable,
+    .kill = kill_node,
+    .pause = pause_node,
+    .resume = resume_node,
+    .start = start_node,
+    .has_ended = has_ended,
+};

@@ -1,0 +1,168 @@
+/* Theory of operation
+ *
+ * The steward is a fork of sever in a session of its own, and no child of it: sever ends all that
+ * is below it, and podman leaves a container below whoever has started it. It also stays in the
+ * namespaces in which sever began, as podman has to.
+ *
+ * It serves orders from a socket until that ends, which it does however sever ends. A container is
+ * noted before anything is done to it, and an order that was begun is finished. */
+#include "chaos/lab/steward.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+#define END_PATIENCE_NS (10 * NS_PER_S)
+#define END_PAUSE_NS (20 * NS_PER_MS)
+enum { ORDERS_FD = 3 };
+
+struct order {
+    size_t node;
+    struct engine_container container;
+    enum engine_verb verb;
+};
+
+struct reply {
+    struct engine_state state;
+    struct error error;
+};
+
+static bool receive(int fd, void *message, size_t size)
+{
+    return TEMP_FAILURE_RETRY(recv(fd, message, size, 0)) == (ssize_t)size;
+}
+
+static bool transmit(int fd, const void *message, size_t size)
+{
+    return TEMP_FAILURE_RETRY(send(fd, message, size, MSG_NOSIGNAL)) == (ssize_t)size;
+}
+
+/* ---- the steward ----------------------------------------------------------------------------- */
+
+/* Some engines answer a kill as soon as the signal is sent: a start would then do nothing. */
+static int carry_out(const struct order *order, struct engine_state *state, struct error *error)
+{
+    int code = engine_do(&order->container, order->verb, state, error);
+    uint64_t deadline_ns = monotonic_now_ns() + END_PATIENCE_NS;
+    while (code == 0 && order->verb == ENGINE_KILL && state->pid) {
+        if (monotonic_now_ns() >= deadline_ns)
+            return error_set(error, -EBUSY,
+                             "%s was killed and runs all the same: does something start it again?",
+                             order->container.name);
+        monotonic_sleep_until(monotonic_now_ns() + END_PAUSE_NS);
+        code = engine_do(&order->container, ENGINE_INSPECT, state, error);
+    }
+    return code;
+}
+
+static void undo(const struct engine_container *container, struct error *error)
+{
+    struct engine_state state;
+    struct error cause = {0};
+    int code = engine_do(container, ENGINE_INSPECT, &state, &cause);
+    if (code == 0 && (state.paused || !state.pid))
+        code = engine_do(container, state.paused ? ENGINE_UNPAUSE : ENGINE_START, &state, &cause);
+    if (code < 0)
+        error_set(error, code, "%s is left killed or paused, and needs your hand: %s",
+                  container->name, cause.message);
+}
+
+static void serve(void)
+{
+    struct engine_container owed[EXPERIMENT_NODES_MAX] = {0};
+    struct order order;
+    while (receive(ORDERS_FD, &order, sizeof(order))) {
+        struct reply reply = {0};
+        bool mends = order.verb == ENGINE_UNPAUSE || order.verb == ENGINE_START;
+        if (order.verb == ENGINE_KILL || order.verb == ENGINE_PAUSE)
+            owed[order.node] = order.container;
+        if (carry_out(&order, &reply.state, &reply.error) == 0 && mends)
+            owed[order.node].id[0] = '\0';
+        transmit(ORDERS_FD, &reply, sizeof(reply));
+    }
+    struct reply last = {0};
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
+        if (owed[i].id[0])
+            undo(&owed[i], &last.error);
+    }
+    if (!transmit(ORDERS_FD, &last, sizeof(last)) && last.error.code)
+        dprintf(STDERR_FILENO, "sever: %s\n", plain_copy(last.error.message, PLAIN_LINE));
+}
+
+/* The whole life of the process between sever and the steward, and then of the steward. */
+static void __attribute__((noreturn)) detach(int orders)
+{
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    setsid();
+    if (fork() != 0)
+        _exit(0);
+    prctl(PR_SET_NAME, "steward"); /* not hit by pkill sever */
+    int null = open("/dev/null", O_RDWR);
+    if (null >= 0 && dup2(null, STDIN_FILENO) >= 0 && dup2(null, STDOUT_FILENO) >= 0 &&
+        dup2(orders, ORDERS_FD) >= 0 && fcntl(ORDERS_FD, F_SETFD, FD_CLOEXEC) == 0 &&
+        kernel_close_from(ORDERS_FD + 1) == 0)
+        serve();
+    _exit(0);
+}
+
+/* ---- sever ----------------------------------------------------------------------------------- */
+
+int steward_start(struct error *error)
+{
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return error_set(error, -errno, "can't make a pair of sockets: %s", strerror(errno));
+    pid_t pid = fork();
+    if (pid == 0)
+        detach(ends[1]);
+    int code = -errno;
+    close(ends[1]);
+    if (pid < 0) {
+        close(ends[0]);
+        return error_set(error, code, "can't start a process: %s", strerror(-code));
+    }
+    TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+    return ends[0];
+}
+
+static int await_reply(int steward, struct engine_state *state, struct error *error)
+{
+    struct reply reply;
+    if (!receive(steward, &reply, sizeof(reply)))
+        return error_set(
+            error, -ECHILD,
+            "sever's process 'steward' is gone: look whether a container is left killed or paused");
+    *state = reply.state;
+    return reply.error.code ? error_set(error, reply.error.code, "%s", reply.error.message) : 0;
+}
+
+int steward_ask(int steward, size_t node, const struct engine_container *container,
+                enum engine_verb verb, struct engine_state *state, struct error *error)
+{
+    struct order order = {.node = node, .container = *container, .verb = verb};
+    if (!transmit(steward, &order, sizeof(order)))
+        shutdown(steward, SHUT_RD);
+    return await_reply(steward, state, error);
+}
+
+int steward_end(int steward, struct error *error)
+{
+    struct engine_state unused;
+    shutdown(steward, SHUT_WR);
+    int code = await_reply(steward, &unused, error);
+    close(steward);
+    return code;
+}

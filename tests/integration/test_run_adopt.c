@@ -1,0 +1,229 @@
+/* `sever run` on a cluster that it has not started: three raftkv servers in plain namespaces, which
+ * are adopted by their paths, or as the containers of engine/podman beside this file. The test is
+ * their host, in namespaces of its own with which all of it ends. */
+#include "tests/integration/sever.h"
+
+#include <signal.h>
+
+#define LOAD "workload: {kind: register, clients: 6, keys: 2, rate: 100, timeout: 500ms}\n"
+#define ENDLESS LOAD "duration: 10m\nexpect: [linearizable]\n"
+#define BY_COMMANDS                                                                                \
+    ", system: client, client: {read: 'redis-cli -h {address} get {prefix}k{key}', write: "        \
+    "'redis-cli -e -h {address} set {prefix}k{key} {value}', refused: 'NOQUORUM|NOTDONE|Could "    \
+    "not'}"
+
+static bool inside; /* of those namespaces */
+static char engine[128], paths[512];
+static struct text output;
+
+static void shell(const char *script)
+{
+    struct child child;
+    text_clear(&output);
+    start_program(&child, (const char *const[]){"sh", "-ec", script, NULL});
+    expect_code(child_finish(&child, &output), 0, &output);
+}
+
+static void expect_said(const char *text)
+{
+    if (!strstr(text_get(&output), text))
+        fail_msg("'%s' is not in: %s", text, text_get(&output));
+}
+
+static void start_cluster(const char *options)
+{
+    static unsigned count;
+    if (!inside)
+        skip();
+    child_needs("ip");
+    child_needs("redis-cli");
+    shell(count ? "for n in 1 2 3; do podman container kill -- $n; done"
+                : "ip link add br0 address 02:00:00:00:00:09 up type bridge; ip address add "
+                  "10.78.0.9/24 dev br0; ip link set lo up");
+    snprintf(engine, sizeof(engine), "%s/engine-%u", folder, ++count);
+    snprintf(paths, sizeof(paths), "[%s/n1, %s/n2, %s/n3]", engine, engine, engine);
+    setenv("ENGINE", engine, 1);
+    setenv("OPTIONS", options, 1);
+    shell("mkdir $ENGINE; echo --election-timeout " SPLIT_ELECTION
+          " $OPTIONS >$ENGINE/options; for n in 1 2 3; do podman container start -- $n; done");
+}
+
+/* Each server is reached, and reaches a majority. */
+static void expect_whole(void)
+{
+    shell("for n in 1 2 3; do until redis-cli -h 10.78.0.$n set k1 mine 2>&1 | grep OK; do sleep "
+          "0.05; done; done");
+}
+
+/* adopt: with what else the cluster has. */
+static void begin(struct child *child, const char *name, const char *adopt, const char *rest)
+{
+    char top[1024];
+    snprintf(top, sizeof(top),
+             "name: a\ncluster: {ports: {client: 6379}, ready: {within: 25s}, adopt: %s}\n", adopt);
+    write_experiment("adopt.yaml", top, rest);
+    start(child, "adopt.yaml", name, NULL);
+}
+
+static void expect_end(struct child *child, int code, const char *text)
+{
+    text_clear(&output);
+    expect_code(child_finish(child, &output), code, &output);
+    expect_said(text);
+}
+
+static void each_run_has_keys_of_its_own(void **state)
+{
+    (void)state;
+    static const char split[] = LOAD "duration: 1s\ntimeline: [{at: 300ms, split: 'follower / "
+                                     "rest,host'}]\nexpect: [linearizable]\n";
+    struct child child;
+    start_cluster("");
+    expect_whole();
+    begin(&child, "first", paths, split);
+    expect_end(&child, PASS, "took effect: dropped");
+    begin(&child, "second", paths, split);
+    expect_end(&child, PASS, ",host");
+    shell("until redis-cli -h 10.78.0.1 get k1 | grep mine; do sleep 0.05; done");
+}
+
+static void a_split_brain_is_caught(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("--bug half-quorum");
+    begin(&child, "bug", paths,
+          LOAD "duration: 1500ms\ntimeline: [{at: 1ms, isolate: leader}]\nexpect: [minority stops "
+               "within 100ms]\n");
+    expect_end(&child, FAIL, "minority stops");
+}
+
+/* Only n1 has a client: a new value after the restart has come from there. */
+static void expect_to_follow(const char *name, const char *adopt)
+{
+    struct child child;
+    begin(&child, name, adopt,
+          "workload: {kind: register, clients: 1, rate: 20, mix: {write: 1}}\nduration: "
+          "10m\ntimeline: [{at: 1ms, restart: n1}]\nexpect: [linearizable]\n");
+    char line[1024] = "";
+    while (!strstr(line, "keys begin with "))
+        assert_true(child_read_line(&child, line, sizeof(line)));
+    setenv("PREFIX", strrchr(line, ' ') + 1, 1);
+    await_line(&child, "it answers PING again");
+    shell("get() { redis-cli -h 10.78.0.2 get ${PREFIX}k1 | grep '^[0-9]'; }; until old=$(get); do "
+          "sleep 0.05; done; until get | grep -vx $old; do sleep 0.05; done");
+    kill(child.pid, SIGTERM);
+    expect_end(&child, 128 + SIGTERM, "interrupted");
+}
+
+static void clients_follow_a_node_into_its_new_network(void **state)
+{
+    (void)state;
+    start_cluster("");
+    expect_to_follow("ours", "shop");
+    expect_to_follow("theirs", "shop" BY_COMMANDS);
+}
+
+static void after_kill_9_the_cluster_is_whole(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    begin(&child, "killed", "shop",
+          ENDLESS "timeline: [{at: 1ms, kill: n1}, {at: 1ms, pause: n2}, {at: 1ms, cut: "
+                  "'n3<->rest,host'}]\n");
+    await_line(&child, "cut n3<->n1,n2,host");
+    shell("! timeout 0.2 redis-cli -h 10.78.0.3 ping");
+    child_kill(&child);
+    expect_no_process("killed");
+    expect_whole();
+}
+
+static void what_can_not_be_undone_is_told(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    shell("touch $ENGINE/broken");
+    begin(&child, "broken", "shop",
+          LOAD "duration: 100ms\ntimeline: [{at: 1ms, kill: n1}]\nexpect: [linearizable]\n");
+    expect_end(&child, CANNOT_RUN, "can't start shop-1: Error: no space left");
+}
+
+static void a_node_that_ends_by_itself_is_no_pass(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    begin(&child, "ended", "shop", LOAD "duration: " SPLIT_HEALED "\nexpect: [linearizable]\n");
+    await_line(&child, "ready after");
+    shell("kill -KILL $(cat $ENGINE/2)");
+    expect_end(&child, CANNOT_RUN, "no step asked for it: n2 ended by itself, exit status 137");
+}
+
+static void a_cut_that_has_lapsed_is_no_pass(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    begin(&child, "lapse", paths, ENDLESS "timeline: [{at: 1ms, cut: 'n1<->host'}]\n");
+    await_line(&child, "cut n1<->host");
+    pid_t severd = find_process("lapse", "severd --listen unix:");
+    kill(severd, SIGSTOP);
+    shell("until redis-cli -h 10.78.0.1 ping; do sleep 0.05; done");
+    kill(severd, SIGCONT);
+    expect_end(&child, CANNOT_RUN, "packets may have passed unjudged");
+}
+
+static void what_can_not_be_done_is_refused_before_the_load(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    shell("touch $ENGINE/rm");
+    begin(&child, "bare", paths, ENDLESS "timeline: [{at: 9m, pause: leader}]\n");
+    expect_end(&child, CANNOT_RUN, "adopt.yaml:6:12: 'pause: leader' can't be done to n1");
+    begin(&child, "rm", "shop", ENDLESS "timeline: [{at: 9m, kill: n2}]\n");
+    expect_end(&child, CANNOT_RUN, "start it without --rm");
+    begin(&child, "who", "shop", ENDLESS "timeline: [{at: 9m, isolate: db}]\n");
+    expect_end(&child, CANNOT_RUN, "unknown node 'db': write one of n1, n2, n3");
+    begin(&child, "what", "shoe", ENDLESS);
+    expect_end(&child, CANNOT_RUN, "cluster.adopt: shoe: no running container");
+    shell("cd $TMPDIR; f=$SEVER_SOURCE_DIR/examples/compose/split.yaml; ! sever sim $f && ! sever "
+          "wrap $f && ! sever run $f --network lab && ! sever run $f -- -v");
+    expect_said("run this with sever run");
+    expect_said("'severctl adopt'");
+    expect_said("which keep their network");
+    expect_said("where they are started");
+}
+
+/* Returns where that is not allowed. The shell is the first process there, and reaps. */
+static void go_inside(const char *self)
+{
+    static const char script[] =
+        "export DOCKER_HOST=none CONTAINER_HOST= "
+        "PATH=\"$SEVER_SOURCE_DIR/tests/integration/engine:$PATH:/usr/sbin\"; \"$0\" inside; exit";
+    const char *flags = geteuid() == 0 ? "-pfn" : "-Urpfn";
+    if (child_run((const char *const[]){"unshare", flags, "--mount-proc", "true", NULL}, NULL, NULL,
+                  NULL) == 0)
+        execlp("unshare", "unshare", flags, "--mount-proc", "--kill-child", "sh", "-c", script,
+               self, (char *)NULL);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_run_has_keys_of_its_own),
+        cmocka_unit_test(a_split_brain_is_caught),
+        cmocka_unit_test(clients_follow_a_node_into_its_new_network),
+        cmocka_unit_test(after_kill_9_the_cluster_is_whole),
+        cmocka_unit_test(what_can_not_be_undone_is_told),
+        cmocka_unit_test(a_node_that_ends_by_itself_is_no_pass),
+        cmocka_unit_test(a_cut_that_has_lapsed_is_no_pass),
+        cmocka_unit_test(what_can_not_be_done_is_refused_before_the_load),
+    };
+    inside = argc > 1 && getppid() == 1;
+    if (!inside && getenv("SEVER_SOURCE_DIR"))
+        go_inside(argv[0]);
+    return cmocka_run_group_tests_name("run_adopt", tests, sever_set_up, sever_tear_down);
+}

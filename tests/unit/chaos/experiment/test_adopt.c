@@ -1,0 +1,103 @@
+/* Files that adopt their nodes: before these are known, and after. */
+#include "tests/unit/chaos/experiment/refusals.h"
+
+static const char good[] = "name: a\n"
+                           "duration: 5s\n"
+                           "cluster:\n"
+                           "  adopt: shop\n"
+                           "  system: etcd\n"
+                           "  ports: {client: 2379}\n"
+                           "workload: {kind: register, clients: 3}\n"
+                           "timeline:\n"
+                           "  - {at: 1s, isolate: db}\n"
+                           "  - {at: 2s, split: 'leader,+1,host / rest,world'}\n"
+                           "expect: [availability of db at least 5%]\n";
+
+static int parse_with(const struct experiment_adoption *adoption, struct experiment *experiment,
+                      struct error *error)
+{
+    return experiment_parse_adopted(good, strlen(good), "f.yaml", adoption, experiment, error);
+}
+
+static void a_project_a_system_and_a_port_are_enough(void **state)
+{
+    (void)state;
+    static const struct experiment_adoption three = {{"a", "b", "db"}, 3, "p_"};
+    struct experiment experiment;
+    assert_int_equal(parse(good, &experiment, NULL), 0);
+    assert_int_equal(experiment.cluster.network, EXPERIMENT_ADOPT);
+    assert_int_equal(experiment.cluster.node_count, 0);
+    assert_string_equal(experiment.cluster.targets.items[0], "shop");
+    experiment_free(&experiment);
+    assert_int_equal(parse_with(&three, &experiment, NULL), 0);
+    assert_string_equal(experiment.cluster.nodes[2], "db");
+    assert_string_equal(experiment.cluster.prefix, "p_");
+    assert_string_equal(experiment.cluster.leader_line, "role:leader");
+    assert_int_equal(experiment.steps[1].groups[0].members[2].kind, EXPERIMENT_NODE_OUTSIDE);
+    experiment_free(&experiment);
+}
+
+static void the_file_is_held_against_the_nodes_that_there_are(void **state)
+{
+    (void)state;
+    static const struct {
+        struct experiment_adoption adoption;
+        const char *place, *message;
+    } cases[] = {
+        {{{"a", "b", "c"}, 3, "p_"}, "f.yaml:9:23", "unknown node 'db': write one of a, b, c,"},
+        {{{"db"}, 1, "p_"}, "f.yaml:9:23", "a cluster of one node"},
+        {{{"a", "db"}, 2, "p_"}, "f.yaml:10:21", "the split needs 3 nodes"},
+        {{{"leader", "db"}, 2, "p_"}, "f.yaml:4:10", "as in adopt: [n1=leader, ...]"},
+        {{{"../a", "db"}, 2, "p_"}, "f.yaml:4:10", "can't name a node"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct experiment experiment;
+        struct error error;
+        assert_int_equal(parse_with(&cases[i].adoption, &experiment, &error), -EINVAL);
+        assert_string_equal(error.place, cases[i].place);
+        assert_non_null(strstr(error.message, cases[i].message));
+    }
+}
+
+static void what_can_not_be_is_refused_before_anything_is_adopted(void **state)
+{
+    (void)state;
+    static const struct refusal refusals[] = {
+        {"adopt: shop", "network: adopt",
+         "4:12: the cluster has no 'adopt': add what runs, such as adopt: PROJECT or adopt: "
+         "[CONTAINER, ...]"},
+        {"shop", "[]", "4:10: adopt has 0 entries: write 1 to 63"},
+        {"system: etcd", "network: lab",
+         "5:12: what is adopted keeps its network: write network: adopt, or none"},
+        {"system: etcd", "nodes: 3",
+         "5:3: 'nodes' is for nodes that sever starts, and these are adopted: remove it"},
+        {"ports: {client: 2379}", "",
+         "7:11: the cluster has no 'ports': add the one that clients use, as in ports: {client: "
+         "6379}"},
+        {"etcd", "client\n  client: {read: 'get k{key}'}",
+         "6:11: an adopted cluster has data from before: let the client put {prefix}, which is new "
+         "in each run, before its keys, tables or queues"},
+        {"isolate: db", "clock: {node: db, offset: +1s}",
+         "9:21: a process gets its clock when it starts, and adopted ones run already: take the "
+         "step out, or let sever start the cluster"},
+        {"isolate: db", "kill: host",
+         "9:20: 'host' is outside of the cluster: only groups and links have it, as in cut: "
+         "\"rest<->host\""},
+        {"isolate: db", "cut: host->world",
+         "9:19: only what a node sends or gets crosses severd: write a node on one side"},
+        {"isolate: db", "loss: {link: host->world, by: 1%}",
+         "9:27: only what a node sends or gets crosses severd: write a node on one side"},
+    };
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+        assert_refused(good, &refusals[i]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_project_a_system_and_a_port_are_enough),
+        cmocka_unit_test(the_file_is_held_against_the_nodes_that_there_are),
+        cmocka_unit_test(what_can_not_be_is_refused_before_anything_is_adopted),
+    };
+    return cmocka_run_group_tests_name("adopt", tests, NULL, NULL);
+}
