@@ -348,6 +348,14 @@ static int shift_clock(struct nemesis *nemesis, size_t index, struct scene *scen
 
 /* ---- processes ------------------------------------------------------------------------------- */
 
+/* An engine takes its time, and nobody knows when in it the node stops. That time is none without
+ * faults, and the node counts for its side yet. The next change of state counts faults anew. */
+static void note_engine_at_work(struct nemesis *nemesis, uint64_t asked_ns)
+{
+    nemesis->state.faults++;
+    periods_change(&nemesis->periods, asked_ns, &nemesis->state);
+}
+
 static int hit_process(struct nemesis *nemesis, size_t index, struct scene *scene,
                        struct text *became, struct error *error)
 {
@@ -367,6 +375,9 @@ static int hit_process(struct nemesis *nemesis, size_t index, struct scene *scen
                           "it was ended again before it answered PING");
         nemesis->state.restarting[node] = false;
     }
+    bool stops = step->action == EXPERIMENT_KILL || step->action == EXPERIMENT_PAUSE;
+    if (stops && nemesis->setup.experiment->cluster.network == EXPERIMENT_ADOPT)
+        note_engine_at_work(nemesis, asked_ns);
     if (step->action == EXPERIMENT_KILL) {
         text_append(became, "kill %s", name);
         code = lab_kill(lab, node, evidence, sizeof(evidence), error);
@@ -385,7 +396,7 @@ static int hit_process(struct nemesis *nemesis, size_t index, struct scene *scen
     bool restart = step->action == EXPERIMENT_RESTART;
     nemesis->state.alive[node] = step->action == EXPERIMENT_RESUME;
     nemesis->state.restarting[node] = restart;
-    nemesis_state_changed(nemesis, restart ? asked_ns : monotonic_now_ns());
+    nemesis_state_changed(nemesis, stops ? monotonic_now_ns() : asked_ns);
     if (restart) {
         nemesis->restart_record[node] = index;
         nemesis->records[index].proof = NEMESIS_PENDING;
