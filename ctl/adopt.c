@@ -43,7 +43,9 @@ static void add_row(struct table *table, json_t *node)
 static void format_adopted(struct text *text, json_t *answer, bool colour)
 {
     struct table table;
-    json_t *nodes = json_object_get(answer, "nodes");
+    json_t *nodes = json_object_get(answer, "nodes"), *notes = json_object_get(answer, "notes");
+    for (size_t i = 0; json_is_string(json_array_get(notes, i)); i++)
+        text_append(text, "%s\n", json_string_value(json_array_get(notes, i)));
     if (json_array_size(nodes) == 0) {
         text_append(text, "nothing is adopted: severctl adopt CONTAINER...\n");
         return;

@@ -11,22 +11,6 @@
 
 enum { TARGET_MAX = 1024 };
 
-bool reader_adopts(const struct reader *reader)
-{
-    return reader->experiment->cluster.network == EXPERIMENT_ADOPT;
-}
-
-bool reader_awaits_nodes(const struct reader *reader)
-{
-    return reader_adopts(reader) && !reader->adoption;
-}
-
-bool reader_is_outside(const struct reader *reader, const char *name)
-{
-    return reader_adopts(reader) &&
-           (strcmp(name, "host") == 0 || strcmp(name, "peers") == 0 || strcmp(name, "world") == 0);
-}
-
 static bool is_key_of_adopted(const char *key)
 {
     static const char *const keys[] = {"adopt",  "network", "system",        "ports", "peers",

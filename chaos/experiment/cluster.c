@@ -11,35 +11,6 @@
 
 enum { ENVIRONMENT_MAX = 128, LEADER_LINE_MAX = 256, PATH_LENGTH_MAX = 1024 };
 
-bool reader_is_reserved(const char *name)
-{
-    static const char *const reserved[] = {"leader",   "follower", "rest",   "all",   "majority",
-                                           "minority", "before",   "during", "after", "at"};
-    for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
-        if (strcmp(name, reserved[i]) == 0)
-            return true;
-    return false;
-}
-
-int reader_check_node_name(const struct reader *reader, const struct document_node *node,
-                           const char *name)
-{
-    static const char allowed[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-";
-    if (name[strspn(name, allowed)] != '\0' || !isalnum((unsigned char)name[0]))
-        return reader_refuse(
-            reader, node,
-            "'%.60s' can't name a node: write letters, digits, '_', '.' and '-', a "
-            "letter or digit first",
-            name);
-    if (reader_is_reserved(name))
-        return reader_refuse(
-            reader, node, "'%s' means something else in the timeline: choose another name", name);
-    if (reader_is_node(reader, name))
-        return reader_refuse(reader, node, "node '%s' is there already: name each node once", name);
-    return 0;
-}
-
 static int read_node_names(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;

@@ -1,5 +1,6 @@
 #include "chaos/experiment/reader.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -197,6 +198,32 @@ int reader_one_of(const struct reader *reader, const struct document_node *node,
     return result;
 }
 
+bool reader_adopts(const struct reader *reader)
+{
+    return reader->experiment->cluster.network == EXPERIMENT_ADOPT;
+}
+
+bool reader_awaits_nodes(const struct reader *reader)
+{
+    return reader_adopts(reader) && !reader->adoption;
+}
+
+bool reader_is_outside(const struct reader *reader, const char *name)
+{
+    return reader_adopts(reader) &&
+           (strcmp(name, "host") == 0 || strcmp(name, "peers") == 0 || strcmp(name, "world") == 0);
+}
+
+bool reader_is_reserved(const char *name)
+{
+    static const char *const reserved[] = {"leader",   "follower", "rest",   "all",   "majority",
+                                           "minority", "before",   "during", "after", "at"};
+    for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+        if (strcmp(name, reserved[i]) == 0)
+            return true;
+    return false;
+}
+
 bool reader_is_node(const struct reader *reader, const char *name)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -205,6 +232,25 @@ bool reader_is_node(const struct reader *reader, const char *name)
             return true;
     return reader_awaits_nodes(reader) && *name && strlen(name) < RULESET_NAME_MAX &&
            !reader_is_reserved(name) && !reader_is_outside(reader, name);
+}
+
+int reader_check_node_name(const struct reader *reader, const struct document_node *node,
+                           const char *name)
+{
+    static const char allowed[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-";
+    if (name[strspn(name, allowed)] != '\0' || !isalnum((unsigned char)name[0]))
+        return reader_refuse(
+            reader, node,
+            "'%.60s' can't name a node: write letters, digits, '_', '.' and '-', a "
+            "letter or digit first",
+            name);
+    if (reader_is_reserved(name))
+        return reader_refuse(
+            reader, node, "'%s' means something else in the timeline: choose another name", name);
+    if (reader_is_node(reader, name))
+        return reader_refuse(reader, node, "node '%s' is there already: name each node once", name);
+    return 0;
 }
 
 const char *reader_node_list(const struct reader *reader, char *buffer)

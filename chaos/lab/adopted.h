@@ -18,7 +18,7 @@ struct adopted {
     struct adopted_node nodes[EXPERIMENT_NODES_MAX];
 };
 
-/* network_adopt.c. Asks severd anew. */
+/* adopted.c. Asks severd anew. */
 int adopted_refresh(struct lab *lab, struct error *error);
 /* What it has told of a node, borrowed; and of that a text, "" when there is none, and the pid. */
 json_t *adopted_told(const struct lab *lab, size_t node);

@@ -14,8 +14,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/lab/adopted.h"
 #include "chaos/lab/lab_internal.h"
 #include "chaos/lab/network.h"
+#include "chaos/lab/steward.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
@@ -123,7 +125,7 @@ static int start_severd(struct lab *lab, unsigned port, struct error *error)
     return code;
 }
 
-void lab_end_severd(struct lab *lab)
+static void end_severd(struct lab *lab)
 {
     process_end(&lab->severd, SEVERD_END_S * NS_PER_S);
 }
@@ -180,7 +182,7 @@ void lab_destroy(struct lab *lab)
     crash_watch_free(&lab->crashes);
     lab_free_nodes(lab);
     wire_client_destroy(lab->client);
-    lab_end_severd(lab);
+    end_severd(lab);
     proc_kill_children(LEFT_PATIENCE_NS);
     lab->network->give_back(lab);
     json_decref(lab->status);
@@ -205,4 +207,14 @@ const struct network *network_of(enum experiment_network kind)
 const char *lab_fault_useless(enum experiment_network network, const struct ruleset_fault *fault)
 {
     return network_of(network)->useless(fault);
+}
+
+int lab_leave(struct lab *lab, struct error *error)
+{
+    if (!lab->adopted || lab->adopted->steward < 0)
+        return 0;
+    end_severd(lab);
+    int code = steward_end(lab->adopted->steward, error);
+    lab->adopted->steward = -1;
+    return code;
 }

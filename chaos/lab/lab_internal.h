@@ -87,7 +87,6 @@ struct lab {
     struct address *client_addresses; /* per client; NULL: they are where lab_go_to_client goes */
 };
 
-void lab_end_severd(struct lab *lab);
 /* Sets its directory and log_path. */
 int lab_make_folders(struct lab *lab, size_t node, struct error *error);
 void lab_set_state(struct lab_node *node, enum lab_node_state state);

@@ -19,43 +19,6 @@
 #include "chaos/lab/steward.h"
 #include "proxy/base/text_file.h"
 
-/* ---- what severd tells ----------------------------------------------------------------------- */
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
-int adopted_refresh(struct lab *lab, struct error *error)
-{
-    json_decref(lab->adopted->told);
-    lab->adopted->told = NULL;
-    return wire_client_request(lab->client, "GET", "/v1/adopted", NULL, &lab->adopted->told, error);
-}
-
-json_t *adopted_told(const struct lab *lab, size_t node)
-{
-    json_t *told;
-    size_t i;
-    json_array_foreach(json_object_get(lab->adopted->told, "nodes"), i, told)
-    {
-        if (strcmp(text_of(told, "name"), lab_node_name(lab, node)) == 0)
-            return told;
-    }
-    return NULL;
-}
-
-const char *adopted_text(const struct lab *lab, size_t node, const char *key)
-{
-    return text_of(adopted_told(lab, node), key);
-}
-
-pid_t adopted_pid(const struct lab *lab, size_t node)
-{
-    return (pid_t)json_integer_value(json_object_get(adopted_told(lab, node), "pid"));
-}
-
 static int require_adopted(const struct lab *lab, size_t node, struct error *error)
 {
     const char *state = adopted_text(lab, node, "state"),
@@ -76,19 +39,10 @@ static int take(struct lab *lab, struct error *error)
     return lab->adopted->steward < 0 ? lab->adopted->steward : 0;
 }
 
-int lab_leave(struct lab *lab, struct error *error)
-{
-    if (!lab->adopted || lab->adopted->steward < 0)
-        return 0;
-    lab_end_severd(lab);
-    int code = steward_end(lab->adopted->steward, error);
-    lab->adopted->steward = -1;
-    return code;
-}
-
 static void give_back(struct lab *lab)
 {
-    lab_leave(lab, NULL);
+    if (lab->adopted && lab->adopted->steward >= 0)
+        steward_end(lab->adopted->steward, NULL);
     for (size_t i = 0; i < lab->node_count; i++)
         site_free(lab->nodes[i].site);
     if (lab->adopted)
@@ -125,7 +79,7 @@ static int name_nodes(struct lab *lab, struct error *error)
              (unsigned long long)(bits >> 16));
     for (size_t i = 0; i < adoption.node_count; i++)
         snprintf(adoption.nodes[i], RULESET_NAME_MAX, "%s",
-                 text_of(json_array_get(nodes, i), "name"));
+                 json_string_value(json_object_get(json_array_get(nodes, i), "name")));
     int code = lab->on_adoption(lab->context, &adoption, error);
     lab->node_count = lab->experiment->cluster.node_count;
     return code;
@@ -151,6 +105,9 @@ static void describe(const struct lab *lab, struct text *out)
     text_append(out, "their own network (");
     for (size_t i = 0; i < lab->node_count; i++)
         text_append(out, "%s%s %s", i ? ", " : "", lab_node_name(lab, i), lab_node_address(lab, i));
+    json_t *notes = json_object_get(lab->adopted->told, "notes");
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        text_append(out, "; %s", json_string_value(json_array_get(notes, i)));
     text_append(out, ")");
 }
 

@@ -20,6 +20,7 @@ int adoption_create(const struct adoption_options *options, struct adoption **ou
     struct adoption *adoption = memory_allocate_zeroed(1, sizeof(*adoption));
     adoption->options = *options;
     adoption->wake = wake;
+    adoption->notes = memory_must(json_array());
     pthread_mutex_init(&adoption->lock, NULL);
     pthread_cond_init(&adoption->changed, NULL);
     *out = adoption;
@@ -46,6 +47,7 @@ void adoption_destroy(struct adoption *adoption)
     pthread_mutex_destroy(&adoption->lock);
     close(adoption->wake);
     json_decref(adoption->news);
+    json_decref(adoption->notes);
     free(adoption->host);
     free(adoption);
 }
@@ -81,6 +83,9 @@ static bool look_after(struct adopted *node)
     pthread_mutex_lock(&node->adoption->lock);
     bool gone = node->gone, ended = node->ended;
     tell_state(node);
+    if (gone && node->member)
+        adoption_tell(node->adoption, "%s is gone, and with it its cuts and faults",
+                      node->target.node);
     pthread_mutex_unlock(&node->adoption->lock);
     if (gone && node->member)
         adoption_dismiss(node->adoption, node, &ignored);

@@ -1,8 +1,8 @@
 /* The cables of one node, as its devices come and go.
  *
- * A node that is cut gets all its gates first, shut: it had better lose its first packets than send
- * them across the cut. And a cable is closed on a thread of its own, for a container that restarts
- * is back before that is done. */
+ * A node under a cut or a fault gets all its gates first, shut: it had better lose its first
+ * packets than have them pass. And a cable is closed on a thread of its own, for a container that
+ * restarts is back before that is done. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -130,7 +130,7 @@ static int hand_over(struct adopted_device *device, bool late, struct error *err
         adoption->device_count++;
         adoption->stale = true;
     }
-    if (late || (device->node->cut && !device->cable.renewed_ns))
+    if (late || (device->node->troubled && !device->cable.renewed_ns))
         adoption_lapse(adoption, device->node->target.node,
                        "it ran before its new device was adopted");
     pthread_mutex_unlock(&adoption->lock);

@@ -28,8 +28,8 @@ static int send_request(struct engine_call *call, const char *engine, const char
         return result;
     call->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (call->fd < 0 || connect(call->fd, (struct sockaddr *)&address.storage, address.length) ||
-        dprintf(call->fd, "GET /containers/%s%sjson HTTP/1.0\r\nHost: engine\r\n\r\n",
-                container ? container : "", container ? "/" : "") < 0)
+        dprintf(call->fd, "GET /containers/%s%s HTTP/1.0\r\nHost: engine\r\n\r\n",
+                container ? container : "", container ? "/json" : "json?all=1") < 0)
         return -errno;
     return 0;
 }
@@ -56,7 +56,7 @@ static int spawn(struct engine_call *call, const char *const *words)
 
 static int run_command(struct engine_call *call, const char *engine, const char *container)
 {
-    const char *const list[] = {engine, "ps", "--format", "json", NULL};
+    const char *const list[] = {engine, "ps", "--format", "json", "--all", NULL};
     const char *const inspect[] = {engine, "container", "inspect", "--", container, NULL};
     if ((call->output = memfd_create("output", MFD_CLOEXEC)) < 0 ||
         (call->complaint = memfd_create("complaint", MFD_CLOEXEC)) < 0)

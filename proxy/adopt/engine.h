@@ -35,7 +35,7 @@ struct engine_call {
     uint64_t deadline_ns;
 };
 
-/* container: the name of one to inspect; NULL lists those that run. */
+/* container: the name of one to inspect; NULL lists all. */
 int engine_call_begin(struct engine_call *call, const char *engine, const char *container,
                       struct error *error);
 /* -EAGAIN: not yet. Else the call has ended: with a new reference, with -ENOENT for no such

@@ -12,12 +12,13 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
-enum { START_MS = 2, QUIET_MS = 500 };
-#define GONE_NS (3 * NS_PER_S) /* compose takes less to replace a container */
+enum { IMMINENT_MS = 2, URGENT_MS = 10, STOPPED_MS = 100, QUIET_MS = 500 };
+#define GONE_NS (3 * NS_PER_S)
+#define COMPOSED_GONE_NS (60 * NS_PER_S) /* it removes all containers before it makes new ones */
 #define YOUNG_NS (5 * NS_PER_S)
-#define ENTERING_NS (100 * NS_PER_MS) /* from a fork to the container's namespaces */
-#define ASK_SOCKET_NS (50 * NS_PER_MS)
-#define ASK_COMMAND_NS NS_PER_S
+#define ENTERING_NS (30 * NS_PER_MS) /* from a fork to the container's namespaces */
+#define ASK_SOCKET_NS (100 * NS_PER_MS)
+#define ASK_COMMAND_NS (2 * NS_PER_S)
 
 static int move_to(struct follow *follow, const char *path, struct error *error)
 {
@@ -28,7 +29,7 @@ static int move_to(struct follow *follow, const char *path, struct error *error)
         return error_set(error, space, "%s is no network namespace", path);
     if (space < 0)
         return error_set(error, space, "%s: %s%s", path, strerror(-space),
-                         space == -EACCES ? "; start severd as root, or as its owner" : "");
+                         space == -EACCES ? SPACE_ADVICE : "");
     if (space_is_at(space, SPACE_OWN)) {
         close(space);
         return error_set(error, -EINVAL,
@@ -58,12 +59,21 @@ static int take_process(struct follow *follow, pid_t pid, struct error *error)
     return 0;
 }
 
-/* Takes the answer. -ENOENT when there is no such container. */
+static int check_network(const struct target *target, const char *mode, struct error *error)
+{
+    if (strcmp(mode, "host") == 0)
+        return error_set(error, target->implied ? -EXDEV : -EINVAL,
+                         "it has the host's network, none of its own");
+    if (target->implied && strncmp(mode, "container:", strlen("container:")) == 0)
+        return error_set(error, -EXDEV, "it has another container's network, and is cut with that");
+    return 0;
+}
+
+/* -ENOENT when there is no such container. */
 static int take_state(struct follow *follow, json_t *answer, struct error *error)
 {
     pid_t pid;
     int result = target_read_state(answer, follow->target->what, follow->id, &pid);
-    json_decref(answer);
     if (result || !pid)
         return error_set(error, result ? result : -ESRCH, "it does not run");
     if (!proc_has_files_of(pid, follow->id) && !proc_is_in_group_of(pid, follow->id))
@@ -71,12 +81,16 @@ static int take_state(struct follow *follow, json_t *answer, struct error *error
                          "its process %d is not to be seen here: severd must run on the engine's "
                          "machine, in a container with --pid host",
                          (int)pid);
-    return take_process(follow, pid, error);
+    result = check_network(follow->target, target_network_mode(answer), error);
+    if (result == 0 && (result = take_process(follow, pid, error)) == 0)
+        follow->relayed = target_publishes(answer) && space_owner(follow->space) != 0 &&
+                          proc_is_podmans(pid, follow->id);
+    return result;
 }
 
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error)
 {
-    json_t *answer;
+    json_t *answer = NULL;
     *follow = (struct follow){
         .target = target, .space = -1, .process = -1, .mounts = -1, .running = true, .call.fd = -1};
     if (target->kind == TARGET_PATH) {
@@ -86,7 +100,12 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
     if (target->kind == TARGET_PROCESS)
         return take_process(follow, (pid_t)strtol(target->what, NULL, 10), error);
     int result = engine_ask(target->engine, target->what, stop, &answer, error);
-    return result ? result : take_state(follow, answer, error);
+    if (result == -ENOENT)
+        return error_set(error, result, "it is not there any more");
+    if (result == 0)
+        result = take_state(follow, answer, error);
+    json_decref(answer);
+    return result;
 }
 
 void follow_end(struct follow *follow)
@@ -102,7 +121,8 @@ static void note_missing(struct follow *follow, bool missing, uint64_t now_ns)
 {
     if (!missing || !follow->missed_ns)
         follow->missed_ns = missing ? now_ns : 0;
-    follow->gone = missing && now_ns - follow->missed_ns >= GONE_NS;
+    follow->gone = missing && now_ns - follow->missed_ns >=
+                                  (follow->target->composed ? COMPOSED_GONE_NS : GONE_NS);
 }
 
 /* Whoever has deleted it waits for its devices to go, which they can't while we hold it. */
@@ -118,7 +138,7 @@ static void follow_path(struct follow *follow, uint64_t now_ns)
 
 static void ask_engine(struct follow *follow, uint64_t now_ns)
 {
-    json_t *answer;
+    json_t *answer = NULL;
     const struct target *target = follow->target;
     if (follow->call.fd < 0 && now_ns < follow->ask_ns)
         return;
@@ -126,34 +146,38 @@ static void ask_engine(struct follow *follow, uint64_t now_ns)
     if (follow->call.fd < 0 && engine_call_begin(&follow->call, target->engine, target->what, NULL))
         return;
     int result = engine_call_continue(&follow->call, &answer, NULL);
-    if (result == 0 && follow->running)
-        json_decref(answer);
-    else if (result == 0)
+    if (result == 0 && !follow->running)
         result = take_state(follow, answer, NULL);
+    json_decref(answer);
     if (result != -EAGAIN)
         note_missing(follow, result == -ENOENT && !follow->running, now_ns);
 }
 
-/* Whether it may still turn out to be the container's. Anybody can mount a file of any name in a
- * namespace of his own, so its owner must be the same as before. */
-static bool examine(struct follow *follow, const struct follow_young *young, uint64_t now_ns)
+/* Anybody can mount a file of any name in namespaces of his own: their owner must be as before. */
+static bool is_first_process(const struct follow *follow, pid_t pid)
 {
     char path[SPACE_PATH_MAX];
-    int space = space_open(space_path_of(young->pid, path));
-    if (space < 0)
-        return space == -EACCES && now_ns - young->seen_ns < YOUNG_NS;
-    bool outside = space_is_at(space, SPACE_OWN);
-    if (!outside && space_owner(space) == space_owner(follow->space) &&
-        proc_has_files_of(young->pid, follow->id))
+    int space = space_open(space_path_of(pid, path));
+    bool is = space >= 0 && space_owner(space) == space_owner(follow->space) &&
+              proc_has_files_of(pid, follow->id);
+    space_close_fd(&space);
+    return is;
+}
+
+/* Whether it may still turn out to be the container's. */
+static bool examine(struct follow *follow, const struct follow_young *young, uint64_t now_ns)
+{
+    bool unborn = proc_is_unborn(young->pid), apart = proc_is_apart(young->pid);
+    if (apart && is_first_process(follow, young->pid))
         take_process(follow, young->pid, NULL);
-    close(space);
-    return now_ns - young->seen_ns < (outside ? ENTERING_NS : YOUNG_NS) &&
-           proc_is_unborn(young->pid);
+    follow->imminent |= apart && unborn;
+    return unborn && now_ns - young->seen_ns < (apart ? YOUNG_NS : ENTERING_NS);
 }
 
 static void look_for_start(struct follow *follow, uint64_t now_ns)
 {
     size_t kept = 0;
+    follow->imminent = false;
     for (size_t i = 0; i < follow->young_count && !follow->running; i++)
         if (examine(follow, &follow->young[i], now_ns))
             follow->young[kept++] = follow->young[i];
@@ -168,7 +192,7 @@ static void look_for_start(struct follow *follow, uint64_t now_ns)
     follow->young_count = kept;
 }
 
-int follow_step(struct follow *follow)
+int follow_step(struct follow *follow, bool urgent)
 {
     uint64_t now_ns = monotonic_now_ns();
     if (follow->target->kind == TARGET_PATH) {
@@ -185,5 +209,7 @@ int follow_step(struct follow *follow)
         look_for_start(follow, now_ns);
     if (follow->call.fd >= 0 || (!follow->running && !follow->gone))
         ask_engine(follow, now_ns);
-    return follow->running ? QUIET_MS : START_MS;
+    if (follow->running)
+        return QUIET_MS;
+    return follow->imminent ? IMMINENT_MS : urgent ? URGENT_MS : STOPPED_MS;
 }

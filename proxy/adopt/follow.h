@@ -1,8 +1,8 @@
 /* Where a target is now: its namespace and its process, through restarts.
  *
  * Theory of operation. An engine tells the process of a container only when that runs, which is too
- * late for a cut. So while a container is stopped each new process of the machine is looked at,
- * every 2 ms: the container's first one has its files and its namespace some time before it
+ * late for a cut. So while a container is stopped each new process of the machine is looked at:
+ * the container's first one has its files and its namespace some time before it
  * executes anything. The engine is asked besides, for whether the container is still there or has
  * been made anew under its name.
  *
@@ -23,9 +23,11 @@ struct follow {
     int mounts;     /* has POLLPRI when a path may have changed; -1: none */
     char id[TARGET_ID_MAX];
     bool running, gone; /* gone: for good */
+    bool relayed;       /* its published ports are dialled from inside, as by rootless podman */
     struct engine_call call;
 
     uint64_t missed_ns, ask_ns; /* since when nothing has its name; when to ask again */
+    bool imminent;              /* somebody is preparing a container */
     pid_t newest;
     struct follow_young {
         pid_t pid;
@@ -34,10 +36,12 @@ struct follow {
     size_t young_count;
 };
 
-/* May wait for an engine, until `stop` is readable. To be ended after a failure, too. */
+/* May wait for an engine, until `stop` is readable. To be ended after a failure, too.
+ * -EXDEV: it is only implied, and has somebody else's network. */
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error);
-/* Looks again. Returns the ms until that is due, if its descriptors stay quiet. */
-int follow_step(struct follow *follow);
+/* Looks again. Returns the ms until that is due, if its descriptors stay quiet.
+ * urgent: a start must be seen before the container runs. */
+int follow_step(struct follow *follow, bool urgent);
 void follow_end(struct follow *follow);
 
 #endif

@@ -72,6 +72,10 @@ extern const struct gate_way gate_by_ebpf, gate_by_nftables;
 /* The one of that name; for NULL eBPF where it works. */
 const struct gate_way *gate_choose_way(const char *name);
 /* Of that cable; zeros when it does not tell who is meant. */
-const unsigned char *gate_known_mac(const struct packet_cables *cables, size_t index);
+static inline const unsigned char *gate_known_mac(const struct packet_cables *cables, size_t index)
+{
+    static const unsigned char none[FRAME_MAC];
+    return packet_cables_by_mac(cables, cables->list[index].mac) ? cables->list[index].mac : none;
+}
 
 #endif

@@ -29,6 +29,7 @@
 #include <linux/netfilter/nf_tables.h>
 
 enum { HOOK_INGRESS, HOOK_EGRESS, PRIORITY = -500 };
+enum { TICKS_MS = 30 }; /* the kernel rounds a timeout down, and it must not end unnoticed */
 
 struct table {
     int fd; /* its owner */
@@ -108,7 +109,7 @@ static int write_table(struct table *table, const char *device, int index,
     snprintf(table->name, sizeof(table->name), "sever-%s-%d",
              direction == PACKET_OUT ? "out" : "in", index);
     nft_add_table(&nft);
-    nft_add_set(&nft, "lease", sizeof(uint32_t), GATE_LEASE_NS / NS_PER_MS);
+    nft_add_set(&nft, "lease", sizeof(uint32_t), GATE_LEASE_NS / NS_PER_MS + TICKS_MS);
     nft_add_chain(&nft, "take", table->flagged ? HOOK_INGRESS : HOOK_EGRESS, device,
                   PRIORITY - (direction == PACKET_IN));
     add_lease_rule(&nft, table, gate_mark(index, direction, GATE_RENEW), NFT_DYNSET_OP_UPDATE);

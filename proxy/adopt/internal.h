@@ -35,13 +35,15 @@ struct adopted {
     bool stopped; /* it was told to end */
     enum adopted_state told;
 
+    atomic_bool troubled; /* a link of it has a cut or a fault; for any thread */
+
     /* Under the lock. */
     enum adopted_state state;
     struct error problem;
     char id[TARGET_ID_MAX];
     pid_t pid;
     int diagnosis;
-    bool cut;         /* some link of it is */
+    bool relayed;     /* as in follow.h */
     bool gone, ended; /* its target; its thread */
     struct adopted_device *devices;
 };
@@ -75,6 +77,7 @@ struct adoption {
     size_t count;
     const struct packet_cables *cables; /* of the publication in force */
     struct adoption_request request;
+    json_t *notes; /* what the last request has left undone: texts */
 
     pthread_mutex_t lock;
     pthread_cond_t changed;

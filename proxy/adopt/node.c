@@ -73,7 +73,7 @@ static int enter_space(struct watch *watch, struct error *error)
                          "its network is adopted already, by another severd or as another node: "
                          "of containers that share one, name only one");
     return error_set(error, result, "its namespace can't be entered: %s%s", strerror(-result),
-                     result == -EPERM ? "; start severd as root, or as its owner" : "");
+                     result == -EPERM ? SPACE_ADVICE : "");
 }
 
 static void note_host(struct adoption *adoption)
@@ -101,9 +101,7 @@ static void survey_space(struct watch *watch)
         return;
     struct gate_request request = {
         .space = watch->follow.space, .route = watch->route, .pid = watch->follow.pid};
-    pthread_mutex_lock(&node->adoption->lock);
-    request.at_once = node->cut;
-    pthread_mutex_unlock(&node->adoption->lock);
+    request.at_once = node->troubled;
     adopted_set_devices(node, &survey, request, &watch->problem);
     note_host(node->adoption);
 }
@@ -120,6 +118,7 @@ static void report(const struct watch *watch)
     node->state = state;
     node->problem = watch->problem;
     node->pid = follow->pid;
+    node->relayed = follow->relayed;
     node->gone = follow->gone;
     memcpy(node->id, follow->id, sizeof(node->id));
     pthread_mutex_unlock(&node->adoption->lock);
@@ -145,7 +144,7 @@ static bool await_change(struct watch *watch, int wait_ms)
 
 static bool take_turn(struct watch *watch)
 {
-    int wait_ms = follow_step(&watch->follow);
+    int wait_ms = follow_step(&watch->follow, watch->node->troubled);
     if (watch->moves != watch->follow.moves) {
         leave_space(watch);
         watch->moves = watch->follow.moves;

@@ -2,7 +2,10 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/text_file.h"
 
 enum { FILE_MAX = 16 << 20, FORKED_WITHOUT_EXEC = 0x40 /* the kernel's PF_FORKNOEXEC */ };
@@ -57,19 +60,41 @@ pid_t proc_newest(void)
     return pid;
 }
 
-static bool has_mount(const struct text *mounts, const char *id, const char *file)
+static ino_t mounts_of(pid_t pid)
+{
+    char path[64];
+    struct stat space;
+    snprintf(path, sizeof(path), "/proc/%d/ns/mnt", (int)pid);
+    return stat(path, &space) ? 0 : space.st_ino;
+}
+
+bool proc_is_apart(pid_t pid)
+{
+    int process = kernel_open_process(pid);
+    if (process < 0)
+        return false;
+    close(process);
+    return mounts_of(pid) != mounts_of(proc_parent(pid));
+}
+
+static bool has_mount(pid_t pid, const char *id, const char *file)
 {
     char source[128];
+    struct text mounts = proc_read(pid, "mountinfo");
     snprintf(source, sizeof(source), "/%s/%s ", id, file);
-    return strstr(text_get(mounts), source);
+    bool has = strstr(text_get(&mounts), source);
+    text_free(&mounts);
+    return has;
+}
+
+bool proc_is_podmans(pid_t pid, const char *id)
+{
+    return has_mount(pid, id, "userdata/hostname");
 }
 
 bool proc_has_files_of(pid_t pid, const char *id)
 {
-    struct text mounts = proc_read(pid, "mountinfo");
-    bool has = has_mount(&mounts, id, "hostname") || has_mount(&mounts, id, "userdata/hostname");
-    text_free(&mounts);
-    return has;
+    return has_mount(pid, id, "hostname") || proc_is_podmans(pid, id);
 }
 
 bool proc_is_in_group_of(pid_t pid, const char *id)

@@ -17,6 +17,9 @@ bool proc_is_unborn(pid_t pid);
 /* Whether it has the /etc/hostname of the container with this id, which is mounted when all its
  * namespaces are made. */
 bool proc_has_files_of(pid_t pid, const char *id);
+bool proc_is_podmans(pid_t pid, const char *id); /* by the same file */
+/* Whether it is a process, no thread, with other mounts than its parent. */
+bool proc_is_apart(pid_t pid);
 bool proc_is_in_group_of(pid_t pid, const char *id);
 
 #endif

@@ -31,6 +31,7 @@ void adoption_adopt(struct adoption *adoption, json_t *words)
 {
     struct adoption_request *request = &adoption->request;
     adoption_way(adoption);
+    json_array_clear(adoption->notes);
     *request =
         (struct adoption_request){.words = json_deep_copy(words),
                                   .targets = memory_allocate_zeroed(1, sizeof(struct targets))};
@@ -51,6 +52,7 @@ void adoption_release(struct adoption *adoption, const char *name)
     struct adoption_request *request = &adoption->request;
     *request = (struct adoption_request){.phase = REQUEST_RELEASING};
     snprintf(request->node, sizeof(request->node), "%s", name);
+    json_array_clear(adoption->notes);
     adoption_wake(adoption);
 }
 
@@ -61,6 +63,8 @@ int adoption_outcome(const struct adoption *adoption, struct error *error)
     *error = adoption->request.error;
     return error->code;
 }
+
+#define note(adoption, ...) json_array_append_new((adoption)->notes, json_sprintf(__VA_ARGS__))
 
 static bool is_joining(const struct adopted *node)
 {
@@ -73,7 +77,7 @@ static int name_is_taken(const struct target *target, const char *by, struct err
                         target->node, by, target->what);
 }
 
-/* What is adopted under that name already stays so. */
+/* What is adopted already stays so. */
 static int start(struct adoption *adoption, const struct target *target, struct error *error)
 {
     for (int i = 0; i < PACKET_BEYOND; i++)
@@ -81,9 +85,14 @@ static int start(struct adoption *adoption, const struct target *target, struct 
             return name_is_taken(target, "for what is not adopted", error);
     for (size_t i = 0; i < adoption->count; i++) {
         const struct target *other = &adoption->nodes[i]->target;
-        if (!adoption->nodes[i]->stopped && strcmp(other->node, target->node) == 0)
-            return strcmp(other->what, target->what) ? name_is_taken(target, other->what, error)
-                                                     : 0;
+        bool same_node = strcmp(other->node, target->node) == 0;
+        if (strcmp(other->what, target->what) == 0)
+            return same_node || target->implied
+                       ? 0
+                       : error_set_at(error, -EEXIST, target->what,
+                                      "it is adopted already, as '%s'", other->node);
+        if (same_node)
+            return name_is_taken(target, other->what, error);
     }
     return adopted_start(adoption, target, error);
 }
@@ -94,8 +103,20 @@ static void start_nodes(struct adoption *adoption)
     pthread_join(request->thread, NULL);
     for (size_t i = 0; i < request->targets->count && !request->error.code; i++)
         start(adoption, &request->targets->list[i], &request->error);
+    if (request->targets->idle[0])
+        note(adoption, "left out, for not running: %s", request->targets->idle);
     forget_words(request);
     request->phase = REQUEST_JOINING;
+}
+
+static void take_failure(struct adopted *node, struct error *error)
+{
+    if (node->problem.code != -EXDEV) {
+        error_set_at(error, node->problem.code, node->target.node, "%s", node->problem.message);
+        return;
+    }
+    note(node->adoption, "%s is left out: %s", node->target.node, node->problem.message);
+    adopted_stop(node);
 }
 
 /* Whether all have joined, or one has failed. */
@@ -104,11 +125,17 @@ static bool is_decided(struct adoption *adoption, struct error *error)
     bool all = true;
     pthread_mutex_lock(&adoption->lock);
     for (size_t i = 0; i < adoption->count && !error->code; i++) {
-        const struct adopted *node = adoption->nodes[i];
+        struct adopted *node = adoption->nodes[i];
         all &= node->state != ADOPTED_JOINING;
         if (is_joining(node) && node->state == ADOPTED_FAILED)
-            error_set_at(error, node->problem.code, node->target.node, "%s", node->problem.message);
+            take_failure(node, error);
     }
+    for (size_t i = 0; i < adoption->count && all && !error->code; i++)
+        if (adoption->nodes[i]->relayed)
+            note(
+                adoption,
+                "nothing acts on the published ports of %s: rootless podman dials them from inside",
+                adoption->nodes[i]->target.node);
     pthread_mutex_unlock(&adoption->lock);
     return all || error->code;
 }

@@ -85,7 +85,8 @@ static bool means(json_t *container, enum meaning meaning, const char *what)
     if (strcasecmp(label_of(container, "oneoff"), "true") == 0) /* of `compose run` */
         return false;
     if (meaning == PROJECT)
-        return strcmp(project, what) == 0;
+        return in_front > 0 && strncmp(what, project, in_front) == 0 &&
+               (!what[in_front] || strcmp(what + in_front, "/") == 0);
     bool qualified = strncmp(what, project, in_front) == 0 && what[in_front] == '/';
     return service[0] && strcmp(service, qualified ? what + in_front + 1 : what) == 0;
 }
@@ -127,6 +128,45 @@ static int by_node(const void *a, const void *b)
     return strverscmp(((const struct target *)a)->node, ((const struct target *)b)->node);
 }
 
+static bool is_idle(json_t *container)
+{
+    const char *state = text_of(json_object_get(container, "State"));
+    return state[0] && strcmp(state, "running") != 0 && strcmp(state, "paused") != 0;
+}
+
+static void leave_out_idle(struct targets *targets, json_t *chosen)
+{
+    for (size_t i = json_array_size(chosen); i-- > 0;) {
+        size_t used = strlen(targets->idle);
+        if (!is_idle(json_array_get(chosen, i)))
+            continue;
+        snprintf(targets->idle + used, sizeof(targets->idle) - used, "%s%s", used ? ", " : "",
+                 name_of(json_array_get(chosen, i)));
+        json_array_remove(chosen, i);
+    }
+}
+
+static int add_chosen(struct targets *targets, const char *engine, json_t *chosen,
+                      enum meaning meaning, const char *node, struct error *error)
+{
+    for (size_t i = 0; i < json_array_size(chosen); i++) {
+        struct text name = {0};
+        json_t *container = json_array_get(chosen, i);
+        name_node(&name, chosen, container,
+                  meaning == CONTAINER && !node[0] ? name_of(container) : node);
+        int result = check_same(json_array_get(chosen, 0), container, node, error);
+        if (!result)
+            result =
+                add(targets, text_get(&name), TARGET_CONTAINER, name_of(container), engine, error);
+        text_free(&name);
+        if (result)
+            return result;
+        targets->list[targets->count - 1].composed = label_of(container, "project")[0];
+        targets->list[targets->count - 1].implied = meaning == PROJECT;
+    }
+    return 0;
+}
+
 int targets_choose(struct targets *targets, const char *engine, json_t *containers,
                    const char *node, const char *what, struct error *error)
 {
@@ -135,26 +175,37 @@ int targets_choose(struct targets *targets, const char *engine, json_t *containe
     for (enum meaning meaning = 0; meaning < MEANINGS && !result && targets->count == before;
          meaning++) {
         json_t *chosen = select_by(containers, meaning, what);
-        for (size_t i = 0; i < json_array_size(chosen) && !result; i++) {
-            struct text name = {0};
-            json_t *container = json_array_get(chosen, i);
-            name_node(&name, chosen, container,
-                      meaning == CONTAINER && !node[0] ? name_of(container) : node);
-            result = check_same(json_array_get(chosen, 0), container, node, error);
-            if (!result)
-                result = add(targets, text_get(&name), TARGET_CONTAINER, name_of(container), engine,
-                             error);
-            text_free(&name);
-        }
+        leave_out_idle(targets, chosen);
+        result = add_chosen(targets, engine, chosen, meaning, node, error);
         json_decref(chosen);
     }
     qsort(targets->list + before, targets->count - before, sizeof(targets->list[0]), by_node);
     return result;
 }
 
+static json_t *inspected(json_t *answer)
+{
+    return json_is_array(answer) ? json_array_get(answer, 0) : answer;
+}
+
+static json_t *setting_of(json_t *answer, const char *key)
+{
+    return json_object_get(json_object_get(inspected(answer), "HostConfig"), key);
+}
+
+const char *target_network_mode(json_t *answer)
+{
+    return text_of(setting_of(answer, "NetworkMode"));
+}
+
+bool target_publishes(json_t *answer)
+{
+    return json_object_size(setting_of(answer, "PortBindings")) > 0;
+}
+
 int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid)
 {
-    json_t *container = json_is_array(answer) ? json_array_get(answer, 0) : answer;
+    json_t *container = inspected(answer);
     const char *told = text_of(json_object_get(container, "Id"));
     double number = json_number_value(json_object_get(json_object_get(container, "State"), "Pid"));
     /* For want of that name, "db" is taken for the beginning of another one's id. */
@@ -184,7 +235,7 @@ static json_t *list_of(struct lookup *lookup, size_t index)
         return *list;
     text_append(&lookup->told, "%s%s", index ? "; " : "", engine);
     if (engine_ask(engine, NULL, lookup->stop, list, &error) == 0) {
-        text_append(&lookup->told, " has %zu running", json_array_size(*list));
+        text_append(&lookup->told, " lists %zu for user %u", json_array_size(*list), geteuid());
     } else {
         text_append(&lookup->told, ": %s", error.message);
         *list = json_null();
@@ -196,7 +247,7 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
                         const char *what, struct error *error)
 {
     char path[TARGET_TEXT_MAX];
-    size_t before = targets->count;
+    size_t before = targets->count, idle = strlen(targets->idle);
     for (size_t i = 0; i < lookup->engines.count; i++) {
         int result = targets_choose(targets, lookup->engines.names[i], list_of(lookup, i), node,
                                     what, error);
@@ -206,6 +257,8 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
     snprintf(path, sizeof(path), NAMED_SPACES "%s", what);
     if (!strchr(what, '/') && access(path, F_OK) == 0)
         return add(targets, node[0] ? node : what, TARGET_PATH, path, "", error);
+    if (targets->idle[idle])
+        return error_set(error, -ENOENT, "it does not run: start it first");
     return error_set(
         error, -ENOENT,
         "no running container, compose service or project, or namespace has this name (%s)",

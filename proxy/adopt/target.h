@@ -1,5 +1,6 @@
 /* What a user's word means: [NODE=]WHAT, where WHAT is a PID, the path or name of a network
- * namespace, a container's name or id, or of compose a service, a project, or PROJECT/SERVICE. */
+ * namespace, a container's name or id, or of compose a service, a project (also PROJECT/), or
+ * PROJECT/SERVICE. */
 #ifndef SEVER_ADOPT_TARGET_H
 #define SEVER_ADOPT_TARGET_H
 
@@ -14,11 +15,14 @@ struct target {
     enum target_kind kind;
     char what[TARGET_TEXT_MAX];   /* the number, the path, or the container's name */
     char engine[ENGINE_NAME_MAX]; /* of a container */
+    bool composed;                /* compose has made it */
+    bool implied;                 /* only its project was named */
 };
 
 struct targets {
     struct target list[TARGETS_MAX];
     size_t count;
+    char idle[TARGET_TEXT_MAX]; /* the first containers that were meant and do not run */
 };
 
 /* Adds what the words, an array of texts, mean. Asks the engines where it must, until `stop` is
@@ -30,5 +34,8 @@ int targets_choose(struct targets *targets, const char *engine, json_t *containe
                    const char *node, const char *what, struct error *error);
 /* What an engine has told of the container of that name. *pid: 0 when it does not run. -ENOENT. */
 int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
+/* Of the same answer: "host", "container:ID", "bridge", ...; and whether it publishes ports. */
+const char *target_network_mode(json_t *answer);
+bool target_publishes(json_t *answer);
 
 #endif

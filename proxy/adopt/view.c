@@ -89,7 +89,8 @@ json_t *adoption_describe(struct adoption *adoption)
             json_array_append_new(nodes, describe_node(adoption->nodes[i]));
     json_int_t lapses = (json_int_t)adoption->lapses;
     pthread_mutex_unlock(&adoption->lock);
-    return json_pack("{s:s, s:I, s:o}", "way", way, "lapses", lapses, "nodes", nodes);
+    return json_pack("{s:s, s:I, s:o, s:o}", "way", way, "lapses", lapses, "nodes", nodes, "notes",
+                     json_copy(adoption->notes));
 }
 
 int adoption_open_diagnosis(struct adoption *adoption, const char *name)

@@ -66,15 +66,22 @@ static void add_cable(struct packet_cables *cables, const struct adopted_device 
                                 &(struct packet_owner){spec->subnets[i].address, slot, spec});
 }
 
+static bool is_troubled(const struct fault_plan *plan, uint16_t from, uint16_t to)
+{
+    struct fault_entry entries[FAULT_CHAIN_MAX];
+    return fault_plan_is_cut(plan, from, to) ||
+           fault_plan_chain(plan, from, to, FAULT_NO_ROUTE, RULESET_BOTH, entries) > 0;
+}
+
 static void add_node(struct packet_cables *cables, struct adopted *node,
                      const struct fault_plan *plan)
 {
-    static const uint64_t nobody[FAULT_NODE_WORDS];
-    uint64_t others[FAULT_NODE_WORDS];
+    bool troubled = false;
     uint16_t slot = fault_plan_node_slot(plan, node->target.node);
-    cables->adopted[slot] = true;
-    fault_plan_cut_with(plan, slot, others);
-    node->cut = memcmp(others, nobody, sizeof(others)) != 0;
+    for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX && !troubled; other++)
+        troubled = (cables->adopted[other] || packet_cables_is_beyond(cables, other)) &&
+                   (is_troubled(plan, slot, other) || is_troubled(plan, other, slot));
+    node->troubled = troubled;
     for (const struct adopted_device *device = node->devices; device; device = device->next)
         if (device->wired)
             add_cable(cables, device, slot);
@@ -92,6 +99,9 @@ struct packet_cables *adoption_cables(struct adoption *adoption, const struct fa
     cables->workers = adoption->options.workers;
     for (int i = 0; i < PACKET_BEYOND; i++)
         cables->beyond[i] = fault_plan_node_slot(plan, adoption_beyond[i]);
+    for (size_t i = 0; i < adoption->count; i++)
+        if (adoption->nodes[i]->member)
+            cables->adopted[fault_plan_node_slot(plan, adoption->nodes[i]->target.node)] = true;
     pthread_mutex_lock(&adoption->lock);
     add_host(cables, adoption->host, adoption->host_count);
     for (size_t i = 0; i < adoption->count; i++)

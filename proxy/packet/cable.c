@@ -99,12 +99,6 @@ static bool is_mine(const struct packet_plane *plane, uint16_t slot)
     return slot % plane->cables->workers == plane->worker;
 }
 
-static bool is_beyond(const struct packet_cables *cables, uint16_t slot)
-{
-    return slot == cables->beyond[BEYOND_HOST] || slot == cables->beyond[BEYOND_PEERS] ||
-           slot == cables->beyond[BEYOND_WORLD];
-}
-
 /* What was taken and not looked at yet goes on. */
 static void drain(struct packet_reader *tap)
 {
@@ -126,7 +120,7 @@ static void close_cable(struct packet_plane *plane, struct packet_cable *cable, 
     uint16_t slot = cable->taps[0].reader.slot;
     for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
         packet_link_end(packet_link_at(plane, other, slot));
-        if (is_beyond(plane->cables, other))
+        if (packet_cables_is_beyond(plane->cables, other))
             packet_link_end(packet_link_at(plane, slot, other));
     }
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
@@ -187,7 +181,7 @@ static void open_cable(struct packet_plane *plane, const struct packet_cable_spe
 static void open_links(struct packet_plane *plane, uint16_t slot)
 {
     for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
-        bool beyond = is_beyond(plane->cables, other);
+        bool beyond = packet_cables_is_beyond(plane->cables, other);
         if (beyond || (plane->cables->adopted[other] && other != slot))
             packet_link_open(plane, other, slot);
         if (beyond)

@@ -58,6 +58,12 @@ struct packet_cables {
     size_t owner_count;
 };
 
+static inline bool packet_cables_is_beyond(const struct packet_cables *cables, uint16_t slot)
+{
+    return slot == cables->beyond[BEYOND_HOST] || slot == cables->beyond[BEYOND_PEERS] ||
+           slot == cables->beyond[BEYOND_WORLD];
+}
+
 /* size: 4, 16 or FRAME_MAC. */
 struct packet_key packet_key_of(const void *address, size_t size);
 /* An IP address stays with its first owner. An Ethernet address that two nodes have is nobody's. */
