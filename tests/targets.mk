@@ -69,7 +69,7 @@ ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
     proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/lab/% chaos/client/% \
     chaos/workload/% chaos/run/% ctl/test_session
-THREADS_TOGETHER := capture connections contract lab run story torture
+THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run story torture
 sim_ALL :=
 platform_ALL :=
 conformance_ALL :=

@@ -12,6 +12,7 @@ static void check_targets(int code)
 {
     fuzz_is_read(code);
     require(targets.count <= TARGETS_MAX);
+    targets.idle[0] = '\0';
     while (targets.count > 0) {
         const struct target *target = &targets.list[--targets.count];
         require(ruleset_text_is_node_name(target->node, strlen(target->node)));
@@ -39,6 +40,7 @@ static void try_answer(json_t *answer, const char *word)
     pid_t pid;
     check_targets(targets_choose(&targets, "engine", answer, "", word, &fuzz_error));
     check_targets(targets_choose(&targets, "engine", answer, "n", word, &fuzz_error));
+    require(target_network_mode(answer) != NULL);
     if (target_read_state(answer, word, id, &pid) == 0)
         require(pid >= 0 && strspn(id, "0123456789abcdef") == TARGET_ID_MAX - 1);
 }

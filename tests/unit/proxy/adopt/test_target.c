@@ -101,7 +101,7 @@ static void services_and_projects_are_their_containers(void **state)
     assert_string_equal(choose("", "shop/db"), "db=shop-db-1");
     assert_string_equal(choose("n1", "blog/cache"), "n1=blog-cache-1");
     assert_string_equal(choose("", "blog/web"), "");
-    assert_string_equal(choose("", "shop/"), "");
+    assert_string_equal(choose("", "blog/"), "cache=blog-cache-1 db=blog-db-1");
     assert_string_equal(choose("", "sho"), "");
 }
 
@@ -112,6 +112,16 @@ static void what_is_ambiguous_is_refused_with_what_to_write(void **state)
                         "the projects shop and blog have such a service: write shop/db");
     assert_string_equal(choose("n1", "blog"),
                         "several services can't be one node: write n1=blog/db");
+}
+
+static void what_does_not_run_is_left_out_and_named(void **state)
+{
+    (void)state;
+    size_t last = json_array_size(list) - 1;
+    json_object_set_new(json_array_get(list, last - 1), "State", json_string("paused"));
+    json_object_set_new(json_array_get(list, last), "State", json_string("exited"));
+    assert_string_equal(choose("", "blog"), "db=blog-db-1");
+    assert_string_equal(targets.idle, "blog-cache-1");
 }
 
 static void nodes_are_bounded(void **state)
@@ -191,6 +201,7 @@ int main(void)
         TEST(a_container_goes_by_its_name_or_id),
         TEST(services_and_projects_are_their_containers),
         TEST(what_is_ambiguous_is_refused_with_what_to_write),
+        TEST(what_does_not_run_is_left_out_and_named),
         TEST(nodes_are_bounded),
         TEST(pids_and_paths_need_no_engine),
         TEST(malformed_words_are_refused),

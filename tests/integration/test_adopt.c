@@ -1,0 +1,444 @@
+/* Packets of adopted namespaces: as root by eBPF and by nftables, and as an ordinary user.
+ *
+ *     network 1: a, b, peers     2: b, c     3: world     4, one veth: c, d
+ */
+#include "tests/integration/adopt_fixture.h"
+
+#include <net/if.h>
+
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netlink.h>
+
+#include "proxy/base/random.h"
+#include "tests/lib/kernel.h"
+
+static const char *way;
+
+/* Every kind of way that a packet takes; net: of the receiver's address. */
+static const struct path {
+    enum place from, to;
+    int net;
+} paths[] = {
+    {A, B, 1},    {B, A, 1}, /* over a bridge */
+    {B, C, 2},    {C, B, 2}, /* by a second device */
+    {A, C, 2},    {C, A, 1}, /* over a router */
+    {C, D, 4},    {D, C, 4}, /* over nothing */
+    {A, HOST, 1}, {HOST, A, 1}, {A, PEERS, 1}, {PEERS, A, 1}, {A, WORLD, 3}, {WORLD, A, 1},
+};
+
+#define EACH_PATH(one)                                                                             \
+    const struct path *(one) = paths;                                                              \
+    (one) < paths + sizeof(paths) / sizeof(paths[0]);                                              \
+    (one)++
+
+static void add_d(void)
+{
+    make_place(D);
+    ip(C, veth("eth4", D, 4));
+    bring_up(C, 4, "");
+    bring_up(D, 4, "");
+}
+
+static int make_network(void **state)
+{
+    (void)state;
+    make_place(HOST);
+    for (int net = 1; net <= 3; net++)
+        add_bridge(net);
+    add_place(A, 1);
+    add_place(B, 1);
+    plug(B, 2);
+    add_place(C, 2);
+    add_d();
+    add_place(PEERS, 1);
+    add_place(WORLD, 3);
+    return 0;
+}
+
+/* The tests share one severd, for adopting and releasing take most of their time. */
+static int set_up(void **state)
+{
+    (void)state;
+    if (!severd.pid)
+        start_severd((const char *[]){"--adopt-by", way, NULL});
+    kill(severd.pid, SIGCONT); /* after a failure */
+    heal();
+    severd_tell(&severd, "DELETE", "/v1/faults", NULL);
+    severd_tell(&severd, "POST", "/v1/adopted",
+                json_pack("{s:[ssss]}", "targets", "a", "b", "c", "d"));
+    assert_string_equal(json_string_value(get("/v1/adopted", "way")), way);
+    lapses.seen = count_lapses();
+    return 0;
+}
+
+static void expect_all_whole(void)
+{
+    for (EACH_PATH(path))
+        expect_whole(path->from, path->to, path->net);
+}
+
+static bool has_tables(enum place place)
+{
+    struct {
+        struct nlmsghdr header;
+        struct nfgenmsg body;
+    } message = {{.nlmsg_len = sizeof(message),
+                  .nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETTABLE,
+                  .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+                 {.nfgen_family = NFPROTO_NETDEV}};
+    visit(place);
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+    visit(HOME);
+    assert_int_equal(send(fd, &message, sizeof(message), 0), sizeof(message));
+    assert_int_equal(recv(fd, &message, sizeof(message), 0), sizeof(message));
+    close(fd);
+    return message.header.nlmsg_type != NLMSG_DONE;
+}
+
+static bool has_device(enum place place, const char *name)
+{
+    visit(place);
+    bool has = if_nametoindex(name);
+    visit(HOME);
+    return has;
+}
+
+/* --- cuts and faults --- */
+
+static void a_cut_holds_its_link_and_no_other(void **state)
+{
+    (void)state;
+    for (EACH_PATH(path)) {
+        cut(path->from, path->to);
+        expect_cut(path->from, path->to, path->net);
+        for (EACH_PATH(other))
+            if (other != path)
+                expect_whole(other->from, other->to, other->net);
+        heal();
+    }
+}
+
+static void an_isolated_node_keeps_what_is_not_adopted(void **state)
+{
+    (void)state;
+    must("severctl isolate a");
+    for (EACH_PATH(path)) {
+        enum place other = path->from == A ? path->to : path->to == A ? path->from : HOME;
+        (other == B || other == C ? expect_cut : expect_whole)(path->from, path->to, path->net);
+    }
+    expect_cut(A, B, 2); /* nor is there a way round by its other network */
+}
+
+static void a_packet_is_judged_once(void **state)
+{
+    (void)state;
+    must("severctl duplicate '*->*' 100%");
+    for (EACH_PATH(path))
+        expect_copies(path->from, path->to, path->net, 2);
+}
+
+/* Load only ever adds to the time. */
+static bool is_delayed_once(const struct path *path, uint64_t delay_ns)
+{
+    struct pair pair =
+        open_pair(path->from, path->to, address_of(path->to, path->net, 4), SOCK_DGRAM);
+    uint64_t sent_ns = monotonic_now_ns();
+    assert_int_equal(count_copies(pair), 1);
+    uint64_t delays = (monotonic_now_ns() - sent_ns) / delay_ns;
+    if (delays == 0)
+        excuse(words("%s: a datagram was early", link_of(path->from, path->to)));
+    return delays == 1;
+}
+
+static void a_delay_is_added_once(void **state)
+{
+    (void)state;
+    must("severctl delay '*->*' 10ms");
+    for (EACH_PATH(path))
+        await(is_delayed_once(path, 10 * NS_PER_MS));
+}
+
+static bool is_refused(const struct path *path, int version, int type)
+{
+    int code = 0;
+    struct pair pair =
+        open_pair(path->from, path->to, address_of(path->to, path->net, version), type);
+    struct pollfd ends[] = {{.fd = pair.sender}, {.fd = pair.receiver, .events = POLLIN}};
+    if (type == SOCK_DGRAM)
+        send_byte(pair.sender, 'x');
+    poll(ends, 2, PATIENCE_MS);
+    getsockopt(pair.sender, SOL_SOCKET, SO_ERROR, &code, &(socklen_t){sizeof(code)});
+    close_pair(pair);
+    return code == ECONNREFUSED && !ends[1].revents;
+}
+
+static void a_reject_answers_the_sender(void **state)
+{
+    (void)state;
+    must("severctl reject '*->*'");
+    for (EACH_PATH(path))
+        for (int version = 4; version <= 6; version += 2)
+            while (!is_refused(path, version, SOCK_STREAM) ||
+                   !is_refused(path, version, SOCK_DGRAM))
+                excuse(words("%s: not refused by IPv%d", link_of(path->from, path->to), version));
+}
+
+static void a_multicast_is_judged_at_each_receiver(void **state)
+{
+    (void)state;
+    static const char all_hosts[] = "224.0.0.1";
+    cut(PEERS, A);
+    expect_cut_at(PEERS, A, all_hosts);
+    expect_copies_at(PEERS, B, all_hosts, 1);
+    expect_copies_at(A, B, all_hosts, 1);
+    cut(A, B);
+    expect_cut_at(A, B, all_hosts);
+    expect_copies_at(A, PEERS, all_hosts, 1);
+}
+
+static void a_bystander_does_not_judge_what_a_bridge_floods(void **state)
+{
+    (void)state;
+    ip(HOST, "link set peers1 type bridge_slave learning off fdb_flush");
+    must("severctl reject 'a->b'");
+    struct pair pair = open_pair(A, PEERS, address_of(PEERS, 1, 4), SOCK_DGRAM);
+    send_byte(pair.sender, 'x');
+    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    expect_whole(A, PEERS, 1);
+    expect_whole(PEERS, B, 1); /* b's cable has been read */
+    expect_whole(B, A, 1);
+    assert_false(is_ready(pair.sender, 0, 0));
+    close_pair(pair);
+    ip(HOST, "link set peers1 type bridge_slave learning on");
+}
+
+/* --- streams --- */
+
+static struct pair open_stream(enum place from, enum place to, const char *host)
+{
+    struct pair pair = open_pair(from, to, host, SOCK_STREAM);
+    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    int fd = accept4(pair.receiver, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    close(pair.receiver);
+    return (struct pair){pair.sender, fd};
+}
+
+static void captures_and_connections_tell_of_a_cut(void **state)
+{
+    (void)state;
+    struct child capture;
+    struct pair near = open_stream(A, B, address_of(B, 1, 4));
+    struct pair far = open_stream(A, WORLD, address_of(WORLD, 3, 6));
+    cut(A, B);
+    json_t *list = get("/v1/lab/connections", "connections");
+    assert_true(has_text(find(list, "to", "b"), "cut", "out"));
+    assert_true(has_text(find(list, "to", "a"), "cut", "in"));
+    assert_true(has_text(find(list, "to", "world"), "cut", "none"));
+    begin_script(&capture, "exec severctl capture a b --count 1 udp");
+    await((expect_cut_at(A, B, "10.1.0.3"), is_ready(capture.output, POLLIN, 10)));
+    text_clear(&said);
+    assert_int_equal(child_finish(&capture, &said), 0);
+    if (!strstr(text_get(&said), ": cut by partition") || !strstr(text_get(&said), "10.1.0.3"))
+        fail_msg("%s", text_get(&said));
+    heal();
+    close_pair(near);
+    close_pair(far);
+}
+
+static void pour_block(struct pair stream)
+{
+    static struct random_stream dice;
+    static uint64_t block[16384], copy[16384];
+    for (size_t i = 0; i < sizeof(block) / sizeof(block[0]); i++)
+        block[i] = random_next(&dice);
+    for (size_t sent = 0, got = 0; got < sizeof(block);) {
+        struct pollfd ends[] = {{.fd = stream.sender, .events = sent < sizeof(block) ? POLLOUT : 0},
+                                {.fd = stream.receiver, .events = POLLIN}};
+        assert_compare(poll(ends, 2, PATIENCE_MS), >, 0);
+        ssize_t count = ends[0].revents
+                            ? write(stream.sender, (char *)block + sent, sizeof(block) - sent)
+                            : read(stream.receiver, (char *)copy + got, sizeof(copy) - got);
+        assert_compare(count, >, 0);
+        *(ends[0].revents ? &sent : &got) += (size_t)count;
+    }
+    assert_int_equal(memcmp(block, copy, sizeof(block)), 0);
+}
+
+static void pour_during(struct pair stream, const char *script)
+{
+    struct child child;
+    begin_script(&child, script);
+    for (bool ended = false; !ended;) {
+        ended = is_ready(child.output, 0, 0);
+        pour_block(stream);
+        pour_block((struct pair){stream.receiver, stream.sender});
+    }
+    assert_int_equal(child_finish(&child, NULL), 0);
+}
+
+static void a_stream_is_intact_across_release_and_adoption(void **state)
+{
+    (void)state;
+    struct pair stream = open_stream(A, B, address_of(B, 1, 4));
+    cut(A, WORLD);
+    assert_int_equal(has_tables(A), strcmp(way, "nftables") == 0);
+    pour_during(stream, "severctl release a");
+    assert_null(node_of(A));
+    assert_false(has_tables(A));
+    expect_all_whole();
+    pour_during(stream, "severctl adopt a");
+    assert_true(is_adopted(A, 2));
+    close_pair(stream);
+}
+
+static void a_tunnel_loses_none_of_its_super_packets(void **state)
+{
+    (void)state;
+    if (try_script("unshare -n ip link add type vxlan id 5 dstport 4789"))
+        skip_because("this kernel has no VXLAN");
+    for (enum place place = A; place <= B; place++) {
+        ip(place, words("link add eth5 type vxlan id 5 dstport 4789 dev eth1 remote %s",
+                        address_of(place == A ? B : A, 1, 4)));
+        bring_up(place, 5, "");
+    }
+    struct pair stream = open_stream(A, B, address_of(B, 5, 4));
+    pour_block(stream);
+    close_pair(stream);
+    json_t *device = find(json_object_get(node_of(B), "devices"), "name", "eth1");
+    assert_non_null(device);
+    assert_int_equal(json_integer_value(json_object_get(device, "lost")), 0);
+    cut(A, B);
+    expect_cut_at(A, B, address_of(B, 5, 4));
+}
+
+/* --- what comes and goes --- */
+
+static void a_new_device_is_under_the_old_cut(void **state)
+{
+    (void)state;
+    must("severctl cut a b");
+    ip(A, "link delete eth1");
+    await(is_adopted(A, 0));
+    plug(A, 1);
+    await(is_adopted(A, 2));
+    assert_compare(count_lapses(), >, lapses.seen); /* it was up before it was adopted */
+    lapses.seen = count_lapses();
+    expect_cut(A, B, 1);
+    expect_cut(B, A, 1);
+    heal();
+    expect_all_whole();
+}
+
+static void a_deleted_namespace_is_let_go(void **state)
+{
+    delete_place(A);
+    delete_place(D);
+    await(!has_device(HOST, "a1"));
+    ip(C, "link set lo mtu 65000"); /* any change: severd looks now, and not in 5 s */
+    await(!has_device(C, "eth4"));
+    await(is_adopted(C, 2));
+    add_place(A, 1);
+    add_d();
+    set_up(state); /* if that has taken 3 s, their nodes are gone */
+    await(is_adopted(A, 2) && is_adopted(C, 4) && is_adopted(D, 2));
+    cut(C, D);
+    expect_cut(C, D, 4);
+    expect_whole(D, C, 4);
+}
+
+/* Sends until one arrives. The kernel keeps the lease, so load is no reason for being late. */
+static void expect_whole_within_a_second(void)
+{
+    uint64_t end_ns = monotonic_now_ns() + NS_PER_S;
+    for (EACH_PATH(path)) {
+        struct pair pair =
+            open_pair(path->from, path->to, address_of(path->to, path->net, 4), SOCK_DGRAM);
+        for (bool last = false; !last && !is_ready(pair.receiver, POLLIN, 0);
+             is_ready(pair.receiver, POLLIN, 20)) {
+            last = monotonic_now_ns() >= end_ns;
+            send_byte(pair.sender, 'x');
+        }
+        assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+        close_pair(pair);
+    }
+}
+
+static void cut_all(void)
+{
+    for (EACH_PATH(path)) {
+        cut(path->from, path->to);
+        expect_cut(path->from, path->to, path->net);
+    }
+}
+
+static void all_is_whole_while_severd_stands_still(void **state)
+{
+    (void)state;
+    cut_all();
+    kill(severd.pid, SIGSTOP);
+    assert_int_equal(waitpid(severd.pid, NULL, WUNTRACED), severd.pid);
+    expect_whole_within_a_second();
+    kill(severd.pid, SIGCONT);
+    await(count_lapses() > lapses.seen);
+    expect_script("severctl adopt", 0, "packets may have passed unjudged");
+    for (EACH_PATH(path))
+        await(is_dropped(
+            path->from, path->to,
+            open_pair(path->from, path->to, address_of(path->to, path->net, 4), SOCK_DGRAM)));
+}
+
+static void all_is_whole_when_severd_is_killed(void **state)
+{
+    (void)state;
+    cut_all();
+    if (sanitized) /* it tells of leaks only at an orderly end */
+        stop_severd();
+    else
+        kill(severd.pid, SIGKILL);
+    expect_whole_within_a_second();
+    kill_severd();
+    for (enum place place = HOST; place < PLACES; place++)
+        await(!has_tables(place));
+    expect_all_whole();
+}
+
+static int run(const char *chosen, bool rootless)
+{
+#define TEST(name) cmocka_unit_test_setup(name, set_up)
+    const struct CMUnitTest tests[] = {
+        TEST(a_cut_holds_its_link_and_no_other),
+        TEST(an_isolated_node_keeps_what_is_not_adopted),
+        TEST(a_packet_is_judged_once),
+        TEST(a_delay_is_added_once),
+        TEST(a_reject_answers_the_sender),
+        TEST(a_multicast_is_judged_at_each_receiver),
+        TEST(a_bystander_does_not_judge_what_a_bridge_floods),
+        TEST(captures_and_connections_tell_of_a_cut),
+        TEST(a_stream_is_intact_across_release_and_adoption),
+        TEST(a_tunnel_loses_none_of_its_super_packets),
+        TEST(a_new_device_is_under_the_old_cut),
+        TEST(all_is_whole_while_severd_stands_still),
+        TEST(a_deleted_namespace_is_let_go),
+        TEST(all_is_whole_when_severd_is_killed),
+    };
+    way = chosen;
+    network.rootless = rootless;
+    print_message("by %s, as %s\n", way, rootless ? "an ordinary user" : "root");
+    return cmocka_run_group_tests_name("adopt", tests, make_network, end_all);
+}
+
+int main(int argc, char **argv)
+{
+    (void)argc;
+    int failed = 0;
+    network_begin(argv[0]);
+    if (network.root && kernel_is_from(6, 6))
+        failed += run("ebpf", false);
+    else
+        print_message("skipped: eBPF needs root and Linux 6.6\n");
+    if (!sanitized) /* the next run takes the same paths */
+        failed += run("nftables", false);
+    return failed + run("nftables", true);
+}

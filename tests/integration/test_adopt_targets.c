@@ -1,0 +1,341 @@
+/* What is adopted, for whom, and for how long: namespaces, processes, the containers of an engine
+ * that the test plays, and those of podman. */
+#include "tests/integration/adopt_fixture.h"
+
+#include <sys/un.h>
+
+static pid_t engine;
+static struct child idlers[PLACES];
+
+static int set_up(void **state)
+{
+    (void)state;
+    make_place(HOST);
+    add_bridge(1);
+    add_place(A, 1);
+    add_place(B, 1);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    if (engine > 0 && kill(engine, SIGKILL) == 0)
+        waitpid(engine, NULL, 0);
+    engine = 0;
+    unlink(MOCK_ENGINE);
+    for (enum place place = HOST; place < PLACES; place++)
+        child_kill(&idlers[place]);
+    return end_all(state);
+}
+
+static void idle_at(enum place place, const char *command)
+{
+    visit(place);
+    begin_idler(&idlers[place], command);
+    visit(HOME);
+}
+
+/* --- an engine, which answers with the files in /run/containers --- */
+
+static void answer_request(int fd)
+{
+    char request[512] = "", path[256] = "", body[2048] = "";
+    if (read(fd, request, sizeof(request) - 1) > 0 && sscanf(request, "GET %255[^? ]", path) == 1) {
+        int file = open(words("/run%s", path), O_RDONLY);
+        bool found = read(file, body, sizeof(body) - 1) >= 0;
+        dprintf(fd, "HTTP/1.0 %s\r\n\r\n%s", found ? "200 OK" : "404 Not Found", body);
+        close(file);
+    }
+    close(fd);
+}
+
+static void start_engine(void)
+{
+    const struct sockaddr_un address = {AF_UNIX, MOCK_ENGINE};
+    int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(listener, (const struct sockaddr *)&address, sizeof(address)), 0);
+    assert_int_equal(listen(listener, 16), 0);
+    must("mkdir -p /run/containers/shop");
+    write_file("/run/containers/json", "[{\"Names\":[\"/shop\"],\"State\":\"running\"}]");
+    if ((engine = fork()) == 0)
+        for (prctl(PR_SET_PDEATHSIG, SIGKILL);;)
+            answer_request(accept(listener, NULL, NULL));
+    close(listener);
+}
+
+/* Unlike those of another run of this test: severd looks for them in the whole machine. */
+static int id_of(int generation)
+{
+    return getpid() * 10 + generation;
+}
+
+static void tell_state(int id, pid_t pid)
+{
+    write_file("/run/containers/shop/json",
+               words("{\"Id\":\"%064d\",\"Name\":\"/shop\",\"State\":{\"Pid\":%d}}", id, pid));
+}
+
+static void start_container(int id)
+{
+    must(words("mkdir -p /run/%064d; : >/run/%064d/hostname", id, id));
+    idle_at(A,
+            words("unshare -m sh -ec 'mount --bind $0 $0; exec \"$@\"' /run/%064d/hostname", id));
+    tell_state(id, idlers[A].pid);
+}
+
+/* --- requests --- */
+
+static void expect_refusal(const char *command, const char *reason)
+{
+    expect_script(words("severctl %s", command), 1, reason);
+    assert_int_equal(json_array_size(get("/v1/adopted", "nodes")), 1);
+    assert_int_equal(json_array_size(get("/v1/nodes", "nodes")), 4);
+}
+
+static void all_is_adopted_or_nothing(void **state)
+{
+    (void)state;
+    start_severd((const char *[]){"--adopt-by", "nftables", NULL});
+    expect_script("severctl adopt a", 0, "eth1 10.1.0.2 fd01::2");
+    expect_refusal("adopt b shop", MOCK_ENGINE ": No such file");
+    expect_refusal("adopt b n=/run/netns", "is no network namespace");
+    expect_refusal("adopt 9999999", "process 9999999");
+    expect_refusal("adopt n=host", "no network of its own");
+    expect_refusal("adopt n=a", "adopted already");
+    expect_refusal("adopt a=b", "the node 'a' is /run/netns/a");
+    expect_refusal("adopt world=b", "for what is not adopted");
+    expect_refusal("release b", "no node 'b' is adopted");
+    expect_refusal("nodes remove a", "until severctl release");
+    expect_refusal("clock a +1s", "started under it");
+    start_engine();
+    tell_state(id_of(1), getpid());
+    expect_refusal("adopt n=shop", "--pid host");
+    ip(B, "link set lo down");
+    expect_refusal("adopt b", "ip link set lo up");
+    ip(B, "link set lo up");
+    expect_whole(A, B, 1);
+    must("severctl adopt a b");
+    cut(A, B);
+    expect_cut(A, B, 1);
+    must("severctl release");
+    assert_int_equal(json_array_size(get("/v1/nodes", "nodes")), 0);
+    expect_whole(A, B, 1);
+}
+
+static int count_sockets_and_namespaces(void)
+{
+    must(words("ls -l /proc/%d/fd 2>&1 | grep -cE 'socket:|net:|/netns/|bpf|pidfd|> /$'",
+               severd.pid));
+    return (int)strtol(text_get(&said), NULL, 10);
+}
+
+static void a_node_lasts_as_long_as_its_name(void **state)
+{
+    (void)state;
+    add_place(C, 1);
+    idle_at(C, "");
+    start_engine();
+    start_container(id_of(1));
+    start_severd(NULL);
+    assert_null(node_of(A));
+    int held = count_sockets_and_namespaces();
+    expect_script(words("severctl adopt a=shop b c=%d", idlers[C].pid), 0, "shop");
+    cut(B, A);
+    cut(B, C);
+    expect_cut(B, C, 1);
+    child_kill(&idlers[C]);
+    await(!node_of(C));
+    expect_whole(B, C, 1);
+
+    tell_state(id_of(1), 0);
+    child_kill(&idlers[A]);
+    await(has_text(node_of(A), "state", "stopped"));
+    ip(A, "link delete eth1");
+    delete_place(A);
+    add_place(A, 1);
+    start_container(id_of(2));
+    await(is_adopted(A, 2) && has_text(node_of(A), "id", words("%064d", id_of(2))));
+    expect_cut(B, A, 1);
+    expect_whole(A, B, 1);
+
+    unlink("/run/containers/shop/json");
+    child_kill(&idlers[A]);
+    for (enum place place = A; place <= C; place++)
+        delete_place(place);
+    await(poll(NULL, 0, 20) == 0 && json_array_size(get("/v1/nodes", "nodes")) == 0);
+    assert_int_equal(json_array_size(get("/v1/partitions", "partitions")), 0);
+    await(count_sockets_and_namespaces() <= held);
+    await((ip(HOST, "link show type veth"), said.length == 0));
+}
+
+/* --- rights --- */
+
+enum { MEMBER = 65531, STRANGER = 65532, ENGINE_GROUP = 65530 };
+
+static const char *const on_loopback[] = {"--listen", "127.0.0.1:8474", NULL};
+
+static void ask_as(int user, const char *command, int code, const char *part)
+{
+    visit(HOST);
+    expect_script(
+        words(
+            "setpriv --reuid=%d --regid=%d --clear-groups severctl --url http://127.0.0.1:8474 %s",
+            user, user, command),
+        code, part);
+    visit(HOME);
+}
+
+static void who_may_open_roots_engine_may_adopt(void **state)
+{
+    (void)state;
+    static const char *const guarded[] = {"adopt a",          "cut a world",
+                                          "delay '*->*' 1ms", "capture --duration 1ms",
+                                          "lab connections",  "release"};
+    if (!network.root)
+        skip_because("only root can be two users");
+    must(words("cd /run; cp /etc/passwd /etc/group .; echo engine:x:%d:member >>group\n"
+               "printf '%%s:x:%%d:65534::/:\\n' member %d stranger %d >>passwd\n"
+               "mount --bind passwd /etc/passwd; mount --bind group /etc/group",
+               ENGINE_GROUP, MEMBER, STRANGER));
+    start_engine();
+    start_severd(on_loopback);
+    assert_int_equal(chmod(MOCK_ENGINE, 0660), 0);
+    assert_int_equal(chown(MOCK_ENGINE, MEMBER, ENGINE_GROUP), 0);
+    ask_as(MEMBER, "adopt a", 1, "SEVER_TOKEN"); /* an engine of his own gives him nothing */
+    assert_int_equal(chown(MOCK_ENGINE, 0, ENGINE_GROUP), 0);
+    ask_as(MEMBER, "lab up n1", 1, "SEVER_TOKEN");
+    for (size_t i = 0; i < sizeof(guarded) / sizeof(guarded[0]); i++) {
+        json_int_t version = json_integer_value(get("/v1/status", "ruleset_version"));
+        ask_as(STRANGER, guarded[i], 1, "SEVER_TOKEN");
+        assert_int_equal(json_integer_value(get("/v1/status", "ruleset_version")), version);
+        ask_as(MEMBER, guarded[i], 0, "");
+    }
+}
+
+static void and_who_has_the_token(void **state)
+{
+    (void)state;
+    if (!network.root)
+        skip_because("only root can be two users");
+    setenv("SEVER_TOKEN", "s3cret", 1);
+    start_severd(on_loopback);
+    ask_as(STRANGER, "adopt a", 0, "10.1.0.2");
+    ask_as(STRANGER, "cut a peers", 0, "");
+    unsetenv("SEVER_TOKEN");
+    ask_as(STRANGER, "release", 1, "token");
+    stop_severd();
+    expect_whole(A, B, 1);
+}
+
+/* --- podman, with all its files in the test's /run; containers have this machine's /usr --- */
+
+enum { PUBLISHED = 5353 };
+static bool has_podman;
+
+static void configure_podman(void)
+{
+    must("mount -t tmpfs tmpfs /dev/shm; mkdir -p /run/lock /run/image/usr /run/image/etc\n"
+         "ln -s usr/bin usr/lib usr/lib64 /run/image");
+    write_file("/run/storage.conf",
+               "[storage]\ndriver='vfs'\ngraphroot='/run/graph'\nrunroot='/run/state'\n");
+    write_file("/run/containers.conf",
+               words("[containers]\ndefault_ulimits=['nofile=1024:1024','nproc=1024:1024']\n"
+                     "log_driver='k8s-file'\n"
+                     "[network]\nnetwork_backend='netavark'\nnetwork_config_dir='/run/networks'\n"
+                     "[engine]\ncgroup_manager='cgroupfs'\nevents_logger='none'\n%s",
+                     try_script("command -v runc") ? "" : "runtime='runc'\n"));
+    setenv("CONTAINERS_STORAGE_CONF", "/run/storage.conf", 1);
+    setenv("CONTAINERS_CONF", "/run/containers.conf", 1);
+    unsetenv("CONTAINER_HOST");
+    has_podman = true;
+}
+
+static int podman(const char *command)
+{
+    visit(HOST);
+    int code = try_script(words("podman %s", command));
+    visit(HOME);
+    if (code)
+        print_message("podman %s: %s", command, text_get(&said));
+    return code;
+}
+
+static int run_container(enum place place, const char *options)
+{
+    return podman(
+        words("run -d --name %s --network shop --ip %s --mac-address 02:00:00:00:01:%02u %s "
+              "-v /usr:/usr:ro --rootfs /run/image sleep 300",
+              names[place], address_of(place, 1, 4), place, options));
+}
+
+static pid_t pid_of(enum place place)
+{
+    return (pid_t)json_integer_value(json_object_get(node_of(place), "pid"));
+}
+
+static int end_podman(void **state)
+{
+    int code = has_podman ? podman("rm -af -t 0") : 0;
+    setenv("CONTAINER_HOST", "none", 1);
+    return end_all(state) || code;
+}
+
+static void containers_of_podman_are_adopted_cut_and_whole_again(void **state)
+{
+    (void)state;
+    static const char a[] = "10.1.0.2", b[] = "10.1.0.3", look_up[] = "exec a getent ahostsv4 b";
+    if (sanitized)
+        skip_because("podman's time is spent only in a build without sanitizers");
+    if (!network.root || try_script("command -v podman"))
+        skip_because("it needs root and podman");
+    make_place(HOST);
+    configure_podman();
+    if (podman("network create --subnet 10.1.0.0/24 shop") || run_container(A, "") ||
+        run_container(B, words("-p %d:%d/udp", PUBLISHED, PUBLISHED)) || podman(look_up))
+        skip_because("podman can't run containers that find each other here");
+    start_severd(NULL);
+    expect_script("severctl adopt a b", 0, "eth0 10.1.0.3");
+    pid_t first = pid_of(B);
+    name_place(A, pid_of(A));
+    name_place(B, first);
+    expect_copies_at(A, B, b, 1);
+
+    must("severctl cut a b");
+    expect_cut_at(A, B, b);
+    assert_int_equal(podman(look_up), 0);
+    assert_non_null(strstr(text_get(&said), b));
+    assert_int_equal(count_copies(open_pair_on(HOST, B, "10.1.0.1", SOCK_DGRAM, PUBLISHED)), 1);
+
+    delete_place(B);
+    assert_int_equal(podman("stop -t 0 b") || podman("start b"), 0);
+    await(pid_of(B) != first && is_adopted(B, 1));
+    name_place(B, pid_of(B));
+    expect_cut_at(A, B, b);
+    expect_cut_at(B, A, a);
+
+    kill_severd();
+    expect_copies_at(A, B, b, 1);
+    expect_copies_at(B, A, a, 1);
+
+    delete_place(A);
+    delete_place(B);
+    start_severd(NULL);
+    must("severctl adopt b");
+    assert_int_equal(podman("rm -af -t 0"), 0);
+    await(poll(NULL, 0, 20) == 0 && !node_of(B));
+}
+
+int main(int argc, char **argv)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(all_is_adopted_or_nothing),
+        TEST(a_node_lasts_as_long_as_its_name),
+        TEST(who_may_open_roots_engine_may_adopt),
+        TEST(and_who_has_the_token),
+        cmocka_unit_test_teardown(containers_of_podman_are_adopted_cut_and_whole_again, end_podman),
+    };
+    (void)argc;
+    network_begin(argv[0]);
+    return cmocka_run_group_tests_name("adopt/targets", tests, NULL, NULL);
+}
