@@ -5,6 +5,7 @@
 #include "tests/integration/adopt_fixture.h"
 
 #include <net/if.h>
+#include <sys/personality.h>
 
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
@@ -440,5 +441,11 @@ int main(int argc, char **argv)
         print_message("skipped: eBPF needs root and Linux 6.6\n");
     if (!sanitized) /* the next run takes the same paths */
         failed += run("nftables", false);
-    return failed + run("nftables", true);
+    failed += run("nftables", true);
+    /* Told of an old kernel, severd flags frames, which new ones allow only to root. */
+    if (!sanitized && network.root && personality(UNAME26) >= 0) {
+        print_message("as before Linux 5.19: ");
+        failed += run("nftables", false);
+    }
+    return failed;
 }
