@@ -241,7 +241,7 @@ static void each_process_is_told_with_its_means(void **state)
         "pie vDSO tracer\nstatic vDSO tracer\n3600000\n1\n");
 }
 
-/* Leases run on the monotonic clock: one of a minute outlives a jump of two hours. */
+/* A lease of a minute outlives a jump of two hours forwards. */
 static void etcd_has_the_clock_of_its_node(void **state)
 {
     child_needs("etcd");

@@ -92,7 +92,8 @@ void child_write(struct child *child, const char *text)
  * now and then may be slow. */
 static size_t read_some(struct child *child, char *buffer, size_t size, const char *so_far)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    unsigned patience_s = getenv("SEVER_EMULATED") ? 10 * PATIENCE_S : PATIENCE_S;
+    uint64_t deadline_ns = monotonic_now_ns() + patience_s * NS_PER_S;
     for (;;) {
         uint64_t now_ns = monotonic_now_ns();
         struct pollfd poll_fd = {.fd = child->output, .events = POLLIN};
@@ -102,7 +103,7 @@ static size_t read_some(struct child *child, char *buffer, size_t size, const ch
             continue;
         if (ready == 0) {
             fprintf(stderr, "%s\n", so_far); /* fail_msg would cut it */
-            fail_msg("the child was silent for %d s; what it had said is above", PATIENCE_S);
+            fail_msg("the child was silent for %u s; what it had said is above", patience_s);
         }
         ssize_t got = read(child->output, buffer, size);
         if (got < 0 && errno == EINTR)

@@ -68,6 +68,7 @@ chmod +x "$first/init"
 # What it says goes to the second serial line; the kernel has the first, which also hears the end.
 cat >"$first/job" <<JOB
 export PATH=$(printf %q "$PATH") HOME=/root TMPDIR=/tmp
+export SEVER_EMULATED=1 # tests wait longer for the programs that they start
 export SEVER_BIN_DIR=$(printf %q "${SEVER_BIN_DIR-}") SEVER_SOURCE_DIR=$(printf %q "${SEVER_SOURCE_DIR-}")
 mkdir -p /dev/pts /dev/shm /lib/modules
 ln -s /proc/self/fd /dev/fd
