@@ -7,11 +7,13 @@
 #include <linux/if_packet.h>
 
 #include "proxy/adopt/space.h"
+#include "proxy/io/socket.h"
 
-/* More than TCP has on its way by default (tcp_wmem, 4 MiB). A container's sender meets no queue
- * but this one, and fills it until it loses: with a lab's 2 MiB, thousands of segments a second. */
+/* A container's sender meets no queue but that of a port, and puts its whole window there: up to
+ * 4 MiB for each stream (tcp_wmem). What overflows is sent again. Rings take their memory at once,
+ * so they hold two windows; a socket's queue, where it may be that long, holds sixteen. */
 #define RING_BYTES (UINT64_C(12) << 20)
-enum { SEND_BYTES = 4 << 20 };
+enum { QUEUE_BYTES = 64 << 20, SEND_BYTES = 4 << 20 };
 
 static int set_number(int fd, int level, int name, uint32_t value)
 {
@@ -83,6 +85,7 @@ static int add_port(struct cable *cable, enum packet_direction direction)
         space_close_fd(&fds[1]);
         return result;
     }
+    socket_set_receive_bytes(fds[PACKET_RING_LARGE], QUEUE_BYTES / 2); /* the kernel doubles it */
     packet_port_send_by(cable->ports[direction], cable->senders[direction], cable->gate->flagged);
     return 0;
 }
