@@ -70,6 +70,8 @@ finish() { # PROGRAM INDEX
         return
     fi
     [ "$status" = 124 ] && echo "timed out after $limit s" >>"$logs/$2.log"
+    # An assertion that fails jumps out of its test and frees nothing: those leaks would hide it.
+    [ "$failed" = 0 ] || sed -i '/^==[0-9]*==ERROR: LeakSanitizer/,/^SUMMARY: /{/^SUMMARY: /!d}' "$logs/$2.log"
     [ "$failed" -gt 0 ] || failed=1
     total_failed=$((total_failed + failed))
     printf '  FAIL  %s (exit %s); its output:\n' "${1#build/}" "$status"

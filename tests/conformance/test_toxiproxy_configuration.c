@@ -2,6 +2,8 @@
  * GET /proxies showed of others. */
 #include "tests/conformance/server.h"
 
+#include <netinet/tcp.h>
+
 static char path[64];
 static struct server server;
 static struct answer answer;
@@ -127,7 +129,24 @@ static void expect_toxic(const char *method, const char *where, const char *body
         fail_msg("%s %s: %s", method, body, text_get(&answer.text));
 }
 
-/* Segments are lost, and TCP sends them again: what arrives is what was sent. */
+/* Waits until what the client has sent is there, or was sent again. */
+static bool is_sent_again(int client, int served)
+{
+    struct pollfd arrival = {.fd = served, .events = POLLIN};
+    for (int waited_ms = 0; waited_ms < SERVER_PATIENCE_S * 1000; waited_ms++) {
+        bool there = poll(&arrival, 1, 1) == 1;
+        struct tcp_info info = {0};
+        socklen_t length = sizeof(info);
+        assert_int_equal(getsockopt(client, IPPROTO_TCP, TCP_INFO, &info, &length), 0);
+        if (there || info.tcpi_total_retrans > 0)
+            return info.tcpi_total_retrans > 0;
+    }
+    fail_msg("it has neither come nor been sent again");
+    return false;
+}
+
+/* Segments are lost, and TCP sends them again: what arrives is what was sent. The toxic goes with
+ * the first loss, for TCP's waits double for as long as chance likes. */
 static void packet_loss(void **state)
 {
     (void)state;
@@ -140,7 +159,7 @@ static void packet_loss(void **state)
         close(upstream);
         skip(); /* the next test has what is said then */
     }
-    int proxy = server_add_proxy(&server, "p", port);
+    int client = connect_to(server_add_proxy(&server, "p", port)), served = accept_from(upstream);
     expect_toxic(
         "POST", "/proxies/p/toxics",
         "{\"type\":\"packet_loss\",\"stream\":\"upstream\",\"attributes\":{\"loss_rate\":0.1}}",
@@ -148,18 +167,20 @@ static void packet_loss(void **state)
     expect_toxic("PATCH", "/proxies/p/toxics/packet_loss_upstream",
                  "{\"attributes\":{\"loss_rate\":0.25,\"correlation\":7}}",
                  "{\"loss_rate\":0.25,\"correlation\":1}");
-    int client = connect_to(proxy), served = accept_from(upstream);
-    assert_compare(client, >=, 0);
-    for (int i = 0; i < 40; i++) { /* one segment each, since each is answered */
-        char sent[16];
-        int length = snprintf(sent, sizeof(sent), "request %d", i);
-        send_text(client, sent, (size_t)length);
-        expect_bytes(served, sent, (size_t)length);
-        send_text(served, "ok", 2);
-        expect_bytes(client, "ok", 2);
+    char sent[16];
+    size_t length;
+    for (int i = 0;; i++) {
+        assert_compare(i, <, 200); /* all get through once in 10^25 runs */
+        length = (size_t)snprintf(sent, sizeof(sent), "request %d", i);
+        send_text(client, sent, length);
+        if (is_sent_again(client, served))
+            break;
+        expect_bytes(served, sent, length);
     }
     server_ask(&server, "GET", "/v1/faults", "", NULL, &answer);
     assert_non_null(strstr(answer.body, "\"type\":\"loss\""));
+    server_ask(&server, "DELETE", "/proxies/p/toxics/packet_loss_upstream", "", NULL, &answer);
+    expect_bytes(served, sent, length);
     close(client);
     close(served);
     close(upstream);

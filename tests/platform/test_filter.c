@@ -459,7 +459,7 @@ static void loss_makes_retransmits_and_keeps_the_stream(void **state)
 {
     (void)state;
     static const struct loss_case cases[] = {
-        {100000000, FILTER_SEGMENT_DEFAULT, 256 << 10},
+        {50000000, FILTER_SEGMENT_DEFAULT, 512 << 10}, /* more would outlast WAIT_MS now and then */
         {10000000, FILTER_SEGMENT_DEFAULT, 4 << 20},
         {10000000, 0, 3 << 20},
     };

@@ -241,6 +241,16 @@ static void send_through(struct rig *rig, int from, int to, uint64_t total)
     }
 }
 
+/* One segment is on its way at a time. */
+static void send_when_all_have_come(int from, int to, uint64_t *sent)
+{
+    unsigned char byte = rig_byte(9, *sent);
+    if (!rig_has_bytes(to, *sent))
+        return;
+    assert_int_equal(send(from, &byte, 1, 0), 1);
+    ++*sent;
+}
+
 static void losses_are_retransmitted_and_nothing_is_lost(void **state)
 {
     (void)state;
@@ -253,23 +263,22 @@ static void losses_are_retransmitted_and_nothing_is_lost(void **state)
         setsockopt(from, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
         set_loss(&rig, 200000000, way == 0);
         assert_int_equal(info_of(from).tcpi_total_retrans, 0);
-        uint64_t sent = 0;
-        while (info_of(from).tcpi_total_retrans < 3) { /* one lost segment at a time */
-            unsigned char byte = rig_byte(9, sent++);
-            assert_int_equal(send(from, &byte, 1, 0), 1);
-            await(&rig, rig_has_bytes(to, sent));
-        }
         const char *link[2] = {way == 0 ? "a" : "b", way == 0 ? "b" : "a"};
-        await(&rig, dropped(&rig, link[0], link[1], FAULT_CAUSE_LOSS) >= 3);
+        uint64_t sent = 0;
+        /* Not until the last byte has come: its waits double for as long as chance likes. */
+        await(&rig, (send_when_all_have_come(from, to, &sent),
+                     dropped(&rig, link[0], link[1], FAULT_CAUSE_LOSS) >= 3));
         uint16_t slot = fault_plan_fault_slot(rig.plan, "loss", NULL);
         assert_compare(fault_counter_get(&rig.counters->touched[slot]), >=, 3);
         assert_int_equal(dropped(&rig, link[1], link[0], FAULT_CAUSE_LOSS), 0);
+        rig_remove_fault(&rig, "loss");
+        await(&rig, rig_has_bytes(to, sent));
+        assert_compare(info_of(from).tcpi_total_retrans, >, 0);
         for (uint64_t i = 0; i < sent; i++) {
             unsigned char byte;
             assert_int_equal(recv(to, &byte, 1, 0), 1);
             assert_int_equal(byte, rig_byte(9, i));
         }
-        rig_remove_fault(&rig, "loss");
         /* not by retransmissions: on a busy machine TCP probes for a late acknowledgment, too */
         uint64_t before = dropped(&rig, link[0], link[1], FAULT_CAUSE_LOSS);
         send_through(&rig, from, to, 200000);
@@ -278,28 +287,27 @@ static void losses_are_retransmitted_and_nothing_is_lost(void **state)
     }
 }
 
-/* Half of all SYNs: of 12 clients that none sends twice is as likely as 1 in 4096. */
+/* The kernel's draws have no seed, so clients come until one of them loses its SYN. */
 static void syns_are_lost_too(void **state)
 {
     (void)state;
-    enum { CLIENTS = 12 };
+    enum { CLIENTS_MAX = 16 }; /* all get through once in 10^16 runs */
     struct rig rig;
-    int clients[CLIENTS], servers[CLIENTS];
+    int clients[CLIENTS_MAX], count = 0;
     open_filtered(&rig);
-    set_loss(&rig, 500000000, true);
-    uint64_t again = 0;
-    for (int i = 0; i < CLIENTS; i++) {
-        clients[i] = rig_connect(&rig);
+    set_loss(&rig, 900000000, true);
+    do {
+        assert_compare(count, <, CLIENTS_MAX);
+        clients[count++] = rig_connect(&rig);
         rig_turn(&rig);
-        again += !is_connected(clients[i]);
-    }
-    assert_compare(again, >, 0);
+    } while (is_connected(clients[count - 1]));
+    await(&rig, info_of(clients[count - 1]).tcpi_total_retrans > 0);
     rig_remove_fault(&rig, "loss");
-    for (int i = 0; i < CLIENTS; i++) {
-        await(&rig, rig_try_accept(&rig, &servers[i]));
-        close(servers[i]);
+    for (int i = 0, server; i < count; i++) {
+        await(&rig, rig_try_accept(&rig, &server));
+        close(server);
     }
-    for (int i = 0; i < CLIENTS; i++)
+    for (int i = 0; i < count; i++)
         close(clients[i]);
     rig_close(&rig);
 }
