@@ -264,14 +264,32 @@ static bool read_member(const struct arguments *arguments, struct wire_lab_membe
     return true;
 }
 
+/* Root's first port brings the host in unasked: whoever asks for it later has what was wanted.
+ * node: a new reference; left as it is where the host is none. */
+static int find_host(struct session *session, json_t **node)
+{
+    json_t *lab = NULL, *each;
+    size_t index;
+    int code = session_request(session, "GET", "/v1/lab", NULL, &lab);
+    json_array_foreach(json_object_get(lab, "nodes"), index, each)
+    {
+        if (format_true(each, "host") && format_true(each, "running"))
+            *node = json_incref(each);
+    }
+    json_decref(lab);
+    return code;
+}
+
 static int lab_add(struct session *session, const struct arguments *arguments)
 {
     struct wire_lab_member member = {0};
     json_t *node = NULL;
     if (!read_member(arguments, &member))
         return session_usage(session, "write: severctl lab add NODE [--client], or lab add --host");
+    int code = member.host ? find_host(session, &node) : SESSION_DONE;
     json_t *body = wire_encode_lab_member(&member);
-    int code = session_request(session, "POST", "/v1/lab/nodes", body, &node);
+    if (!code && !node)
+        code = session_request(session, "POST", "/v1/lab/nodes", body, &node);
     json_decref(body);
     if (code)
         return code;

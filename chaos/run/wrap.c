@@ -104,12 +104,14 @@ static void print_nodes(const struct wrap *wrap, const struct wire_lab *made)
         print_ports(made, node->name);
         printf("\n");
     }
-    printf("\nlogs: %s/NODE/log\n%s", wrap->directory,
-           made->port_count
-               ? "on the right, where this host publishes ports (as from gateway); the "
-                 "addresses on\nthe left are for the nodes: from here they may lead "
-                 "to another lab, or anywhere\n"
-               : "");
+    printf("\nlogs: %s/NODE/log\n", wrap->directory);
+    const struct wire_lab_node *gateway = wire_lab_find_node(made, WIRE_LAB_GATEWAY);
+    if (made->port_count && gateway)
+        printf("on the right, where this host publishes ports (as from gateway); the addresses on\n"
+               "the left %s\n",
+               gateway->host ? "can be reached from here too, for this host is gateway"
+                             : "are for the nodes: from here they may lead to another lab, or "
+                               "anywhere");
 }
 
 static void print_hints(const struct wrap *wrap)

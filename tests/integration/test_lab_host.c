@@ -270,6 +270,9 @@ static void the_host_is_a_node_for_root_alone(void **state)
     struct service service = open_service("127.0.0.1:0");
     expect(fixture, 0, "", "lab exec gateway --host-port %d -- true", service.port);
     close(service.listener);
+    must(fixture, "lab remove gateway");
+    must(fixture, "lab port n1 2379"); /* brings it in unasked */
+    expect(fixture, 0, "node gateway is in the lab, a client at 10.77.0.", "lab add --host");
 }
 
 static void of_two_labs_at_once_one_has_the_host_and_the_other_advice(void **state)
