@@ -414,6 +414,50 @@ static void a_program_of_another_libc_waits(void **state)
     expect_compiled_wait(*state, "musl-gcc", "musl-tools", "c", conditions_source, 1000);
 }
 
+/* Its dlsym answers as that of glibc before 2.36 does. The oldest timer_settime would set the first
+ * timer, and the oldest pthread_cond_timedwait knows no monotonic clock. */
+static const char oldest_source[] =
+    "#define _GNU_SOURCE\n"
+    "#include <dlfcn.h>\n"
+    "#include <pthread.h>\n"
+    "#include <stdio.h>\n"
+    "#include <time.h>\n"
+    "void *dlsym(void *from, const char *name) {\n"
+    "    return dlvsym(dlopen(\"libc.so.6\", RTLD_NOW), name, \"GLIBC_2.2.5\");\n"
+    "}\n"
+    "int main(void) {\n"
+    "    timer_t first, second;\n"
+    "    struct itimerspec left = {.it_value.tv_sec = 1000};\n"
+    "    pthread_condattr_t attributes;\n"
+    "    pthread_cond_t condition;\n"
+    "    pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;\n"
+    "    struct timespec until, end;\n"
+    "    timer_create(CLOCK_REALTIME, NULL, &first);\n"
+    "    timer_create(CLOCK_REALTIME, NULL, &second);\n"
+    "    timer_settime(second, 0, &left, NULL);\n"
+    "    if (timer_gettime(second, &left) || !left.it_value.tv_sec)\n"
+    "        return puts(\"the timer is not set\"), 1;\n"
+    "    pthread_condattr_init(&attributes);\n"
+    "    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);\n"
+    "    pthread_cond_init(&condition, &attributes);\n"
+    "    pthread_mutex_lock(&mutex);\n"
+    "    clock_gettime(CLOCK_MONOTONIC, &until);\n"
+    "    long long due = until.tv_sec * 1000000000LL + until.tv_nsec + 10000000;\n"
+    "    until = (struct timespec){due / 1000000000, due % 1000000000};\n"
+    "    while (pthread_cond_timedwait(&condition, &mutex, &until) == 0)\n"
+    "        ;\n"
+    "    clock_gettime(CLOCK_MONOTONIC, &end);\n"
+    "    printf(\"%lld\\n\", (end.tv_sec * 1000000000LL + end.tv_nsec - due) / 1000000 + 10);\n"
+    "}\n";
+
+static void an_older_glibc_is_asked_for_the_current_functions(void **state)
+{
+#ifndef __x86_64__
+    skip();
+#endif
+    expect_compiled_wait(*state, "gcc", "gcc", "c", oldest_source, 10);
+}
+
 /* A handler of 200 ms, and a deadline of 30 s that is not waited for. */
 static const char grpc_program[] =
     "import os, sys, time\n"
@@ -567,6 +611,8 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(a_future_of_cpp_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_call_of_grpc_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_program_of_another_libc_waits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_older_glibc_is_asked_for_the_current_functions, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(every_wait_of_libc_is_converted_or_named, set_up,
                                         tear_down),
     };

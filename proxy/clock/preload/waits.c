@@ -9,15 +9,35 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stddef.h>
+#include <string.h>
 #include <sys/timerfd.h>
 #include <threads.h>
+
+#if defined(__x86_64__)
+extern __typeof__(dlvsym) find_version __asm__("dlvsym") __attribute__((weak)); /* not in musl */
+
+/* Before glibc 2.36, dlsym(RTLD_NEXT) finds the oldest version of a function. Those of these two
+ * take another kind of object than programs have: a waiter would never be woken. What another
+ * library has put in front of libc's is kept. */
+static void *current_version(const char *name, void *found)
+{
+    const char *version = strcmp(name, "pthread_cond_timedwait") == 0 ? "GLIBC_2.3.2"
+                          : strcmp(name, "timer_settime") == 0        ? "GLIBC_2.3.3"
+                                                                      : NULL;
+    return version && find_version && found == find_version(RTLD_NEXT, name, "GLIBC_2.2.5")
+               ? find_version(RTLD_NEXT, name, version)
+               : found;
+}
+#else /* aarch64 is younger than those versions */
+#define current_version(name, found) (found)
+#endif
 
 /* The address of the next definition of `name` after this library's, kept in *slot. */
 static uintptr_t find_next(_Atomic uintptr_t *slot, const char *name)
 {
     uintptr_t address = atomic_load_explicit(slot, memory_order_acquire);
     if (!address) {
-        address = (uintptr_t)dlsym(RTLD_NEXT, name);
+        address = (uintptr_t)current_version(name, dlsym(RTLD_NEXT, name));
         atomic_store_explicit(slot, address, memory_order_release);
     }
     return address;
