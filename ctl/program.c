@@ -3,7 +3,7 @@
  * without PT_INTERP has no dynamic linker, so nothing looks at LD_PRELOAD; one that changes its
  * user or group, or gains capabilities, runs in the linker's secure mode, which drops LD_PRELOAD;
  * one for another machine can't have the library; and Go asks the kernel for the time, not libc,
- * however it is linked: the note with its build id tells. The two ELF classes share their first 20
+ * however it is linked: a note or a section of Go tells. The two ELF classes share their first 20
  * bytes, and the class of another machine is refused before more of it is read. */
 #include "ctl/program.h"
 

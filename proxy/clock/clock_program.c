@@ -17,7 +17,7 @@
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/preload/kernel.h"
 
-enum { NOTES_MAX = 4096, DYNAMIC_MAX = 128, MEASUREMENTS = 64 };
+enum { SEARCHED_MAX = 4096, DYNAMIC_MAX = 128, MEASUREMENTS = 64 };
 
 void clock_program_find_library(char *path, size_t size)
 {
@@ -54,13 +54,28 @@ int clock_program_check_page(const char *path, struct error *error)
     return whole ? 0 : error_set_at(error, -EINVAL, path, "is no clock page of this version");
 }
 
+static bool has_bytes(int fd, uint64_t place, uint64_t size, const char *wanted, size_t length)
+{
+    char bytes[SEARCHED_MAX];
+    ssize_t got =
+        pread(fd, bytes, size < sizeof(bytes) ? (size_t)size : sizeof(bytes), (off_t)place);
+    return got > 0 && memmem(bytes, (size_t)got, wanted, length);
+}
+
 static bool has_go_note(int fd, const ElfW(Phdr) * segment)
 {
     static const char note[] = "\4\0\0\0Go\0"; /* type 4, the build id, of "Go" */
-    char notes[NOTES_MAX];
-    size_t size = segment->p_filesz < sizeof(notes) ? (size_t)segment->p_filesz : sizeof(notes);
-    ssize_t got = pread(fd, notes, size, (off_t)segment->p_offset);
-    return got > 0 && memmem(notes, (size_t)got, note, sizeof(note));
+    return has_bytes(fd, segment->p_offset, segment->p_filesz, note, sizeof(note));
+}
+
+/* Reproducible builds leave the note out (-buildid=); strip leaves the names of sections. */
+static bool has_go_section(int fd, const ElfW(Ehdr) * header)
+{
+    static const char name[] = ".go.buildinfo";
+    ElfW(Shdr) names;
+    off_t place = (off_t)(header->e_shoff + header->e_shstrndx * sizeof(names));
+    return header->e_shoff && pread(fd, &names, sizeof(names), place) == sizeof(names) &&
+           has_bytes(fd, names.sh_offset, names.sh_size, name, sizeof(name));
 }
 
 /* Otherwise it is a library; and the library that runs without an interpreter is ld.so. */
@@ -84,7 +99,8 @@ struct clock_program clock_program_inspect(int fd)
         memcmp(header.e_ident, ELFMAG, SELFMAG) != 0 ||
         header.e_ident[EI_CLASS] != (sizeof(long) == 8 ? ELFCLASS64 : ELFCLASS32))
         return (struct clock_program){0};
-    struct clock_program program = {.is_static = true, .entry = header.e_entry};
+    struct clock_program program = {
+        .is_static = true, .is_go = has_go_section(fd, &header), .entry = header.e_entry};
     for (size_t i = 0; i < header.e_phnum; i++) {
         off_t place = (off_t)(header.e_phoff + i * sizeof(segment));
         if (pread(fd, &segment, sizeof(segment), place) != (ssize_t)sizeof(segment))

@@ -204,6 +204,22 @@ static void test_a_go_program_is_refused(void **state)
     text_free(&content);
 }
 
+static void test_go_is_known_without_its_build_id(void **state)
+{
+    static const char name[] = ".go.buildinfo";
+    struct fixture *fixture = *state;
+    struct text content = {0};
+    ElfW(Shdr) names;
+    read_itself(&content);
+    const ElfW(Ehdr) *header = header_of(&content);
+    memcpy(&names, content.data + header->e_shoff + header->e_shstrndx * sizeof(names),
+           sizeof(names));
+    memcpy(content.data + names.sh_offset + names.sh_size - sizeof(name), name, sizeof(name));
+    expect_refused(fixture, make_file(fixture, "go", content.data, content.length),
+                   "is a Go program");
+    text_free(&content);
+}
+
 static void test_set_id_programs_are_refused(void **state)
 {
     struct fixture *fixture = *state;
@@ -262,6 +278,7 @@ int main(void)
         TEST(the_search_path_is_walked_as_exec_does),
         TEST(another_machine_is_refused),
         TEST(a_go_program_is_refused),
+        TEST(go_is_known_without_its_build_id),
         TEST(set_id_programs_are_refused),
         TEST(broken_files),
     };
