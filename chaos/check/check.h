@@ -82,6 +82,7 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
     /* faulty for no other reason than that nodes which were started again do not answer yet */
     bool only_restarting;
     bool restarting[EXPERIMENT_NODES_MAX]; /* those nodes; they are not alive */
+    bool changing; /* an engine is stopping a node: what the next period has begins somewhen here */
 };
 /* What a node told about itself from this moment on. */
 struct check_role {

@@ -16,6 +16,20 @@ bool judge_reads(const struct judge *judge, const struct history_operation *oper
     return true;
 }
 
+uint64_t judge_doubt_ns(const struct judge *judge, size_t period)
+{
+    const struct check_period *before = period ? &judge->timeline->periods[period - 1] : NULL;
+    return before && before->changing ? before->end_ns - before->begin_ns : 0;
+}
+
+void judge_conclude_in_doubt(struct judge *judge, uint64_t doubt_ns)
+{
+    judge_conclude(judge, CHECK_UNKNOWN,
+                   "not decided: an engine took %.2f s to stop a node, and whether the %.3g s were "
+                   "kept depends on when it did",
+                   judge_seconds(doubt_ns), judge_seconds(judge->expectation->within_ns));
+}
+
 void judge_add_evidence(struct judge *judge, size_t operation)
 {
     struct check_result *result = judge->result;

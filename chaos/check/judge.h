@@ -23,6 +23,10 @@ static inline double judge_seconds(uint64_t ns)
 
 /* Whether the operation can change nothing: a transaction neither, when it only reads. */
 bool judge_reads(const struct judge *judge, const struct history_operation *operation);
+/* How long before its beginning what a period has may have been so. */
+uint64_t judge_doubt_ns(const struct judge *judge, size_t period);
+/* The verdict where a time was kept or not, depending on when in such a doubt it began. */
+void judge_conclude_in_doubt(struct judge *judge, uint64_t doubt_ns);
 void judge_add_evidence(struct judge *judge, size_t operation);
 /* For a failure that many operations show, each by itself: keeps up to six, spread evenly over all
  * that are offered. The first ones alone often have another cause than the rest. */

@@ -7,7 +7,8 @@
 struct episode {
     size_t node;
     uint64_t begin_ns, end_ns;
-    bool minority; /* else it is dead, or paused */
+    uint64_t doubt_ns; /* it may have begun so much later */
+    bool minority;     /* else it is dead, or paused */
 };
 
 static const struct check_role *role_at(const struct judge *judge, size_t node, uint64_t at_ns)
@@ -45,6 +46,11 @@ static bool next_episode(const struct judge *judge, size_t node, size_t *at,
         *episode = (struct episode){.node = node,
                                     .begin_ns = first->begin_ns,
                                     .minority = first->side[node] == CHECK_SIDE_MINORITY};
+        uint64_t doubt_ns = judge_doubt_ns(judge, *at);
+        if (leads_at(judge, node, first->begin_ns - doubt_ns)) {
+            episode->begin_ns -= doubt_ns;
+            episode->doubt_ns = doubt_ns;
+        }
         for (; *at < timeline->count && is_lost(&timeline->periods[*at], node); (*at)++)
             episode->end_ns = timeline->periods[*at].end_ns;
         if (leads_at(judge, node, episode->begin_ns))
@@ -92,6 +98,7 @@ struct slowest {
     size_t episodes;
     size_t node;
     uint64_t took_ns;   /* the longest */
+    uint64_t doubt_ns;  /* of an episode that it leaves undecided */
     bool failed, early; /* not within the time; the episode ended before that */
 };
 
@@ -103,7 +110,10 @@ static void look_at_episode(const struct judge *judge, const struct episode *epi
     uint64_t took_ns = (never ? episode->end_ns : at_ns) - episode->begin_ns;
     slowest->episodes++;
     slowest->early |= never && took_ns < within_ns;
-    slowest->failed |= took_ns > within_ns || (never && took_ns == within_ns);
+    uint64_t surely_ns = within_ns + episode->doubt_ns;
+    slowest->failed |= took_ns > surely_ns || (never && took_ns == surely_ns);
+    if (took_ns > within_ns || (never && took_ns == within_ns))
+        slowest->doubt_ns = episode->doubt_ns;
     if (took_ns >= slowest->took_ns) {
         slowest->took_ns = took_ns;
         slowest->node = episode->node;
@@ -141,6 +151,8 @@ static void judge_slowest(struct judge *judge, bool election)
                            ? "no other node led within %.3g s after %s was lost (%.2f s)"
                            : "not within %.3g s: %s went on leading without a majority (%.2f s)",
                        allowed, lost, took);
+    else if (slowest.doubt_ns)
+        judge_conclude_in_doubt(judge, slowest.doubt_ns);
     else if (slowest.early)
         judge_conclude(judge, CHECK_UNKNOWN,
                        "not tested: it was over %.2f s after %s was lost, before the %.3g s", took,

@@ -55,12 +55,15 @@ struct minority {
     size_t violations;   /* of these, the ones that succeeded before the heal */
     uint64_t stopped_ns; /* longest time from a split to the last success begun after it */
     const char *slowest; /* the node that did it */
+    uint64_t doubt_ns;   /* of a split that it leaves undecided */
 };
 
-/* One node's time without majority, from begin_ns to end_ns. */
-static void judge_episode(struct judge *judge, size_t node, uint64_t begin_ns, uint64_t end_ns,
+/* One node's time without majority, from period `first` to end_ns. */
+static void judge_episode(struct judge *judge, size_t node, size_t first, uint64_t end_ns,
                           struct minority *minority)
 {
+    uint64_t doubt_ns = judge_doubt_ns(judge, first);
+    uint64_t begin_ns = judge->timeline->periods[first].begin_ns - doubt_ns;
     uint64_t within_ns = judge->expectation->within_ns;
     const char *name = judge->timeline->nodes[node];
     minority->splits++;
@@ -70,7 +73,7 @@ static void judge_episode(struct judge *judge, size_t node, uint64_t begin_ns, u
             strcmp(operation->node, name) != 0)
             continue;
         uint64_t since_ns = operation->invoke_ns - begin_ns;
-        bool late = since_ns > within_ns;
+        bool late = since_ns > within_ns + doubt_ns;
         bool served = is_answered(operation) && operation->return_ns < end_ns;
         minority->tested += late;
         if (!served)
@@ -79,6 +82,8 @@ static void judge_episode(struct judge *judge, size_t node, uint64_t begin_ns, u
             minority->stopped_ns = since_ns;
             minority->slowest = name;
         }
+        if (since_ns > within_ns)
+            minority->doubt_ns = doubt_ns;
         if (late) {
             minority->violations++;
             judge_add_example(judge, i);
@@ -112,8 +117,7 @@ void judge_minority_stops(struct judge *judge)
         for (size_t i = 0; i < timeline->count;) {
             size_t end = end_of_episode(timeline, node, i);
             if (end > i)
-                judge_episode(judge, node, timeline->periods[i].begin_ns,
-                              timeline->periods[end - 1].end_ns, &minority);
+                judge_episode(judge, node, i, timeline->periods[end - 1].end_ns, &minority);
             i = end > i ? end : i + 1;
         }
     }
@@ -127,6 +131,8 @@ void judge_minority_stops(struct judge *judge)
             "majority; the last at %s, %.2f s after it",
             minority.violations, minority.violations == 1 ? "" : "s", allowed, minority.slowest,
             judge_seconds(minority.stopped_ns));
+    else if (minority.doubt_ns)
+        judge_conclude_in_doubt(judge, minority.doubt_ns);
     else if (minority.tested == 0)
         judge_conclude(
             judge, CHECK_UNKNOWN,

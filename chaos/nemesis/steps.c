@@ -349,11 +349,12 @@ static int shift_clock(struct nemesis *nemesis, size_t index, struct scene *scen
 /* ---- processes ------------------------------------------------------------------------------- */
 
 /* An engine takes its time, and nobody knows when in it the node stops. That time is none without
- * faults, and the node counts for its side yet. The next change of state counts faults anew. */
+ * faults, and the node counts for its side yet. It ends with the next change of state. */
 static void note_engine_at_work(struct nemesis *nemesis, uint64_t asked_ns)
 {
-    nemesis->state.faults++;
+    nemesis->state.changing = true;
     periods_change(&nemesis->periods, asked_ns, &nemesis->state);
+    nemesis->state.changing = false;
 }
 
 static int hit_process(struct nemesis *nemesis, size_t index, struct scene *scene,

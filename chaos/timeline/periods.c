@@ -29,7 +29,8 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
 {
     struct check_period period = {.begin_ns = at_ns, .end_ns = at_ns};
     period.partitioned = is_partitioned(state);
-    period.faulty = period.partitioned || state->faults > 0;
+    period.changing = state->changing;
+    period.faulty = period.partitioned || state->faults > 0 || state->changing;
     bool restarting = false, otherwise = period.faulty;
     for (size_t i = 0; i < state->count; i++) {
         period.alive[i] = state->alive[i];
@@ -46,6 +47,7 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
 static bool looks_the_same(const struct check_period *a, const struct check_period *b)
 {
     return a->faulty == b->faulty && a->only_restarting == b->only_restarting &&
+           a->changing == b->changing &&
            memcmp(a->restarting, b->restarting, sizeof(a->restarting)) == 0 &&
            a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
            memcmp(a->alive, b->alive, sizeof(a->alive)) == 0;

@@ -16,6 +16,7 @@ struct periods_state {
     bool shifted[EXPERIMENT_NODES_MAX];                    /* its clock is off */
     bool quit[EXPERIMENT_NODES_MAX];                       /* see periods_state_sides */
     unsigned faults;                                       /* delays, losses, rates in force */
+    bool changing;                                         /* as in struct check_period */
 };
 
 /* The sides of this state, per node. A node that ended by itself on a side without majority

@@ -82,6 +82,28 @@ static void expect(const struct experiment_expectation *expectation, const struc
         assert_compare(result.evidence[i], <, history->count);
 }
 
+/* An engine is asked at 0 s to kill the node that n1 needs, and says at 5 s that it has. */
+static void a_majority_is_lost_while_an_engine_works(void **state)
+{
+    (void)state;
+    struct check_period periods[3];
+    struct check_timeline timeline;
+    struct history history = {0};
+    struct experiment_expectation stops = {.kind = EXPECT_MINORITY_STOPS,
+                                           .within_ns = 2 * NS_PER_S};
+    split_timeline(periods, &timeline);
+    periods[0].changing = true;
+    at(&history, 1, HISTORY_OK, 1000, 1010);
+    at(&history, 1, HISTORY_FAIL, 8000, 8010);
+    expect(&stops, &history, &timeline, CHECK_PASS,
+           "minority stopped 1.00 s after the split (2 s allowed; 1 operations tried later)");
+    at(&history, 1, HISTORY_OK, 6000, 6010);
+    expect(&stops, &history, &timeline, CHECK_UNKNOWN,
+           "not decided: an engine took 5.00 s to stop a node, and whether the 2 s were kept "
+           "depends on when it did");
+    history_free(&history);
+}
+
 static void minority_stops(void **state)
 {
     (void)state;
@@ -436,6 +458,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(sides_of_a_matrix),
+        cmocka_unit_test(a_majority_is_lost_while_an_engine_works),
         cmocka_unit_test(minority_stops),
         cmocka_unit_test(minority_time_runs_on),
         cmocka_unit_test(minority_time_runs_on_while_away),

@@ -105,6 +105,28 @@ static void a_killed_leader_is_lost_too(void **state)
            "not tested: no leader was ever on a side without majority");
 }
 
+/* Its engine is asked at 5 s, and says at 12 s that it is dead. */
+static void a_leader_is_lost_while_an_engine_stops_it(void **state)
+{
+    (void)state;
+    struct check_period periods[3];
+    struct check_timeline timeline = split(periods);
+    struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = 3 * NS_PER_S};
+    struct check_role roles[2] = {tells(1, 1000, true, 2), tells(2, 7000, true, 3)};
+    memset(periods[1].side, CHECK_SIDE_NONE, sizeof(periods[1].side));
+    periods[1].partitioned = periods[2].alive[0] = false;
+    periods[1].changing = true;
+    expect(next, &timeline, roles, 2, CHECK_PASS,
+           "another node led 2.00 s after n1 was lost (3 s allowed)");
+    roles[1] = tells(2, 13000, true, 3);
+    expect(next, &timeline, roles, 2, CHECK_UNKNOWN,
+           "not decided: an engine took 7.00 s to stop a node, and whether the 3 s were kept "
+           "depends on when it did");
+    roles[1] = tells(2, 15001, true, 3);
+    expect(next, &timeline, roles, 2, CHECK_FAIL,
+           "no other node led within 3 s after n1 was lost (10.00 s)");
+}
+
 static void terms_rise(void **state)
 {
     (void)state;
@@ -150,6 +172,7 @@ int main(void)
         cmocka_unit_test(a_leader_without_majority_steps_down),
         cmocka_unit_test(the_majority_gets_a_new_one),
         cmocka_unit_test(a_killed_leader_is_lost_too),
+        cmocka_unit_test(a_leader_is_lost_while_an_engine_stops_it),
         cmocka_unit_test(terms_rise),
         cmocka_unit_test(without_faults_nothing_is_tested),
     };
