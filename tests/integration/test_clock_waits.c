@@ -267,7 +267,8 @@ static void *run_wait(void *context)
     const struct wait *wait = &waits[outcome - outcomes];
     int64_t begin_ns = read_ns(CLOCK_MONOTONIC);
     int64_t at_ns = read_ns(wait->clock) + WAIT_MS * INT64_C(1000000);
-    const struct timespec until = {.tv_sec = at_ns / SECOND, .tv_nsec = at_ns % SECOND};
+    int64_t part_ns = (at_ns % SECOND + SECOND) % SECOND; /* also before 1970 */
+    const struct timespec until = {.tv_sec = (at_ns - part_ns) / SECOND, .tv_nsec = part_ns};
     outcome->right = wait->run(wait->clock, &until);
     outcome->took_ns = read_ns(CLOCK_MONOTONIC) - begin_ns;
     return NULL;
@@ -326,6 +327,17 @@ static void waits_last_as_long_as_asked(void **state)
     /* Half as fast, so 100 ms of its clock are 200 ms of ours. */
     set_clock(fixture->page, HOUR, -500000000, wall_now_ns());
     check_waits(fixture, -500000000);
+}
+
+/* As after a flat battery: near the monotonic clock, and behind it. */
+static void waits_are_right_around_1970(void **state)
+{
+    struct fixture *fixture = *state;
+    const int64_t readings[] = {read_ns(CLOCK_MONOTONIC) + 60 * SECOND, -HOUR};
+    for (size_t i = 0; i < sizeof(readings) / sizeof(readings[0]); i++) {
+        set_clock(fixture->page, readings[i] - wall_now_ns(), 0, wall_now_ns());
+        check_waits(fixture, 0);
+    }
 }
 
 /* ---- Other programs ---- */
@@ -608,6 +620,7 @@ int main(int argc, char **argv)
         return 1;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(waits_last_as_long_as_asked, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(waits_are_right_around_1970, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_future_of_cpp_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_call_of_grpc_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_program_of_another_libc_waits, set_up, tear_down),

@@ -26,7 +26,7 @@ const struct timespec *deadline_convert(clockid_t clock, const struct timespec *
                                         struct timespec *converted)
 {
     if (!preload_is_wall_clock(clock) || !deadline || deadline->tv_nsec < 0 ||
-        deadline->tv_nsec >= CLOCK_NS_PER_S || deadline->tv_sec < 0)
+        deadline->tv_nsec >= CLOCK_NS_PER_S)
         return deadline;
     struct clock_shift shift = clock_page_read(preload_page());
     struct timespec now, wall;
@@ -35,6 +35,9 @@ const struct timespec *deadline_convert(clockid_t clock, const struct timespec *
         return deadline;
     int64_t remaining_ns;
     int64_t ahead_ns = clock_shift_at(&shift, saturated_ns(&wall));
+    /* A time before 1970 is malformed, unless the clock itself is there. */
+    if (deadline->tv_sec < 0 && clock_add(saturated_ns(&wall), ahead_ns) >= 0)
+        return deadline;
     if (__builtin_sub_overflow(saturated_ns(deadline), saturated_ns(&now), &remaining_ns) ||
         __builtin_sub_overflow(remaining_ns, ahead_ns, &remaining_ns))
         return deadline;
@@ -48,21 +51,23 @@ const struct timespec *deadline_convert(clockid_t clock, const struct timespec *
 }
 
 /* Condition variables and timers have a clock that only libc and the kernel know. The deadline
- * tells: the wall's counts from 1970, all others from the machine's start or later. */
+ * tells: it is of the clock whose reading is nearer. A wall clock that was set back to 1970 may be
+ * behind the monotonic one. */
 clockid_t deadline_guess_clock(const struct timespec *deadline)
 {
-    struct timespec now;
-    return preload_shifted_time(CLOCK_REALTIME, &now) == 0 && deadline &&
-                   deadline->tv_sec > now.tv_sec / 2
-               ? CLOCK_REALTIME
-               : CLOCK_MONOTONIC;
+    struct timespec wall, other;
+    if (!deadline || preload_shifted_time(CLOCK_REALTIME, &wall) ||
+        preload_real_time(CLOCK_MONOTONIC, &other))
+        return CLOCK_MONOTONIC;
+    bool is_late = deadline->tv_sec > (wall.tv_sec + other.tv_sec) / 2;
+    return is_late == (wall.tv_sec > other.tv_sec) ? CLOCK_REALTIME : CLOCK_MONOTONIC;
 }
 
 const struct itimerspec *deadline_convert_timer(int flags, const struct itimerspec *time,
                                                 struct itimerspec *converted)
 {
-    if (!(flags & TIMER_ABSTIME) || !time)
-        return time;
+    if (!(flags & TIMER_ABSTIME) || !time || (!time->it_value.tv_sec && !time->it_value.tv_nsec))
+        return time; /* an interval, or the timer is stopped */
     const struct timespec *until = deadline_convert(deadline_guess_clock(&time->it_value),
                                                     &time->it_value, &converted->it_value);
     if (until == &time->it_value)
