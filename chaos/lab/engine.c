@@ -146,6 +146,11 @@ static int ask(const struct engine_container *container, enum engine_verb verb,
     return code;
 }
 
+const char *engine_describe(const struct engine_state *state)
+{
+    return state->paused ? "is paused" : state->pid ? "runs" : "has ended";
+}
+
 int engine_do(const struct engine_container *container, enum engine_verb verb,
               struct engine_state *state, struct error *error)
 {

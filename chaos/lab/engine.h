@@ -25,6 +25,8 @@ struct engine_state {
     bool ephemeral; /* it is removed when it ends */
 };
 
+/* "runs", "is paused" or "has ended". */
+const char *engine_describe(const struct engine_state *state);
 /* Does it, and tells how the container is then. -EIO with the engine's own words. */
 int engine_do(const struct engine_container *container, enum engine_verb verb,
               struct engine_state *state, struct error *error);

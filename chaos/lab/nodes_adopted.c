@@ -24,7 +24,8 @@ static const struct engine_container *container_of(const struct lab *lab, size_t
 static int ask(const struct lab *lab, size_t i, enum engine_verb verb, struct engine_state *state,
                struct error *error)
 {
-    return steward_ask(lab->adopted->steward, i, container_of(lab, i), verb, state, error);
+    return steward_ask(lab->adopted->steward, lab->abort_fd, i, container_of(lab, i), verb, state,
+                       error);
 }
 
 /* False when the run is interrupted. */
@@ -137,11 +138,7 @@ static int change(struct lab *lab, size_t i, enum engine_verb verb, char *eviden
     struct engine_state state = {0};
     int code = ask(lab, i, verb, &state, error);
     snprintf(evidence, size, "its engine says that container %s %s", container_of(lab, i)->name,
-             state.paused ? "is paused"
-             : state.pid  ? "runs"
-                          : "has ended");
-    if (code == 0 && state.paused != (verb == ENGINE_PAUSE))
-        return error_set(error, -EBUSY, "it was in vain: %s", evidence);
+             engine_describe(&state));
     return code;
 }
 
@@ -177,7 +174,7 @@ static int await_adoption(struct lab *lab, size_t i, pid_t pid, struct error *er
         const char *state = adopted_text(lab, i, "state");
         if (code < 0 || (adopted_pid(lab, i) == pid && strcmp(state, "adopted") == 0))
             return code;
-        if (!pid || (kill(pid, 0) < 0 && errno == ESRCH))
+        if (kill(pid, 0) < 0 && errno == ESRCH)
             return error_set(error, -ECHILD,
                              "%s was started and has ended at once: see the logs of container %s",
                              lab_node_name(lab, i), container_of(lab, i)->name);

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,6 +37,7 @@ struct order {
 struct reply {
     struct engine_state state;
     struct error error;
+    bool last; /* of all that was undone */
 };
 
 static bool receive(int fd, void *message, size_t size)
@@ -50,7 +52,8 @@ static bool transmit(int fd, const void *message, size_t size)
 
 /* ---- the steward ----------------------------------------------------------------------------- */
 
-/* Some engines answer a kill as soon as the signal is sent: a start would then do nothing. */
+/* An engine's yes counts only when the container is so. Some answer a kill as soon as the signal is
+ * sent: a start would then do nothing. */
 static int carry_out(const struct order *order, struct engine_state *state, struct error *error)
 {
     int code = engine_do(&order->container, order->verb, state, error);
@@ -63,16 +66,27 @@ static int carry_out(const struct order *order, struct engine_state *state, stru
         monotonic_sleep_until(monotonic_now_ns() + END_PAUSE_NS);
         code = engine_do(&order->container, ENGINE_INSPECT, state, error);
     }
-    return code;
+    if (code < 0 || order->verb == ENGINE_INSPECT)
+        return code;
+    if (order->verb == ENGINE_START && !state->pid)
+        return error_set(error, -ECHILD,
+                         "container %s was started and has ended at once: see its logs",
+                         order->container.name);
+    if (state->paused != (order->verb == ENGINE_PAUSE))
+        return error_set(error, -EBUSY, "it was in vain: its engine says that container %s %s",
+                         order->container.name, engine_describe(state));
+    return 0;
 }
 
 static void undo(const struct engine_container *container, struct error *error)
 {
-    struct engine_state state;
+    struct engine_state state = {0};
     struct error cause = {0};
     int code = engine_do(container, ENGINE_INSPECT, &state, &cause);
+    struct order order = {.container = *container,
+                          .verb = state.paused ? ENGINE_UNPAUSE : ENGINE_START};
     if (code == 0 && (state.paused || !state.pid))
-        code = engine_do(container, state.paused ? ENGINE_UNPAUSE : ENGINE_START, &state, &cause);
+        code = carry_out(&order, &state, &cause);
     if (code < 0)
         error_set(error, code, "%s is left killed or paused, and needs your hand: %s",
                   container->name, cause.message);
@@ -91,7 +105,7 @@ static void serve(void)
             owed[order.node].id[0] = '\0';
         transmit(ORDERS_FD, &reply, sizeof(reply));
     }
-    struct reply last = {0};
+    struct reply last = {.last = true};
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
         if (owed[i].id[0])
             undo(&owed[i], &last.error);
@@ -138,31 +152,45 @@ int steward_start(struct error *error)
     return ends[0];
 }
 
-static int await_reply(int steward, struct engine_state *state, struct error *error)
+static int await_reply(int steward, struct reply *reply, struct error *error)
 {
-    struct reply reply;
-    if (!receive(steward, &reply, sizeof(reply)))
-        return error_set(
-            error, -ECHILD,
-            "sever's process 'steward' is gone: look whether a container is left killed or paused");
-    *state = reply.state;
-    return reply.error.code ? error_set(error, reply.error.code, "%s", reply.error.message) : 0;
+    if (receive(steward, reply, sizeof(*reply)))
+        return 0;
+    return error_set(
+        error, -ECHILD,
+        "sever's process 'steward' is gone: look whether a container is left killed or paused");
 }
 
-int steward_ask(int steward, size_t node, const struct engine_container *container,
+static int outcome(const struct reply *reply, struct error *error)
+{
+    return reply->error.code ? error_set(error, reply->error.code, "%s", reply->error.message) : 0;
+}
+
+int steward_ask(int steward, int abort_fd, size_t node, const struct engine_container *container,
                 enum engine_verb verb, struct engine_state *state, struct error *error)
 {
     struct order order = {.node = node, .container = *container, .verb = verb};
-    if (!transmit(steward, &order, sizeof(order)))
+    struct pollfd fds[] = {{.fd = abort_fd, .events = POLLIN}, {.fd = steward, .events = POLLIN}};
+    struct reply reply;
+    if (poll(fds, 1, 0) != 1 && !transmit(steward, &order, sizeof(order)))
         shutdown(steward, SHUT_RD);
-    return await_reply(steward, state, error);
+    TEMP_FAILURE_RETRY(poll(fds, 2, -1));
+    if (fds[0].revents)
+        return error_set(error, -ECANCELED, "interrupted");
+    int code = await_reply(steward, &reply, error);
+    if (code < 0)
+        return code;
+    *state = reply.state;
+    return outcome(&reply, error);
 }
 
 int steward_end(int steward, struct error *error)
 {
-    struct engine_state unused;
+    struct reply reply = {0};
+    int code = 0;
     shutdown(steward, SHUT_WR);
-    int code = await_reply(steward, &unused, error);
+    while (code == 0 && !reply.last) /* an interrupted order has left its own */
+        code = await_reply(steward, &reply, error);
     close(steward);
-    return code;
+    return code < 0 ? code : outcome(&reply, error);
 }

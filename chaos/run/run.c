@@ -347,9 +347,9 @@ static enum report_outcome perform(struct run *run)
     int code = bring_up(run, &error);
     if (code == 0)
         code = play(run, &error);
-    bring_down(run);
     if (code < 0)
         report_set_obstacle(&run->account.report, &error);
+    bring_down(run);
     return account_close(&run->account);
 }
 

@@ -144,10 +144,32 @@ static void what_can_not_be_undone_is_told(void **state)
     (void)state;
     struct child child;
     start_cluster("");
-    shell("touch $ENGINE/broken");
+    shell("echo 'echo Error: no space left >&2; exit 125' >$ENGINE/before-start");
     begin(&child, "broken", "shop",
           LOAD "duration: 100ms\ntimeline: [{at: 1ms, kill: n1}]\nexpect: [linearizable]\n");
     expect_end(&child, CANNOT_RUN, "can't start shop-1: Error: no space left");
+    shell("rm $ENGINE/before-start; podman container start -- 1; echo exit 0 "
+          ">$ENGINE/before-unpause");
+    begin(&child, "vain", "shop",
+          ENDLESS "timeline: [{at: 1ms, pause: n1}, {at: 1ms, resume: n1}]\n");
+    expect_end(&child, CANNOT_RUN,
+               "shop-1 is left killed or paused, and needs your hand: it was in vain");
+    expect_said("resume: n1: it was in vain");
+}
+
+static void an_interrupted_run_heals_while_its_engine_hangs(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    shell("cd $ENGINE; mkfifo asked answer; echo ': >asked; : <answer' >before-pause");
+    begin(&child, "hangs", "shop",
+          ENDLESS "timeline: [{at: 1ms, cut: 'n1<->host'}, {at: 1ms, pause: n2}]\n");
+    shell(": <$ENGINE/asked");
+    kill(child.pid, SIGTERM);
+    shell("until timeout 0.2 redis-cli -h 10.78.0.1 ping; do sleep 0.05; done; : >$ENGINE/answer");
+    expect_end(&child, 128 + SIGTERM, "interrupted");
+    expect_whole();
 }
 
 static void a_node_that_ends_by_itself_is_no_pass(void **state)
@@ -218,6 +240,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(clients_follow_a_node_into_its_new_network),
         cmocka_unit_test(after_kill_9_the_cluster_is_whole),
         cmocka_unit_test(what_can_not_be_undone_is_told),
+        cmocka_unit_test(an_interrupted_run_heals_while_its_engine_hangs),
         cmocka_unit_test(a_node_that_ends_by_itself_is_no_pass),
         cmocka_unit_test(a_cut_that_has_lapsed_is_no_pass),
         cmocka_unit_test(what_can_not_be_done_is_refused_before_the_load),
