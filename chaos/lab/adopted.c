@@ -1,6 +1,7 @@
 /* What severd tells of adopted nodes. */
 #include "chaos/lab/adopted.h"
 
+#include <errno.h>
 #include <string.h>
 
 static const char *text_of(const json_t *object, const char *key)
@@ -36,4 +37,12 @@ const char *adopted_text(const struct lab *lab, size_t node, const char *key)
 pid_t adopted_pid(const struct lab *lab, size_t node)
 {
     return (pid_t)json_integer_value(json_object_get(adopted_told(lab, node), "pid"));
+}
+
+int adopted_blame_restart(const struct lab *lab, size_t node, struct error *error)
+{
+    return error_set(error, -ECHILD,
+                     "%s had ended and runs again, though no step has started it: has its "
+                     "container a restart policy?",
+                     lab_node_name(lab, node));
 }

@@ -8,7 +8,7 @@
 struct adopted_node {
     struct engine_container container;
     bool ephemeral; /* as engine_state has it */
-    bool listened;  /* on the workload's port, at the last look */
+    size_t devices; /* the most that it has had since it was started */
 };
 
 struct adopted {
@@ -24,6 +24,8 @@ int adopted_refresh(struct lab *lab, struct error *error);
 json_t *adopted_told(const struct lab *lab, size_t node);
 const char *adopted_text(const struct lab *lab, size_t node, const char *key);
 pid_t adopted_pid(const struct lab *lab, size_t node);
+/* -ECHILD, for a node that is down and runs. */
+int adopted_blame_restart(const struct lab *lab, size_t node, struct error *error);
 
 /* site.c. The node is where severd has told from now on. The first call needs a process of one
  * thread, which may change its user namespace. */

@@ -111,10 +111,11 @@ static void look_through(struct lab *lab)
     size_t *owners = memory_allocate_zeroed(roots_max, sizeof(*owners));
     for (size_t i = 0; i < lab->node_count; i++) {
         const struct lab_node *node = &lab->nodes[i];
+        const struct lab_site *site = node->site;
         if (lab_node_state(lab, i) == LAB_DOWN)
             continue;
         owners[count] = i;
-        roots[count++] = node->process.guard;
+        roots[count++] = site ? site->pid : node->process.guard;
         owners[count] = i;
         roots[count++] = node->home;
         for (size_t k = 0; k < node->also_count; k++) {

@@ -45,12 +45,18 @@ static struct listeners find_listeners(const struct lab *lab, size_t node)
     return listeners;
 }
 
-bool lab_is_listening(const struct lab *lab, size_t node)
+bool lab_has_closed_port(struct lab *lab, size_t index)
 {
-    lab_go_to_node(lab, node, NULL);
-    struct listeners listeners = find_listeners(lab, node);
-    free(listeners.inodes);
-    return listeners.count > 0;
+    struct lab_node *node = &lab->nodes[index];
+    lab_go_to_node(lab, index, NULL);
+    struct listeners now = find_listeners(lab, index);
+    for (size_t i = 0; i < node->listener_count; i++)
+        look_for_listener(&now, node->listeners[i]);
+    bool closed = node->listener_count > 0 && !now.held;
+    free(node->listeners);
+    node->listeners = now.inodes;
+    node->listener_count = now.count;
+    return closed;
 }
 
 bool lab_ports_are_open(struct lab *lab, size_t node, uint64_t timeout_ns)

@@ -46,6 +46,8 @@ struct lab_node {
     _Atomic int state; /* enum lab_node_state; observers read it */
     int status;        /* wait status of what ended first, once it is LAB_DOWN */
     struct address private_address;
+    uint32_t *listeners; /* their inodes, at the last lab_has_closed_port */
+    size_t listener_count;
     struct lab_site *_Atomic site; /* NULL: it is not adopted */
     pid_t home;                    /* in a lab: its first process; else 0 */
     _Atomic uint64_t since_ns;     /* when something was last done to it */
@@ -102,8 +104,9 @@ void lab_append_log_tail(const struct lab *lab, const char *path, struct text *m
 int lab_check_alive(struct lab *lab, struct error *error);
 /* Whether all ports of a node take connections, asked there. */
 bool lab_ports_are_open(struct lab *lab, size_t node, uint64_t timeout_ns);
-/* Whether anything listens on the workload's port there; no connection is made. */
-bool lab_is_listening(const struct lab *lab, size_t node);
+/* Whether the sockets that listened on the workload's port there at the last call are all closed,
+ * also if others listen now. No connection is made. */
+bool lab_has_closed_port(struct lab *lab, size_t node);
 /* The port number that the workload uses. */
 uint16_t lab_workload_port(const struct experiment *experiment);
 

@@ -116,6 +116,18 @@ static int go_to_client(const struct lab *lab, unsigned client, struct error *er
     return site_enter(lab, client % lab->node_count, error);
 }
 
+/* Not its addresses: a cluster may hand one from node to node. */
+static int check_devices(const struct lab *lab, size_t node, struct error *error)
+{
+    size_t *most = &lab->adopted->nodes[node].devices;
+    size_t count = json_array_size(json_object_get(adopted_told(lab, node), "devices"));
+    if (count < *most)
+        return error_set(error, -EREMOTE, "%s was taken off a network, and no step asked for it",
+                         lab_node_name(lab, node));
+    *most = count;
+    return 0;
+}
+
 static int check_node(const struct lab *lab, size_t node, bool faulty, struct error *error)
 {
     const struct lab_site *site = lab->nodes[node].site;
@@ -123,13 +135,11 @@ static int check_node(const struct lab *lab, size_t node, bool faulty, struct er
     pid_t pid = adopted_pid(lab, node);
     bool down = lab_node_state(lab, node) == LAB_DOWN;
     if (down && pid && pid != site->pid)
-        return error_set(error, -ECHILD,
-                         "%s had ended and runs again, though no step has started it: has its "
-                         "container a restart policy?",
-                         lab_node_name(lab, node));
+        return adopted_blame_restart(lab, node, error);
     if (down || site_has_ended(site) || (!faulty && strcmp(state, "joining") == 0))
         return 0;
-    return require_adopted(lab, node, error);
+    int code = require_adopted(lab, node, error);
+    return code < 0 ? code : check_devices(lab, node, error);
 }
 
 int lab_check_hold(struct lab *lab, bool faulty, struct error *error)

@@ -151,6 +151,7 @@ void lab_free_nodes(struct lab *lab)
         template_free_words(node->arguments);
         template_free_words(node->environment);
         free(node->clock.page);
+        free(node->listeners);
         free(node->directory);
         free(node->log_path);
     }

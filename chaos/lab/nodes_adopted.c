@@ -102,20 +102,12 @@ static int find_exit_code(const struct lab *lab, size_t i, pid_t pid)
     return state.pid ? -1 : state.exit_code;
 }
 
-/* All that tells of the server in a bare namespace. */
-static bool has_closed_port(struct lab *lab, size_t i)
-{
-    struct adopted_node *node = &lab->adopted->nodes[i];
-    bool before = node->listened;
-    node->listened = lab_is_listening(lab, i);
-    return before && !node->listened;
-}
-
+/* In a bare namespace the port is all that tells of the server. */
 static bool has_ended(struct lab *lab, size_t i, char *what, size_t size)
 {
     const struct lab_site *site = lab->nodes[i].site;
     const char *name = container_of(lab, i)->name;
-    if (site->pid ? !site_has_ended(site) : !has_closed_port(lab, i))
+    if (site->pid ? !site_has_ended(site) : !lab_has_closed_port(lab, i))
         return false;
     int code = find_exit_code(lab, i, site->pid);
     lab->nodes[i].status = code < 0 ? W_EXITCODE(0, SIGKILL) : W_EXITCODE(code & 0xff, 0);
@@ -125,7 +117,7 @@ static bool has_ended(struct lab *lab, size_t i, char *what, size_t size)
     else if (site->pid)
         snprintf(what, size, "ended by itself: pid %d is gone", (int)site->pid);
     else
-        snprintf(what, size, "ended by itself: nothing listens on port %u any more",
+        snprintf(what, size, "ended by itself: it has closed port %u",
                  address_port(&site->address));
     return true;
 }
@@ -152,6 +144,14 @@ static int resume_node(struct lab *lab, size_t i, char *evidence, size_t size, s
     return change(lab, i, ENGINE_UNPAUSE, evidence, size, error);
 }
 
+/* severd may not have heard yet, and a start would take the credit. */
+static int require_down(const struct lab *lab, size_t i, struct error *error)
+{
+    struct engine_state state = {0};
+    int code = ask(lab, i, ENGINE_INSPECT, &state, error);
+    return code == 0 && state.pid ? adopted_blame_restart(lab, i, error) : code;
+}
+
 /* Under cgroups v1 what is frozen does not die. */
 static int kill_node(struct lab *lab, size_t i, char *evidence, size_t size, struct error *error)
 {
@@ -159,7 +159,7 @@ static int kill_node(struct lab *lab, size_t i, char *evidence, size_t size, str
     enum lab_node_state before = lab_node_state(lab, i);
     lab_set_state(&lab->nodes[i], LAB_DOWN);
     if (before == LAB_DOWN)
-        return 0;
+        return require_down(lab, i, error);
     if (has_ended(lab, i, what, sizeof(what)))
         return error_set(error, -ECHILD, "%s had just %s", lab_node_name(lab, i), what);
     int code = before == LAB_PAUSED ? resume_node(lab, i, evidence, size, error) : 0;
@@ -189,6 +189,7 @@ static int await_adoption(struct lab *lab, size_t i, pid_t pid, struct error *er
 static int start_node(struct lab *lab, size_t i, struct error *error)
 {
     struct engine_state state;
+    lab->adopted->nodes[i].devices = 0;
     int code = ask(lab, i, ENGINE_START, &state, error);
     if (code == 0)
         code = await_adoption(lab, i, state.pid, error);

@@ -259,10 +259,11 @@ static int take_message(const struct nlmsghdr *message, proc_connection_fn fn, v
         .remote_port = ntohs(found->id.idiag_dport),
         .inode = found->idiag_inode,
     };
-    if (!take_address(found->idiag_family, found->id.idiag_src, &connection.local) ||
-        !take_address(found->idiag_family, found->id.idiag_dst, &connection.remote))
-        return 1;
-    return fn(context, &connection);
+    if (take_address(found->idiag_family, found->id.idiag_src, &connection.local) &&
+        take_address(found->idiag_family, found->id.idiag_dst, &connection.remote))
+        return fn(context, &connection);
+    connection.local = 0;
+    return found->idiag_state == TCP_LISTEN ? fn(context, &connection) : 1;
 }
 
 int proc_parse_diag(const void *datagram, size_t length, proc_connection_fn fn, void *context)

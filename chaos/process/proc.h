@@ -24,9 +24,9 @@ struct proc_connection { /* addresses and ports in host order; of IPv4, v4-mappe
     uint32_t inode; /* of the socket, see proc_each_socket; 0: no process has it */
 };
 /* Reads the messages of one datagram of a sock_diag dump (INET_DIAG_VERBOSE is not needed) and
- * calls fn for each connection until it returns false; other IPv6 addresses are left out. 1: the
- * dump goes on; 0: it is over or fn had enough; negative errno: the kernel's refusal, or -EBADMSG.
- */
+ * calls fn for each connection until it returns false; other IPv6 addresses are left out, but a
+ * listener on one is told as on ::. 1: the dump goes on; 0: it is over or fn had enough; negative
+ * errno: the kernel's refusal, or -EBADMSG. */
 typedef bool (*proc_connection_fn)(void *context, const struct proc_connection *connection);
 int proc_parse_diag(const void *datagram, size_t length, proc_connection_fn fn, void *context);
 

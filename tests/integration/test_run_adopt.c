@@ -5,6 +5,8 @@
 
 #include <signal.h>
 
+#include "proxy/base/kernel.h"
+
 #define LOAD "workload: {kind: register, clients: 6, keys: 2, rate: 100, timeout: 500ms}\n"
 #define ENDLESS LOAD "duration: 10m\nexpect: [linearizable]\n"
 #define BY_COMMANDS                                                                                \
@@ -172,15 +174,62 @@ static void an_interrupted_run_heals_while_its_engine_hangs(void **state)
     expect_whole();
 }
 
+#define PAUSE "{at: 1ms, pause: n3}"
+#define BRIEFLY LOAD "duration: 100ms\nexpect: [linearizable]\n"
+
+/* script: runs in $ENGINE, while sever waits for the step PAUSE. */
+static void expect_no_pass(const char *adopt, const char *rest, const char *script,
+                           const char *text)
+{
+    static unsigned count;
+    char name[32];
+    struct child child;
+    snprintf(name, sizeof(name), "unasked-%u", ++count);
+    setenv("SCRIPT", script, 1);
+    shell("echo \"$SCRIPT\" >$ENGINE/before-pause");
+    begin(&child, name, adopt, rest);
+    expect_end(&child, CANNOT_RUN, text);
+}
+
 static void a_node_that_ends_by_itself_is_no_pass(void **state)
 {
     (void)state;
-    struct child child;
     start_cluster("");
-    begin(&child, "ended", "shop", LOAD "duration: " SPLIT_HEALED "\nexpect: [linearizable]\n");
-    await_line(&child, "ready after");
-    shell("kill -KILL $(cat $ENGINE/2)");
-    expect_end(&child, CANNOT_RUN, "no step asked for it: n2 ended by itself, exit status 137");
+    expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n",
+                   "kill -KILL $(cat 2); while [ -d /proc/$(cat 2) ]; do sleep 0.01; done",
+                   "no step asked for it: n2 ended by itself, exit status 137");
+}
+
+static void a_server_that_a_script_starts_again_is_no_pass(void **state)
+{
+    (void)state;
+    static const char crash[] =
+        "old=$(cat server); kill -ABRT $old; until [ \"$(cat server)\" != $old ] && redis-cli -h "
+        "10.78.0.2 ping; do sleep 0.02; done >&2";
+    char mixed[256];
+    start_cluster("");
+    child_needs("setpriv");
+    shell(
+        "cd $ENGINE; podman container kill -- 2; echo 'under=\"sh again\"' >before-start; echo "
+        "'ulimit -c 0; while :; do setpriv --pdeathsig KILL \"$@\" & echo $! >server; wait; done' "
+        ">again; podman container start -- 2; rm before-start");
+    snprintf(mixed, sizeof(mixed), "[n1=shop-1, %s/n2, n3=shop-3]", engine);
+    expect_no_pass(mixed, BRIEFLY "timeline: [" PAUSE "]\n", crash,
+                   "no step asked for it: n2 ended by itself: it has closed port 6379");
+    if (kernel_is_from(6, 15))
+        expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n", crash,
+                       "no step asked for it: n2 had a crash: raftkv");
+}
+
+static void what_others_do_to_a_node_is_no_pass(void **state)
+{
+    (void)state;
+    start_cluster("");
+    expect_no_pass("shop",
+                   BRIEFLY "timeline: [{at: 1ms, kill: n2}, " PAUSE ", {at: 1ms, restart: n2}]\n",
+                   "podman container start -- 2", "n2 had ended and runs again");
+    expect_no_pass("shop", ENDLESS "timeline: [" PAUSE "]\n", "ip link delete v2",
+                   "n2 was taken off a network");
 }
 
 static void a_cut_that_has_lapsed_is_no_pass(void **state)
@@ -242,6 +291,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(what_can_not_be_undone_is_told),
         cmocka_unit_test(an_interrupted_run_heals_while_its_engine_hangs),
         cmocka_unit_test(a_node_that_ends_by_itself_is_no_pass),
+        cmocka_unit_test(a_server_that_a_script_starts_again_is_no_pass),
+        cmocka_unit_test(what_others_do_to_a_node_is_no_pass),
         cmocka_unit_test(a_cut_that_has_lapsed_is_no_pass),
         cmocka_unit_test(what_can_not_be_done_is_refused_before_the_load),
     };

@@ -5,6 +5,7 @@
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -154,6 +155,12 @@ static void mapped_addresses_are_seen_as_what_they_mean(void **state)
     diag.message.id.idiag_dst[3] = htonl(1); /* ::1 */
     assert_int_equal(proc_parse_diag(&diag, sizeof(diag), see, &seen), 1);
     assert_int_equal(seen.count, 2);
+    diag.message.id.idiag_dst[3] = 0;
+    diag.message.id.idiag_src[0] = htonl(0xfd000000);
+    diag.message.idiag_state = TCP_LISTEN;
+    assert_int_equal(proc_parse_diag(&diag, sizeof(diag), see, &seen), 1);
+    assert_int_equal(seen.count, 3);
+    assert_int_equal(seen.last.local, 0);
 }
 
 static bool is_inode(void *context, uint32_t inode)
