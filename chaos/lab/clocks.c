@@ -6,6 +6,7 @@
 #include "chaos/lab/lab_internal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/clock/clock_process.h"
+#include "proxy/clock/clock_tracer.h"
 
 #define EXEC_PATIENCE_NS NS_PER_S
 enum { EXEC_PAUSE_MS = 2 };
@@ -15,6 +16,7 @@ struct survey {
     char page[PATH_MAX];
     uint64_t deadline_ns;
     struct text fine, missed;
+    bool lacks_vdso; /* one of the missed is static or Go */
 };
 
 static bool is_excepted(const struct survey *survey, const struct clock_process *process)
@@ -49,6 +51,10 @@ static void note(struct survey *survey, pid_t pid)
     struct text *text =
         process.waits || is_excepted(survey, &process) ? &survey->fine : &survey->missed;
     text_append(text, "%s%s (pid %d) ", text->length ? "; " : "", process.name, (int)pid);
+    if (text == &survey->missed && !process.readings) {
+        struct clock_program program = clock_process_program(pid);
+        survey->lacks_vdso |= program.is_static || program.is_go;
+    }
     if (!process.readings)
         text_append(text, "is not shifted (%s)", process.why);
     else if (!process.waits)
@@ -79,10 +85,12 @@ bool lab_reads_clock(const struct lab *lab, size_t index, const struct experimen
     for (size_t i = 0; i < node->also_count; i++)
         note_tree(&survey, &node->also[i].process, false);
     bool all = survey.missed.length == 0;
+    bool may_insist = survey.lacks_vdso && !clock_tracer_is_asked_for();
     if (!all)
-        text_append(evidence,
-                    "%s: see severctl doctor and CLOCKS.md, or allow it by except: [NAME]%s",
-                    text_get(&survey.missed), survey.fine.length ? "; " : "");
+        text_append(
+            evidence, "%s: %ssee severctl doctor and CLOCKS.md, or allow it by except: [NAME]%s",
+            text_get(&survey.missed), may_insist ? "try " CLOCK_MEANS_ENVIRONMENT "=vdso, " : "",
+            survey.fine.length ? "; " : "");
     text_append(evidence, "%s", text_get(&survey.fine));
     text_free(&survey.fine);
     text_free(&survey.missed);

@@ -157,6 +157,22 @@ static void a_dynamic_command_is_spared(void **state)
         "3600000\n0\n3600000\nNoNewPrivs:\t0\n");
 }
 
+static void a_run_that_misses_a_static_program_names_the_remedy(void **state)
+{
+    expect_output(
+        *state,
+        "echo '{name: x, duration: 300ms, expect: [availability at least 1%],\n"
+        "  cluster: {nodes: 1, ports: {client: 6379}, command: [sh, -c,\n"
+        "    \"(echo; sleep 60) | static follow |\n"
+        "      (read ms; exec redis-server --bind {address} --port {port.client})\"]},\n"
+        "  workload: {kind: register, clients: 1, rate: 50, timeout: 1s, mix: {read: 50, write: "
+        "50}},\n"
+        "  timeline: [{at: 100ms, clock: {node: n1, offset: +1h}}]}' >x.yaml\n"
+        "said=$(SEVER_CLOCK=library sever run x.yaml --out x 2>&1); echo $?\n"
+        "grep -om1 'try SEVER_CLOCK=vdso' x/journal.json || echo \"$said\"; rm -r x x.yaml",
+        "2\ntry SEVER_CLOCK=vdso\n");
+}
+
 static void a_failed_exec_interrupts_nothing(void **state)
 {
     if (!clock_filter_holds_calls())
@@ -283,6 +299,8 @@ int main(void)
         LAB_TEST(threads_may_exec_at_once),
         cmocka_unit_test_setup_teardown(a_traced_node_can_be_paused, set_up, tear_down),
         LAB_TEST(a_dynamic_command_is_spared),
+        cmocka_unit_test_setup_teardown(a_run_that_misses_a_static_program_names_the_remedy, set_up,
+                                        tear_down),
         LAB_TEST(a_failed_exec_interrupts_nothing),
         LAB_TEST(process_1_has_no_child_to_wait_for),
         LAB_TEST(a_cleared_environment_is_lent_the_library),
