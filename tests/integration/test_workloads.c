@@ -141,7 +141,7 @@ static void transactions_of_raftkv_have_one_order(void **state)
     } judged[] = {
         {"list-append", "transactions fit strict-serializable", "T1"},
         {"bank", "balances add up", NULL},
-        {"long-fork", "transactions fit snapshot-isolation", "G-nonadjacent, a long fork: "},
+        {"long-fork", "transactions fit snapshot-isolation", NULL},
     };
     for (size_t i = 0; i < sizeof(judged) / sizeof(judged[0]); i++) {
         struct text story = {0};
@@ -158,6 +158,24 @@ static void transactions_of_raftkv_have_one_order(void **state)
         }
         text_free(&story);
     }
+}
+
+/* Under virtual time: on a busy machine another anomaly may have the shorter circle. */
+static void two_leaders_make_a_long_fork(void **state)
+{
+    (void)state;
+    char file[256], out[256];
+    struct child child;
+    struct text story = {0};
+    write_raftkv("long-fork", "transactions fit snapshot-isolation");
+    start_program(&child,
+                  (const char *[]){sever, "sim", path_of(file, sizeof(file), "raftkv.yaml", ""),
+                                   "--out", path_of(out, sizeof(out), "fork", ""), half[0], half[1],
+                                   half[2], NULL});
+    expect_code(child_finish(&child, &story), FAIL, &story);
+    if (!strstr(text_get(&story), "G-nonadjacent, a long fork: "))
+        fail_msg("%s", text_get(&story));
+    text_free(&story);
 }
 
 /* What the run said of its history, `sever check` says of the file, in the same words. */
@@ -238,6 +256,7 @@ int main(void)
         cmocka_unit_test(commands_take_elements_out),
         cmocka_unit_test(who_is_alone_leads),
         cmocka_unit_test(transactions_of_raftkv_have_one_order),
+        cmocka_unit_test(two_leaders_make_a_long_fork),
         cmocka_unit_test(strings_of_raftkv_are_judged_as_sever_check_does),
     };
     return cmocka_run_group_tests_name("workloads", tests, sever_set_up, sever_tear_down);
