@@ -20,7 +20,9 @@
 
 enum { ANSWER_MAX = 64 << 20, ANSWER_S = 30, LOOK_MS = 1000 };
 
-static int send_request(struct engine_call *call, const char *engine, const char *container)
+/* The path has no version, for there is none that both old and new engines accept. */
+static int send_request(struct engine_call *call, const char *engine, const char *before,
+                        const char *name, const char *behind)
 {
     struct address address;
     int result = address_parse(engine, &address, NULL);
@@ -28,8 +30,8 @@ static int send_request(struct engine_call *call, const char *engine, const char
         return result;
     call->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (call->fd < 0 || connect(call->fd, (struct sockaddr *)&address.storage, address.length) ||
-        dprintf(call->fd, "GET /containers/%s%s HTTP/1.0\r\nHost: engine\r\n\r\n",
-                container ? container : "", container ? "/json" : "json?all=1") < 0)
+        dprintf(call->fd, "GET /containers/%s%s%s HTTP/1.0\r\nHost: engine\r\n\r\n", before, name,
+                behind) < 0)
         return -errno;
     return 0;
 }
@@ -67,19 +69,38 @@ static int run_command(struct engine_call *call, const char *engine, const char 
     return result;
 }
 
-int engine_call_begin(struct engine_call *call, const char *engine, const char *container,
-                      struct error *error)
+static struct engine_call new_call(void)
 {
-    *call = (struct engine_call){.fd = -1,
-                                 .output = -1,
-                                 .complaint = -1,
-                                 .deadline_ns = monotonic_now_ns() + ANSWER_S * NS_PER_S};
-    int result = engine_socket_path(engine) ? send_request(call, engine, container)
-                                            : run_command(call, engine, container);
+    return (struct engine_call){.fd = -1,
+                                .output = -1,
+                                .complaint = -1,
+                                .deadline_ns = monotonic_now_ns() + ANSWER_S * NS_PER_S};
+}
+
+static int end_if_failed(struct engine_call *call, int result, struct error *error)
+{
     if (result == 0)
         return 0;
     engine_call_end(call);
     return error_set(error, -EIO, "%s", strerror(-result));
+}
+
+int engine_call_begin(struct engine_call *call, const char *engine, const char *container,
+                      struct error *error)
+{
+    *call = new_call();
+    int result = !engine_socket_path(engine) ? run_command(call, engine, container)
+                 : container                 ? send_request(call, engine, "", container, "/json")
+                                             : send_request(call, engine, "json?all=1", "", "");
+    return end_if_failed(call, result, error);
+}
+
+int engine_call_search(struct engine_call *call, const char *engine, const char *name)
+{
+    *call = new_call();
+    int result = /* {"name":["NAME"]} */
+        send_request(call, engine, "json?all=1&filters=%7B%22name%22%3A%5B%22", name, "%22%5D%7D");
+    return end_if_failed(call, result, NULL);
 }
 
 void engine_call_end(struct engine_call *call)

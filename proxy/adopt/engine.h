@@ -38,6 +38,9 @@ struct engine_call {
 /* container: the name of one to inspect; NULL lists all. */
 int engine_call_begin(struct engine_call *call, const char *engine, const char *container,
                       struct error *error);
+/* Lists those with that in their name. Only of a socket: Docker tells this at once, while it lets
+ * an inspection wait until the container has started. */
+int engine_call_search(struct engine_call *call, const char *engine, const char *name);
 /* -EAGAIN: not yet. Else the call has ended: with a new reference, with -ENOENT for no such
  * container, or with another error. */
 int engine_call_continue(struct engine_call *call, json_t **answer, struct error *error);

@@ -17,7 +17,8 @@ enum { IMMINENT_MS = 2, URGENT_MS = 10, STOPPED_MS = 100, QUIET_MS = 500 };
 #define COMPOSED_GONE_NS (60 * NS_PER_S) /* it removes all containers before it makes new ones */
 #define YOUNG_NS (5 * NS_PER_S)
 #define ENTERING_NS (30 * NS_PER_MS) /* from a fork to the container's namespaces */
-#define ASK_SOCKET_NS (100 * NS_PER_MS)
+#define SEARCH_NS (10 * NS_PER_MS)
+#define ASK_OFTEN_NS (100 * NS_PER_MS)
 #define ASK_COMMAND_NS (2 * NS_PER_S)
 
 static int move_to(struct follow *follow, const char *path, struct error *error)
@@ -91,8 +92,13 @@ static int take_state(struct follow *follow, json_t *answer, struct error *error
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error)
 {
     json_t *answer = NULL;
-    *follow = (struct follow){
-        .target = target, .space = -1, .process = -1, .mounts = -1, .running = true, .call.fd = -1};
+    *follow = (struct follow){.target = target,
+                              .space = -1,
+                              .process = -1,
+                              .mounts = -1,
+                              .running = true,
+                              .call.fd = -1,
+                              .search.fd = -1};
     if (target->kind == TARGET_PATH) {
         follow->mounts = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
         return move_to(follow, target->what, error);
@@ -112,6 +118,8 @@ void follow_end(struct follow *follow)
 {
     if (follow->call.fd >= 0)
         engine_call_end(&follow->call);
+    if (follow->search.fd >= 0)
+        engine_call_end(&follow->search);
     space_close_fd(&follow->process);
     space_close_fd(&follow->mounts);
     space_close_fd(&follow->space);
@@ -136,13 +144,14 @@ static void follow_path(struct follow *follow, uint64_t now_ns)
     note_missing(follow, !follow->running, now_ns);
 }
 
-static void ask_engine(struct follow *follow, uint64_t now_ns)
+static void ask_engine(struct follow *follow, bool hurried, uint64_t now_ns)
 {
     json_t *answer = NULL;
     const struct target *target = follow->target;
-    if (follow->call.fd < 0 && now_ns < follow->ask_ns)
+    bool often = hurried || engine_socket_path(target->engine);
+    if (follow->call.fd < 0 && now_ns < follow->asked_ns + (often ? ASK_OFTEN_NS : ASK_COMMAND_NS))
         return;
-    follow->ask_ns = now_ns + (engine_socket_path(target->engine) ? ASK_SOCKET_NS : ASK_COMMAND_NS);
+    follow->asked_ns = now_ns;
     if (follow->call.fd < 0 && engine_call_begin(&follow->call, target->engine, target->what, NULL))
         return;
     int result = engine_call_continue(&follow->call, &answer, NULL);
@@ -151,6 +160,21 @@ static void ask_engine(struct follow *follow, uint64_t now_ns)
     json_decref(answer);
     if (result != -EAGAIN)
         note_missing(follow, result == -ENOENT && !follow->running, now_ns);
+}
+
+static void search_id(struct follow *follow, bool hurried, uint64_t now_ns)
+{
+    json_t *answer = NULL;
+    const struct target *target = follow->target;
+    if (follow->search.fd < 0 && (!hurried || !engine_socket_path(target->engine) ||
+                                  now_ns < follow->searched_ns + SEARCH_NS))
+        return;
+    follow->searched_ns = now_ns;
+    if (follow->search.fd < 0 && engine_call_search(&follow->search, target->engine, target->what))
+        return;
+    if (engine_call_continue(&follow->search, &answer, NULL) == 0 && !follow->running)
+        target_find_id(answer, target->what, follow->id);
+    json_decref(answer);
 }
 
 /* Anybody can mount a file of any name in namespaces of his own: their owner must be as before. */
@@ -207,8 +231,10 @@ int follow_step(struct follow *follow, bool urgent)
     }
     if (!follow->running && !follow->gone)
         look_for_start(follow, now_ns);
+    bool hurried = urgent && follow->imminent && !follow->running;
+    search_id(follow, hurried, now_ns);
     if (follow->call.fd >= 0 || (!follow->running && !follow->gone))
-        ask_engine(follow, now_ns);
+        ask_engine(follow, hurried, now_ns);
     if (follow->running)
         return QUIET_MS;
     return follow->imminent ? IMMINENT_MS : urgent ? URGENT_MS : STOPPED_MS;

@@ -4,7 +4,8 @@
  * late for a cut. So while a container is stopped each new process of the machine is looked at:
  * the container's first one has its files and its namespace some time before it
  * executes anything. The engine is asked besides, for whether the container is still there or has
- * been made anew under its name.
+ * been made anew under its name. Its files then have another id, which is searched for as soon as
+ * any container is being prepared.
  *
  * The namespace of a stopped container is kept: the kernel goes on sending what it had written. */
 #ifndef SEVER_ADOPT_FOLLOW_H
@@ -24,10 +25,11 @@ struct follow {
     char id[TARGET_ID_MAX];
     bool running, gone; /* gone: for good */
     bool relayed;       /* its published ports are dialled from inside, as by rootless podman */
-    struct engine_call call;
+    struct engine_call call, search;
 
-    uint64_t missed_ns, ask_ns; /* since when nothing has its name; when to ask again */
-    bool imminent;              /* somebody is preparing a container */
+    uint64_t missed_ns; /* since when nothing has its name */
+    uint64_t asked_ns, searched_ns;
+    bool imminent; /* somebody is preparing a container */
     pid_t newest;
     struct follow_young {
         pid_t pid;

@@ -203,16 +203,31 @@ bool target_publishes(json_t *answer)
     return json_object_size(setting_of(answer, "PortBindings")) > 0;
 }
 
+static int read_id(json_t *container, char id[TARGET_ID_MAX])
+{
+    const char *told = text_of(json_object_get(container, "Id"));
+    if (strlen(told) != TARGET_ID_MAX - 1 || !is_made_of(told, DIGITS "abcdef"))
+        return -ENOENT;
+    memcpy(id, told, TARGET_ID_MAX);
+    return 0;
+}
+
+int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX])
+{
+    for (size_t i = 0; i < json_array_size(containers); i++)
+        if (strcmp(name_of(json_array_get(containers, i)), name) == 0)
+            return read_id(json_array_get(containers, i), id);
+    return -ENOENT;
+}
+
 int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid)
 {
     json_t *container = inspected(answer);
-    const char *told = text_of(json_object_get(container, "Id"));
     double number = json_number_value(json_object_get(json_object_get(container, "State"), "Pid"));
     /* For want of that name, "db" is taken for the beginning of another one's id. */
     if (strcmp(without_slash(json_object_get(container, "Name")), name) != 0 ||
-        strlen(told) != TARGET_ID_MAX - 1 || !is_made_of(told, DIGITS "abcdef"))
+        read_id(container, id))
         return -ENOENT;
-    memcpy(id, told, TARGET_ID_MAX);
     *pid = number > 0 && number <= PID_MAX ? (pid_t)number : 0;
     return 0;
 }

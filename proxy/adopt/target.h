@@ -34,7 +34,9 @@ int targets_choose(struct targets *targets, const char *engine, json_t *containe
                    const char *node, const char *what, struct error *error);
 /* What an engine has told of the container of that name. *pid: 0 when it does not run. -ENOENT. */
 int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
-/* Of the same answer: "host", "container:ID", "bridge", ...; and whether it publishes ports. */
+/* The same from a list, which has no process. */
+int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX]);
+/* Of an inspection: "host", "container:ID", "bridge", ...; and whether it publishes ports. */
 const char *target_network_mode(json_t *answer);
 bool target_publishes(json_t *answer);
 

@@ -2,9 +2,10 @@
  * that the test plays, and those of podman. */
 #include "tests/integration/adopt_fixture.h"
 
+#include <sys/syscall.h>
 #include <sys/un.h>
 
-static pid_t engine;
+static pid_t engine, unborn;
 static struct child idlers[PLACES];
 
 static int set_up(void **state)
@@ -17,11 +18,17 @@ static int set_up(void **state)
     return 0;
 }
 
+static void end_process(pid_t *pid)
+{
+    if (*pid > 0 && kill(*pid, SIGKILL) == 0)
+        waitpid(*pid, NULL, 0);
+    *pid = 0;
+}
+
 static int tear_down(void **state)
 {
-    if (engine > 0 && kill(engine, SIGKILL) == 0)
-        waitpid(engine, NULL, 0);
-    engine = 0;
+    end_process(&engine);
+    end_process(&unborn);
     unlink(MOCK_ENGINE);
     for (enum place place = HOST; place < PLACES; place++)
         child_kill(&idlers[place]);
@@ -37,14 +44,18 @@ static void idle_at(enum place place, const char *command)
 
 /* --- an engine, which answers with the files in /run/containers --- */
 
+#define NO_ANSWER "wait"
+
 static void answer_request(int fd)
 {
     char request[512] = "", path[256] = "", body[2048] = "";
     if (read(fd, request, sizeof(request) - 1) > 0 && sscanf(request, "GET %255[^? ]", path) == 1) {
         int file = open(words("/run%s", path), O_RDONLY);
         bool found = read(file, body, sizeof(body) - 1) >= 0;
-        dprintf(fd, "HTTP/1.0 %s\r\n\r\n%s", found ? "200 OK" : "404 Not Found", body);
         close(file);
+        if (strcmp(body, NO_ANSWER) == 0)
+            return;
+        dprintf(fd, "HTTP/1.0 %s\r\n\r\n%s", found ? "200 OK" : "404 Not Found", body);
     }
     close(fd);
 }
@@ -57,7 +68,8 @@ static void start_engine(void)
     assert_int_equal(listen(listener, 16), 0);
     must("mkdir -p /run/containers/shop");
     write_file("/run/containers/json", "[{\"Names\":[\"/shop\"],\"State\":\"running\"}]");
-    if ((engine = fork()) == 0)
+    const struct sigaction ignore = {.sa_handler = SIG_IGN};
+    if ((engine = fork()) == 0 && sigaction(SIGPIPE, &ignore, NULL) == 0)
         for (prctl(PR_SET_PDEATHSIG, SIGKILL);;)
             answer_request(accept(listener, NULL, NULL));
     close(listener);
@@ -81,6 +93,20 @@ static void start_container(int id)
     idle_at(A,
             words("unshare -m sh -ec 'mount --bind $0 $0; exec \"$@\"' /run/%064d/hostname", id));
     tell_state(id, idlers[A].pid);
+}
+
+/* As a runtime leaves it until the start: with its files and its network, but without a program. */
+static void prepare_container(int id)
+{
+    must(words("mkdir -p /run/%064d; : >/run/%064d/hostname", id, id));
+    const char *file = words("/run/%064d/hostname", id);
+    visit(A);
+    if ((unborn = (pid_t)syscall(SYS_clone, CLONE_NEWNS | SIGCHLD, 0, 0, 0, 0)) == 0) {
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && mount(file, file, NULL, MS_BIND, NULL) == 0)
+            pause();
+        _exit(1);
+    }
+    visit(HOME);
 }
 
 /* --- requests --- */
@@ -166,6 +192,28 @@ static void a_node_lasts_as_long_as_its_name(void **state)
     assert_int_equal(json_array_size(get("/v1/partitions", "partitions")), 0);
     await(count_sockets_and_namespaces() <= held);
     await((ip(HOST, "link show type veth"), said.length == 0));
+}
+
+static void a_container_that_is_made_anew_is_cut_before_it_runs(void **state)
+{
+    (void)state;
+    start_engine();
+    start_container(id_of(1));
+    start_severd(NULL);
+    must("severctl adopt a=shop b");
+    cut(A, B);
+    write_file("/run/containers/shop/json", NO_ANSWER); /* as Docker, while it starts one */
+    child_kill(&idlers[A]);
+    await(has_text(node_of(A), "state", "stopped"));
+    ip(A, "link delete eth1");
+    delete_place(A);
+    add_place(A, 1);
+    write_file("/run/containers/json", words("[{\"Names\":[\"/shop2\"],\"Id\":\"%064d\"},"
+                                             "{\"Names\":[\"/shop\"],\"Id\":\"%064d\"}]",
+                                             id_of(3), id_of(2)));
+    prepare_container(id_of(2));
+    await(is_adopted(A, 2) && has_text(node_of(A), "id", words("%064d", id_of(2))));
+    expect_cut(A, B, 1);
 }
 
 /* --- rights --- */
@@ -331,6 +379,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(all_is_adopted_or_nothing),
         TEST(a_node_lasts_as_long_as_its_name),
+        TEST(a_container_that_is_made_anew_is_cut_before_it_runs),
         TEST(who_may_open_roots_engine_may_adopt),
         TEST(and_who_has_the_token),
         cmocka_unit_test_teardown(containers_of_podman_are_adopted_cut_and_whole_again, end_podman),
