@@ -79,7 +79,8 @@ static int take_state(struct follow *follow, json_t *answer, struct error *error
         return error_set(error, result ? result : -ESRCH, "it does not run");
     if (!proc_has_files_of(pid, follow->id) && !proc_is_in_group_of(pid, follow->id))
         return error_set(error, -ESRCH,
-                         "its process %d is not to be seen here: severd must run on the engine's "
+                         "its process %d has just ended, or is not to be seen here: severd must "
+                         "run on the engine's "
                          "machine, in a container with --pid host",
                          (int)pid);
     result = check_network(follow->target, target_network_mode(answer), error);
@@ -106,8 +107,15 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
     if (target->kind == TARGET_PROCESS)
         return take_process(follow, (pid_t)strtol(target->what, NULL, 10), error);
     int result = engine_ask(target->engine, target->what, stop, &answer, error);
-    if (result == -ENOENT)
-        return error_set(error, result, "it is not there any more");
+    pid_t pid = 0;
+    if (result == 0)
+        result = target_read_state(answer, target->what, follow->id, &pid);
+    if (result == -ENOENT || (result == 0 && !pid))
+        result = error_set(error,
+                           target->implied ? -EXDEV
+                           : result        ? result
+                                           : -ESRCH,
+                           "it has just ended");
     if (result == 0)
         result = take_state(follow, answer, error);
     json_decref(answer);

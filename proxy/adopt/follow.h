@@ -39,7 +39,7 @@ struct follow {
 };
 
 /* May wait for an engine, until `stop` is readable. To be ended after a failure, too.
- * -EXDEV: it is only implied, and has somebody else's network. */
+ * -EXDEV: it is only implied, and has ended or has somebody else's network. */
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error);
 /* Looks again. Returns the ms until that is due, if its descriptors stay quiet.
  * urgent: a start must be seen before the container runs. */

@@ -77,23 +77,38 @@ static int name_is_taken(const struct target *target, const char *by, struct err
                         target->node, by, target->what);
 }
 
+static bool is_same(const struct target *one, const struct target *other)
+{
+    return strcmp(one->what, other->what) == 0;
+}
+
+/* The name under which a target is adopted, or is named by itself in this request; or NULL. */
+static const char *name_so_far(const struct adoption *adoption, const struct target *target)
+{
+    const struct targets *targets = adoption->request.targets;
+    for (size_t i = 0; i < adoption->count; i++)
+        if (is_same(&adoption->nodes[i]->target, target))
+            return adoption->nodes[i]->target.node;
+    for (size_t i = 0; i < targets->count && target->implied; i++)
+        if (!targets->list[i].implied && is_same(&targets->list[i], target))
+            return targets->list[i].node;
+    return NULL;
+}
+
 /* What is adopted already stays so. */
 static int start(struct adoption *adoption, const struct target *target, struct error *error)
 {
+    const char *name = name_so_far(adoption, target);
+    if (name && (target->implied || target->replica || strcmp(name, target->node) == 0))
+        return 0;
+    if (name)
+        return error_set_at(error, -EEXIST, target->what, "it is adopted already, as '%s'", name);
     for (int i = 0; i < PACKET_BEYOND; i++)
         if (strcmp(target->node, adoption_beyond[i]) == 0)
             return name_is_taken(target, "for what is not adopted", error);
-    for (size_t i = 0; i < adoption->count; i++) {
-        const struct target *other = &adoption->nodes[i]->target;
-        bool same_node = strcmp(other->node, target->node) == 0;
-        if (strcmp(other->what, target->what) == 0)
-            return same_node || target->implied
-                       ? 0
-                       : error_set_at(error, -EEXIST, target->what,
-                                      "it is adopted already, as '%s'", other->node);
-        if (same_node)
-            return name_is_taken(target, other->what, error);
-    }
+    for (size_t i = 0; i < adoption->count; i++)
+        if (strcmp(adoption->nodes[i]->target.node, target->node) == 0)
+            return name_is_taken(target, adoption->nodes[i]->target.what, error);
     return adopted_start(adoption, target, error);
 }
 

@@ -161,8 +161,10 @@ static int add_chosen(struct targets *targets, const char *engine, json_t *chose
         text_free(&name);
         if (result)
             return result;
-        targets->list[targets->count - 1].composed = label_of(container, "project")[0];
-        targets->list[targets->count - 1].implied = meaning == PROJECT;
+        struct target *target = &targets->list[targets->count - 1];
+        target->composed = label_of(container, "project")[0];
+        target->implied = meaning == PROJECT;
+        target->replica = meaning == SERVICE && json_array_size(chosen) > 1;
     }
     return 0;
 }

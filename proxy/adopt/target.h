@@ -17,6 +17,7 @@ struct target {
     char engine[ENGINE_NAME_MAX]; /* of a container */
     bool composed;                /* compose has made it */
     bool implied;                 /* only its project was named */
+    bool replica;                 /* its service was named, which has others */
 };
 
 struct targets {

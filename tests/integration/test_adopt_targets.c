@@ -87,12 +87,35 @@ static void tell_state(int id, pid_t pid)
                words("{\"Id\":\"%064d\",\"Name\":\"/shop\",\"State\":{\"Pid\":%d}}", id, pid));
 }
 
-static void start_container(int id)
+static void start_process(enum place place, int id)
 {
     must(words("mkdir -p /run/%064d; : >/run/%064d/hostname", id, id));
-    idle_at(A,
+    idle_at(place,
             words("unshare -m sh -ec 'mount --bind $0 $0; exec \"$@\"' /run/%064d/hostname", id));
+}
+
+static void start_container(int id)
+{
+    start_process(A, id);
     tell_state(id, idlers[A].pid);
+}
+
+/* Of the project app, into the list. At HOME it has ended since it was listed. */
+static void add_service(json_t *list, const char *service, int number, enum place place)
+{
+    int id = id_of((int)place);
+    if (place != HOME)
+        start_process(place, id);
+    const char *name = words("app-%s-%d", service, number);
+    must(words("mkdir -p /run/containers/%s", name));
+    write_file(words("/run/containers/%s/json", name),
+               words("{\"Id\":\"%064d\",\"Name\":\"/%s\",\"State\":{\"Pid\":%d}}", id, name,
+                     idlers[place].pid));
+    json_array_append_new(
+        list, json_pack("{s:[s], s:{s:s, s:s, s:s}}", "Names", name, "Labels",
+                        "com.docker.compose.project", "app", "com.docker.compose.service", service,
+                        "com.docker.compose.container-number", words("%d", number)));
+    assert_int_equal(json_dump_file(list, "/run/containers/json", 0), 0);
 }
 
 /* As a runtime leaves it until the start: with its files and its network, but without a program. */
@@ -146,6 +169,34 @@ static void all_is_adopted_or_nothing(void **state)
     must("severctl release");
     assert_int_equal(json_array_size(get("/v1/nodes", "nodes")), 0);
     expect_whole(A, B, 1);
+}
+
+static void expect_nodes(const char *command, const char *nodes)
+{
+    expect_script(words("severctl %s >/dev/null\n"
+                        "echo [$(severctl adopt | awk '$2 == \"adopted\" {print $1}')]",
+                        command),
+                  0, nodes);
+}
+
+static void a_project_is_adopted_as_it_grows(void **state)
+{
+    (void)state;
+    json_t *list = json_array();
+    add_place(C, 1);
+    start_engine();
+    start_severd(NULL);
+    add_service(list, "web", 1, A);
+    add_service(list, "init", 1, HOME);
+    expect_script("severctl adopt app", 0, "init is left out: it has just ended");
+    expect_script("severctl adopt init", 1, "it has just ended");
+    add_service(list, "web", 2, B);
+    expect_nodes("adopt web", "[web web-2]");
+    add_service(list, "world", 1, C);
+    expect_script("severctl adopt app", 1, "write NAME=app-world-1");
+    expect_nodes("adopt app w=app-world-1", "[web web-2 w]");
+    expect_nodes("adopt app", "[web web-2 w]");
+    json_decref(list);
 }
 
 static int count_sockets_and_namespaces(void)
@@ -378,6 +429,7 @@ int main(int argc, char **argv)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(all_is_adopted_or_nothing),
+        TEST(a_project_is_adopted_as_it_grows),
         TEST(a_node_lasts_as_long_as_its_name),
         TEST(a_container_that_is_made_anew_is_cut_before_it_runs),
         TEST(who_may_open_roots_engine_may_adopt),
