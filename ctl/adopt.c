@@ -115,7 +115,11 @@ int run_release(struct session *session, const struct arguments *arguments)
     wire_client_set_timeout(session->client, CHANGE_TIMEOUT_NS);
     if (arguments->word_count == 1)
         return session_remove(session, ADOPTED, "all", "nothing is adopted any more");
-    snprintf(done, sizeof(done), "%s released", arguments->words[1]);
-    return session_remove(session, session_path(path, "adopted", arguments->words[1]),
-                          arguments->words[1], done);
+    int code = SESSION_DONE;
+    for (size_t i = 1; i < arguments->word_count && !code; i++) {
+        const char *word = arguments->words[i];
+        snprintf(done, sizeof(done), "%s released", word);
+        code = session_remove(session, session_path(path, "adopted", word), word, done);
+    }
+    return code;
 }

@@ -110,10 +110,10 @@ static const struct command others[] = {
      "the node host, peers (on the same network) or world. When severd ends or hangs, all is whole "
      "again within a second. Without arguments it lists what is adopted.",
      "severctl adopt web db cache", 0, 0, RULESET_NODES_MAX, run_adopt},
-    {"release", "[NODE]", "give adopted nodes back",
-     "The packets of that adopted node, or of all, no longer cross severd. Its cuts and faults go "
-     "with it.",
-     "severctl release db", 0, 0, 1, run_release},
+    {"release", "[NODE...]", "give adopted nodes back",
+     "The packets of these adopted nodes, or of all, no longer cross severd. Their cuts and faults "
+     "go with them. A container, a compose service or a project stands for its nodes.",
+     "severctl release db", 0, 0, ARGUMENTS_WORDS_MAX, run_release},
     {"capture", "[NODE | LINK] [FILTER...]", "see a lab's packets, each with what became of it",
      "The packets of a node, of a LINK (n1 n2: both ways, or 'n1->n2'), or of the whole lab. "
      "FILTER "

@@ -138,7 +138,7 @@ static void note_missing(struct follow *follow, bool missing, uint64_t now_ns)
     if (!missing || !follow->missed_ns)
         follow->missed_ns = missing ? now_ns : 0;
     follow->gone = missing && now_ns - follow->missed_ns >=
-                                  (follow->target->composed ? COMPOSED_GONE_NS : GONE_NS);
+                                  (follow->target->project[0] ? COMPOSED_GONE_NS : GONE_NS);
 }
 
 /* Whoever has deleted it waits for its devices to go, which they can't while we hold it. */

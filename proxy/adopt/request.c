@@ -173,14 +173,20 @@ static void admit(struct adoption *adoption, struct error *error)
     adoption_rewire(adoption, false, NULL);
 }
 
-static void release(struct adoption *adoption, const char *name, struct error *error)
+/* A node's name comes first; else the word means what it would to adopt. */
+static void release(struct adoption *adoption, const char *word, struct error *error)
 {
-    const struct adopted *one = adoption_find(adoption, name);
-    if (name[0] && !one)
-        error_set(error, -ENOENT, "no node '%s' is adopted: severctl adopt lists those that are",
-                  name);
-    else
+    const struct adopted *one = adoption_find(adoption, word);
+    if (one || !word[0]) {
         adoption_dismiss(adoption, one, error);
+        return;
+    }
+    for (size_t i = 0; i < adoption->count && !error->code; i++)
+        if (adoption->nodes[i]->member && target_is_meant(&adoption->nodes[i]->target, word))
+            adoption_dismiss(adoption, one = adoption->nodes[i], error);
+    if (!one)
+        error_set(error, -ENOENT, "no node '%s' is adopted: severctl adopt lists those that are",
+                  word);
 }
 
 static bool any_is_stopped(const struct adoption *adoption)

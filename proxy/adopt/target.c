@@ -72,10 +72,30 @@ static const char *label_of(json_t *container, const char *label)
 /* In the order in which they are tried. */
 enum meaning { CONTAINER, SERVICE, PROJECT, MEANINGS };
 
+static bool means_project(const char *project, const char *what)
+{
+    size_t in_front = strlen(project);
+    return in_front > 0 && strncmp(what, project, in_front) == 0 &&
+           (!what[in_front] || strcmp(what + in_front, "/") == 0);
+}
+
+static bool means_service(const char *project, const char *service, const char *what)
+{
+    size_t in_front = strlen(project);
+    bool qualified = strncmp(what, project, in_front) == 0 && what[in_front] == '/';
+    return service[0] && strcmp(service, qualified ? what + in_front + 1 : what) == 0;
+}
+
+bool target_is_meant(const struct target *target, const char *what)
+{
+    return strcmp(target->what, what) == 0 || means_project(target->project, what) ||
+           means_service(target->project, target->service, what);
+}
+
 static bool means(json_t *container, enum meaning meaning, const char *what)
 {
     const char *project = label_of(container, "project"), *service = label_of(container, "service");
-    size_t length = strlen(what), in_front = strlen(project);
+    size_t length = strlen(what);
     if (!name_of(container)[0])
         return false;
     if (meaning == CONTAINER)
@@ -84,11 +104,8 @@ static bool means(json_t *container, enum meaning meaning, const char *what)
                 strncmp(text_of(json_object_get(container, "Id")), what, length) == 0);
     if (strcasecmp(label_of(container, "oneoff"), "true") == 0) /* of `compose run` */
         return false;
-    if (meaning == PROJECT)
-        return in_front > 0 && strncmp(what, project, in_front) == 0 &&
-               (!what[in_front] || strcmp(what + in_front, "/") == 0);
-    bool qualified = strncmp(what, project, in_front) == 0 && what[in_front] == '/';
-    return service[0] && strcmp(service, qualified ? what + in_front + 1 : what) == 0;
+    return meaning == PROJECT ? means_project(project, what)
+                              : means_service(project, service, what);
 }
 
 static json_t *select_by(json_t *containers, enum meaning meaning, const char *what)
@@ -162,7 +179,8 @@ static int add_chosen(struct targets *targets, const char *engine, json_t *chose
         if (result)
             return result;
         struct target *target = &targets->list[targets->count - 1];
-        target->composed = label_of(container, "project")[0];
+        snprintf(target->project, sizeof(target->project), "%s", label_of(container, "project"));
+        snprintf(target->service, sizeof(target->service), "%s", label_of(container, "service"));
         target->implied = meaning == PROJECT;
         target->replica = meaning == SERVICE && json_array_size(chosen) > 1;
     }

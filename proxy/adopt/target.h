@@ -15,9 +15,9 @@ struct target {
     enum target_kind kind;
     char what[TARGET_TEXT_MAX];   /* the number, the path, or the container's name */
     char engine[ENGINE_NAME_MAX]; /* of a container */
-    bool composed;                /* compose has made it */
-    bool implied;                 /* only its project was named */
-    bool replica;                 /* its service was named, which has others */
+    char project[TARGET_TEXT_MAX], service[TARGET_TEXT_MAX]; /* empty unless compose has made it */
+    bool implied;                                            /* only its project was named */
+    bool replica; /* its service was named, which has others */
 };
 
 struct targets {
@@ -33,6 +33,8 @@ int targets_resolve(struct targets *targets, json_t *words, int stop, struct err
 /* Adds those of an engine's list that WHAT means, if any. node: their name; "" for their own. */
 int targets_choose(struct targets *targets, const char *engine, json_t *containers,
                    const char *node, const char *what, struct error *error);
+/* Whether WHAT means it: by itself, by its service or by its project. */
+bool target_is_meant(const struct target *target, const char *what);
 /* What an engine has told of the container of that name. *pid: 0 when it does not run. -ENOENT. */
 int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
 /* The same from a list, which has no process. */

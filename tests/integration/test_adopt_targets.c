@@ -179,7 +179,7 @@ static void expect_nodes(const char *command, const char *nodes)
                   0, nodes);
 }
 
-static void a_project_is_adopted_as_it_grows(void **state)
+static void a_project_is_adopted_as_it_grows_and_released_by_any_name(void **state)
 {
     (void)state;
     json_t *list = json_array();
@@ -196,6 +196,11 @@ static void a_project_is_adopted_as_it_grows(void **state)
     expect_script("severctl adopt app", 1, "write NAME=app-world-1");
     expect_nodes("adopt app w=app-world-1", "[web web-2 w]");
     expect_nodes("adopt app", "[web web-2 w]");
+    expect_nodes("release web app/world", "[web-2]");
+    expect_nodes("adopt web", "[web-2 web-1]");
+    expect_nodes("release app-web-2", "[web-1]");
+    expect_nodes("adopt web", "[web-1 web-2]");
+    expect_nodes("release app", "[]");
     json_decref(list);
 }
 
@@ -429,7 +434,7 @@ int main(int argc, char **argv)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(all_is_adopted_or_nothing),
-        TEST(a_project_is_adopted_as_it_grows),
+        TEST(a_project_is_adopted_as_it_grows_and_released_by_any_name),
         TEST(a_node_lasts_as_long_as_its_name),
         TEST(a_container_that_is_made_anew_is_cut_before_it_runs),
         TEST(who_may_open_roots_engine_may_adopt),
