@@ -57,18 +57,23 @@ static bool has_command(const char *command)
     return false;
 }
 
-struct engines engines_find(void)
+static struct engines find(bool commands)
 {
     struct engines engines = {0};
     if (!add_named(&engines, "DOCKER_HOST"))
         add_usual(&engines, "docker.sock");
     if (add_named(&engines, "CONTAINER_HOST"))
         return engines;
-    if (has_command("podman"))
+    if (commands && has_command("podman"))
         snprintf(engines.names[engines.count++], ENGINE_NAME_MAX, "podman");
     else
         add_usual(&engines, "podman/podman.sock");
     return engines;
+}
+
+struct engines engines_find(void)
+{
+    return find(true);
 }
 
 struct trial {
@@ -102,7 +107,7 @@ static bool may_open(uid_t user, const char *path)
 
 bool engines_admit(uid_t user)
 {
-    struct engines engines = engines_find();
+    struct engines engines = find(false);
     for (size_t i = 0; i < engines.count; i++) {
         struct stat socket;
         const char *path = engine_socket_path(engines.names[i]);

@@ -316,6 +316,23 @@ static void who_may_open_roots_engine_may_adopt(void **state)
     }
 }
 
+static void the_socket_of_roots_podman_counts_beside_its_command(void **state)
+{
+    (void)state;
+    if (!network.root)
+        skip_because("only root can be two users");
+    must("mkdir -p /run/podman /run/bin; ln -s /bin/false /run/bin/podman");
+    assert_int_equal(mknod("/run/podman/podman.sock", S_IFSOCK | 0600, 0), 0);
+    setenv("PATH", words("/run/bin:%s", getenv("PATH")), 1);
+    unsetenv("CONTAINER_HOST");
+    start_severd(on_loopback);
+    setenv("CONTAINER_HOST", "none", 1);
+    ask_as(NOBODY, "adopt /run/netns/a", 1, "SEVER_TOKEN");
+    assert_int_equal(chmod("/run/podman/podman.sock", 0666), 0);
+    ask_as(NOBODY, "adopt /run/netns/a", 0, "10.1.0.2");
+    must("rm -r /run/podman /run/bin");
+}
+
 static void and_who_has_the_token(void **state)
 {
     (void)state;
@@ -438,6 +455,7 @@ int main(int argc, char **argv)
         TEST(a_node_lasts_as_long_as_its_name),
         TEST(a_container_that_is_made_anew_is_cut_before_it_runs),
         TEST(who_may_open_roots_engine_may_adopt),
+        TEST(the_socket_of_roots_podman_counts_beside_its_command),
         TEST(and_who_has_the_token),
         cmocka_unit_test_teardown(containers_of_podman_are_adopted_cut_and_whole_again, end_podman),
     };
