@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -17,6 +18,7 @@
 #include "proxy/base/address.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
 
 enum { ANSWER_MAX = 64 << 20, ANSWER_S = 30, LOOK_MS = 1000 };
 
@@ -126,6 +128,19 @@ static int read_rest(int fd, struct text *text)
     return got < 0 ? -errno : got > 0 ? -EFBIG : 0;
 }
 
+static int tell_refusal(unsigned status, const char *body, struct error *error)
+{
+    json_t *refusal = json_loads(body, 0, NULL);
+    const char *said = json_string_value(json_object_get(refusal, "message"));
+    char *reason = plain_copy(said ? said : "", PLAIN_LINE);
+    int result =
+        error_set(error, status == 404 ? -ENOENT : -EIO, "it answers with status %u%s%.200s",
+                  status, reason[0] ? ": " : "", reason);
+    free(reason);
+    json_decref(refusal);
+    return result;
+}
+
 int engine_read_http(const struct text *response, json_t **answer, struct error *error)
 {
     unsigned status;
@@ -133,8 +148,7 @@ int engine_read_http(const struct text *response, json_t **answer, struct error 
     if (!body || sscanf(text_get(response), "HTTP/%*s %3u", &status) != 1)
         return error_set(error, -EIO, "its answer is not HTTP");
     if (status != 200)
-        return error_set(error, status == 404 ? -ENOENT : -EIO, "it answers with status %u",
-                         status);
+        return tell_refusal(status, body, error);
     *answer = json_loads(body, JSON_DECODE_INT_AS_REAL, NULL); /* limits may have all 64 bits */
     return *answer ? 0 : error_set(error, -EIO, "its answer is not JSON");
 }

@@ -185,10 +185,11 @@ static int create(const struct gate_request *request, struct gate **out, struct 
 {
     const struct survey_device *device = request->device;
     if (strcmp(device->kind, "veth") != 0)
-        return error_set(error, -EINVAL,
-                         "%s is no veth, and other devices need eBPF (severctl doctor): put the "
-                         "container on a bridge network, as by podman network create",
-                         device->name);
+        return error_set(
+            error, -EINVAL,
+            "%s is no veth: put the container on a bridge network, as by podman "
+            "network create; or name its PID to a severd that has eBPF, as root (severctl doctor)",
+            device->name);
     int other = other_end_open(request->route, device->peer_space, request->pid);
     if (other < 0)
         return error_set(error, -EACCES,

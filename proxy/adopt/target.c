@@ -296,10 +296,11 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
         return error_set(error, -ENOENT, "it does not run: start it first");
     return error_set(
         error, -ENOENT,
-        "no running container, compose service or project, or namespace has this name (%s)",
+        "no running container, compose service or project, or namespace has this name (%s)%s",
         lookup->engines.count ? text_get(&lookup->told)
                               : "severd has found neither Docker's socket nor podman: start it "
-                                "with DOCKER_HOST=unix://PATH");
+                                "with DOCKER_HOST=unix://PATH",
+        geteuid() ? "" : "; for a rootless engine, start severd as its user or name the PID");
 }
 
 static int resolve(struct targets *targets, struct lookup *lookup, const char *word,

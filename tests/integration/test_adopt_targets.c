@@ -147,6 +147,7 @@ static void all_is_adopted_or_nothing(void **state)
     start_severd((const char *[]){"--adopt-by", "nftables", NULL});
     expect_script("severctl adopt a", 0, "eth1 10.1.0.2 fd01::2");
     expect_refusal("adopt b shop", MOCK_ENGINE ": No such file");
+    expect_refusal("adopt shop", "for a rootless engine, start severd as its user");
     expect_refusal("adopt b n=/run/netns", "is no network namespace");
     expect_refusal("adopt 9999999", "process 9999999");
     expect_refusal("adopt n=host", "no network of its own");

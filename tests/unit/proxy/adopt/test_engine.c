@@ -40,6 +40,8 @@ static void only_404_says_that_a_container_is_gone(void **state)
     } cases[] = {
         {"HTTP/1.0 404 Not Found\r\n\r\n{\"message\":\"No such container: db\"}\n", "404", -ENOENT},
         {"HTTP/1.1 500 Internal Server Error\r\n\r\n{}", "500", -EIO},
+        {"HTTP/1.0 403 Forbidden\r\n\r\n{\"message\":\"denied by policy\"}",
+         "403: denied by policy", -EIO},
         {"HTTP/1.0 200 OK\r\n\r\n<html>", "not JSON", -EIO},
         {"-ERR unknown command\r\n\r\n[]", "not HTTP", -EIO},
     };
