@@ -1,4 +1,4 @@
-# A verdict on containers that run already. In this folder (with rootless podman, without sudo):
+# A verdict on containers that run already. In this folder (with a rootless engine, without sudo):
 #
 #   docker compose up -d
 #   sudo sever run split.yaml                 # passes, as often as you like
