@@ -60,12 +60,26 @@ static int take_process(struct follow *follow, pid_t pid, struct error *error)
     return 0;
 }
 
+/* Whose network it has, as an id; or NULL. */
+static const char *lender_of(const char *mode)
+{
+    static const char shared[] = "container:";
+    return strncmp(mode, shared, strlen(shared)) == 0 ? mode + strlen(shared) : NULL;
+}
+
+/* With another's network Docker gives it that one's files, and without root perhaps no group. */
+static bool is_seen(const struct follow *follow, pid_t pid, const char *mode)
+{
+    return proc_has_files_of(pid, follow->id) || proc_is_in_group_of(pid, follow->id) ||
+           (lender_of(mode) && proc_has_files_of(pid, lender_of(mode)));
+}
+
 static int check_network(const struct target *target, const char *mode, struct error *error)
 {
     if (strcmp(mode, "host") == 0)
         return error_set(error, target->implied ? -EXDEV : -EINVAL,
                          "it has the host's network, none of its own");
-    if (target->implied && strncmp(mode, "container:", strlen("container:")) == 0)
+    if (target->implied && lender_of(mode))
         return error_set(error, -EXDEV, "it has another container's network, and is cut with that");
     return 0;
 }
@@ -77,14 +91,16 @@ static int take_state(struct follow *follow, json_t *answer, struct error *error
     int result = target_read_state(answer, follow->target->what, follow->id, &pid);
     if (result || !pid)
         return error_set(error, result ? result : -ESRCH, "it does not run");
-    if (!proc_has_files_of(pid, follow->id) && !proc_is_in_group_of(pid, follow->id))
+    const char *mode = target_network_mode(answer);
+    if ((result = check_network(follow->target, mode, error)))
+        return result;
+    if (!is_seen(follow, pid, mode))
         return error_set(error, -ESRCH,
                          "its process %d has just ended, or is not to be seen here: severd must "
                          "run on the engine's "
                          "machine, in a container with --pid host",
                          (int)pid);
-    result = check_network(follow->target, target_network_mode(answer), error);
-    if (result == 0 && (result = take_process(follow, pid, error)) == 0)
+    if ((result = take_process(follow, pid, error)) == 0)
         follow->relayed = target_publishes(answer) && space_owner(follow->space) != 0 &&
                           proc_is_podmans(pid, follow->id);
     return result;

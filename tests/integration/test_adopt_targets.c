@@ -205,6 +205,23 @@ static void a_project_is_adopted_as_it_grows_and_released_by_any_name(void **sta
     json_decref(list);
 }
 
+static void a_sidecar_needs_no_files_of_its_own(void **state)
+{
+    (void)state;
+    json_t *list = json_array();
+    start_engine();
+    start_severd(NULL);
+    add_service(list, "web", 1, A);
+    add_service(list, "side", 1, HOME);
+    write_file("/run/containers/app-side-1/json",
+               words("{\"Id\":\"%064d\",\"Name\":\"/app-side-1\",\"State\":{\"Pid\":%d},"
+                     "\"HostConfig\":{\"NetworkMode\":\"container:%064d\"}}",
+                     id_of(HOME), idlers[A].pid, id_of(A)));
+    expect_script("severctl adopt app", 0, "side is left out: it has another container's network");
+    expect_script("severctl release; severctl adopt side", 0, "10.1.0.2");
+    json_decref(list);
+}
+
 static int count_sockets_and_namespaces(void)
 {
     must(words("ls -l /proc/%d/fd 2>&1 | grep -cE 'socket:|net:|/netns/|bpf|pidfd|> /$'",
@@ -453,6 +470,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(all_is_adopted_or_nothing),
         TEST(a_project_is_adopted_as_it_grows_and_released_by_any_name),
+        TEST(a_sidecar_needs_no_files_of_its_own),
         TEST(a_node_lasts_as_long_as_its_name),
         TEST(a_container_that_is_made_anew_is_cut_before_it_runs),
         TEST(who_may_open_roots_engine_may_adopt),
