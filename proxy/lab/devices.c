@@ -412,6 +412,8 @@ static int configure_inside(const struct device_spec *spec, int *diagnosis, stru
         *diagnosis < 0 ? error_set(error, -errno, "socket for diagnosis: %s", strerror(errno)) : 0;
     if (result == 0) {
         set_device_sysctl(spec, "accept_ra", "0");
+        /* The kernel reports its groups at once: later they would pass for what a cut has met. */
+        set_device_sysctl(spec, "mldv2_unsolicited_report_interval", "1");
         set_device_sysctl(spec, "disable_ipv6", spec->address_count < 2 ? "1" : "0");
         if (!spec->host_name[0])
             allow_ping();

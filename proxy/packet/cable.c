@@ -34,8 +34,10 @@ static bool judge(const struct packet_tap *tap, const struct packet_frame *frame
 {
     struct packet_plane *plane = tap->reader.plane;
     bool out = tap->direction == PACKET_OUT;
-    if (neighbour_is_resolution(frame->bytes, frame->length) ||
-        (out && frame_is_group(frame->bytes)))
+    /* Chatter that was dropped would prove a cut which no program's packets meet. */
+    if ((out && frame_is_group(frame->bytes)) ||
+        neighbour_is_resolution(frame->bytes, frame->length) ||
+        neighbour_is_chatter(frame->bytes, frame->length))
         return false;
     /* A bridge sends to all what it knows no port for. */
     bool astray = !out && !frame_is_group(frame->bytes) &&

@@ -69,6 +69,19 @@ bool neighbour_is_resolution(const unsigned char *bytes, uint32_t length)
            memcmp(packet + ARP_SENDER, packet + ARP_TARGET, 4) != 0;
 }
 
+bool neighbour_is_chatter(const unsigned char *bytes, uint32_t length)
+{
+    enum { GROUPS_QUERY = 130, ROUTER_SOLICITATION = 133, GROUPS_REPORT = 143 };
+    struct frame frame;
+    if (!frame_is_group(bytes))
+        return false;
+    frame_parse(bytes, length, &frame);
+    if (frame.kind != FRAME_IPV6 || frame.protocol != IPPROTO_ICMPV6 || !frame.transport)
+        return frame.kind == FRAME_IPV4 && frame.protocol == IPPROTO_IGMP;
+    unsigned type = bytes[frame.transport];
+    return (type >= GROUPS_QUERY && type <= ROUTER_SOLICITATION) || type == GROUPS_REPORT;
+}
+
 /* The node to answer for; NULL also when it is the one who asks. */
 static const unsigned char *look_up(const unsigned char *bytes, neighbour_lookup *lookup,
                                     const void *context, const unsigned char *address,

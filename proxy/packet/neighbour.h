@@ -20,6 +20,8 @@ enum { NEIGHBOUR_ANSWER_MAX = FRAME_HEADER + 40 + 32 };
 bool neighbour_is_concerned(const unsigned char *bytes, uint32_t length);
 /* Whether it asks that, or answers; an announcement does neither. */
 bool neighbour_is_resolution(const unsigned char *bytes, uint32_t length);
+/* Whether it is what kernels say to a group all by themselves: IGMP, MLD, router solicitations. */
+bool neighbour_is_chatter(const unsigned char *bytes, uint32_t length);
 
 /* The Ethernet address (FRAME_MAC bytes) of the node that has this IPv4 (size 4) or IPv6 (size 16)
  * address; NULL when no node has it. */

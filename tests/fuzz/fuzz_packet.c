@@ -175,6 +175,7 @@ static void check_far_end(const unsigned char *input, uint32_t length)
         require(far.cable ? far.node == SENDER : far.node == PEERS || far.node == WORLD);
     }
     require(!neighbour_is_resolution(input, length) || neighbour_is_concerned(input, length));
+    require(!neighbour_is_chatter(input, length) || frame_is_group(input));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)

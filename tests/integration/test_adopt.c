@@ -4,6 +4,7 @@
  */
 #include "tests/integration/adopt_fixture.h"
 
+#include <arpa/inet.h>
 #include <net/if.h>
 #include <sys/personality.h>
 
@@ -197,6 +198,31 @@ static void a_multicast_is_judged_at_each_receiver(void **state)
     cut(A, B);
     expect_cut_at(A, B, all_hosts);
     expect_copies_at(A, PEERS, all_hosts, 1);
+}
+
+/* Else it would prove a cut that no program's packets meet. */
+static void what_kernels_say_by_themselves_is_not_counted(void **state)
+{
+    (void)state;
+    struct ip_mreq group = {.imr_multiaddr.s_addr = inet_addr("239.1.1.1"),
+                            .imr_interface.s_addr = inet_addr(address_of(A, 1, 4))};
+    struct ip_mreq reports = {.imr_multiaddr.s_addr = inet_addr("224.0.0.22"),
+                              .imr_interface.s_addr = inet_addr(address_of(B, 1, 4))};
+    int joiner = socket_at(A, AF_INET, SOCK_DGRAM);
+    visit(B);
+    int hearer = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_IGMP);
+    visit(HOME);
+    assert_int_equal(setsockopt(hearer, SOL_IP, IP_ADD_MEMBERSHIP, &reports, sizeof(reports)), 0);
+    cut(A, B);
+    json_int_t before = count_cut(A, B);
+    assert_int_equal(setsockopt(joiner, SOL_IP, IP_ADD_MEMBERSHIP, &group, sizeof(group)), 0);
+    for (struct sockaddr_in from = {0}; from.sin_addr.s_addr != group.imr_interface.s_addr;) {
+        assert_true(is_ready(hearer, POLLIN, PATIENCE_MS));
+        recvfrom(hearer, NULL, 0, 0, (struct sockaddr *)&from, &(socklen_t){sizeof(from)});
+    }
+    assert_int_equal(count_cut(A, B), before);
+    close(joiner);
+    close(hearer);
 }
 
 static void a_bystander_does_not_judge_what_a_bridge_floods(void **state)
@@ -415,6 +441,7 @@ static int run(const char *chosen, bool rootless)
         TEST(a_delay_is_added_once),
         TEST(a_reject_answers_the_sender),
         TEST(a_multicast_is_judged_at_each_receiver),
+        TEST(what_kernels_say_by_themselves_is_not_counted),
         TEST(a_bystander_does_not_judge_what_a_bridge_floods),
         TEST(captures_and_connections_tell_of_a_cut),
         TEST(a_stream_is_intact_across_release_and_adoption),

@@ -53,6 +53,14 @@ static void tcp_and_icmp_cross_over_both_families(void **state)
     child_kill(&server);
 }
 
+/* What a kernel tells of its groups a second later would pass for traffic that a cut has met. */
+static void a_new_node_is_quiet_at_once(void **state)
+{
+    must(*state, "lab up 1");
+    must(*state, "lab exec n1 -- grep -xE [0-9]|10 " /* ms, rounded up to the kernel's tick */
+                 "/proc/sys/net/ipv6/conf/eth0/mldv2_unsolicited_report_interval");
+}
+
 static void a_cut_is_silence_and_a_heal_goes_on(void **state)
 {
     struct fixture *fixture = *state;
@@ -397,6 +405,7 @@ int main(int argc, char **argv)
         return role_main(argc, argv);
     const struct CMUnitTest tests[] = {
         LAB_TEST(tcp_and_icmp_cross_over_both_families),
+        LAB_TEST(a_new_node_is_quiet_at_once),
         LAB_TEST(a_cut_is_silence_and_a_heal_goes_on),
         LAB_TEST(a_cut_one_way_is_one),
         LAB_TEST(loss_makes_tcp_send_again),

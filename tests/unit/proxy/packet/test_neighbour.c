@@ -272,6 +272,36 @@ static void questions_and_answers_resolve_but_announcements_do_not(void **state)
     assert_false(resolves());
 }
 
+static bool chatters(void)
+{
+    packet_lengths(&packet);
+    return neighbour_is_chatter(packet.bytes, packet.length);
+}
+
+static void what_kernels_tell_groups_is_chatter(void **state)
+{
+    (void)state;
+    for (unsigned type = 0; type < 256; type++) {
+        packet_start(&packet);
+        packet.bytes[0] = 0x33;
+        packet_ipv6(&packet, IPPROTO_HOPOPTS);
+        packet_extension(&packet, IPPROTO_ICMPV6, 8);
+        packet_append(&packet, (unsigned char[8]){(unsigned char)type}, 8);
+        assert_int_equal(chatters(), type == MLD_LISTENER_QUERY || type == MLD_LISTENER_REPORT ||
+                                         type == MLD_LISTENER_REDUCTION ||
+                                         type == ND_ROUTER_SOLICIT || type == 143 /* MLDv2 */);
+    }
+    for (int protocol = 0; protocol < 256; protocol++) {
+        packet_start(&packet);
+        packet.bytes[0] = 1;
+        packet_ipv4(&packet, protocol, 4);
+        packet_payload(&packet, 20, 0);
+        assert_int_equal(chatters(), protocol == IPPROTO_IGMP);
+        packet.bytes[0] = 2; /* to one station */
+        assert_false(chatters());
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +312,7 @@ int main(void)
         cmocka_unit_test(tagged_questions_are_left_alone),
         cmocka_unit_test(claims_are_read),
         cmocka_unit_test(questions_and_answers_resolve_but_announcements_do_not),
+        cmocka_unit_test(what_kernels_tell_groups_is_chatter),
         cmocka_unit_test(link_local_addresses),
     };
     return cmocka_run_group_tests_name("proxy/packet/neighbour", tests, NULL, NULL);
