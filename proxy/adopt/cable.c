@@ -154,7 +154,8 @@ bool cable_renew(struct cable *cable)
         out = signal_gate(cable, PACKET_OUT, GATE_RENEW);
     cable->down = in == -ENETDOWN || out == -ENETDOWN || out == -ENXIO;
     bool has_held = cable_check_lease(cable);
-    if (in == 0 && out == 0)
+    /* Where renewals keep failing, each lease that it should have had is a lapse. */
+    if ((in == 0 && out == 0) || (!cable->down && !cable->renewed_ns))
         cable->renewed_ns = now_ns;
     return has_held;
 }

@@ -9,7 +9,7 @@ struct cable {
     struct gate *gate;
     int senders[PACKET_DIRECTIONS];
     struct packet_port *ports[PACKET_DIRECTIONS];
-    uint64_t renewed_ns; /* 0: it has no lease */
+    uint64_t renewed_ns; /* 0: it has no lease, and is not missing one */
     bool down;           /* at the last renewal: nothing passes, with a lease or without */
 };
 
