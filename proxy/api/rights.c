@@ -54,14 +54,17 @@ static enum api_peer peer_of(const struct api_call *call, uid_t *user)
 }
 
 /* peer: not the own user. */
-static int refuse(enum api_peer peer, const char *place, const char *what, struct error *error)
+static int refuse(enum api_peer peer, const char *place, const char *what, bool only_adopted,
+                  struct error *error)
 {
     static const char token[] = "with a token (severd --token-file FILE, then SEVER_TOKEN)";
     if (peer == API_PEER_OTHER)
         return error_set_at(error, -EPERM, place,
                             "%s with the rights of the user who runs severd: ask as that user "
-                            "(uid %u) or as root, or %s",
-                            what, geteuid(), token);
+                            "(uid %u) or as root%s, or %s",
+                            what, geteuid(),
+                            only_adopted ? ", or as one who may open root's container engine" : "",
+                            token);
     return error_set_at(error, -EPERM, place,
                         "%s with the rights of the user who runs severd, and who asks can't be "
                         "told here: ask over a unix socket (severd --listen unix:PATH), or %s",
@@ -86,7 +89,9 @@ int api_check_rights(const struct api_call *call, const struct api_need *need, s
         return 0;
     bool only_adopted = need->about == API_ABOUT_ADOPTED ||
                         (need->about == API_ABOUT_PACKETS && has_adopted(call) && !lab_is_up(call));
-    return only_adopted && may_adopt(call, peer, user) ? 0 : refuse(peer, "", need->what, error);
+    if (only_adopted && may_adopt(call, peer, user))
+        return 0;
+    return refuse(peer, "", need->what, only_adopted, error);
 }
 
 /* --- changes of the ruleset --- */
@@ -264,7 +269,8 @@ int api_check_additions(const struct api_call *call, const struct ruleset *next,
         what = find_clock(call, next, place);
     if (!what && lab_is_up(call))
         what = find_harm(&lab, next, place);
-    if (!what && has_adopted(call) && !may_adopt(call, peer, user))
+    bool only_adopted = !what;
+    if (only_adopted && has_adopted(call) && !may_adopt(call, peer, user))
         what = find_harm(&adopted, next, place);
-    return what ? refuse(peer, place, what, error) : 0;
+    return what ? refuse(peer, place, what, only_adopted, error) : 0;
 }

@@ -28,7 +28,13 @@ int backend_adopt_check(const struct backend *backend, const struct ruleset *rul
         if (lab_state_has(backend->lab, name))
             return error_set(error, -EEXIST,
                              "'%s' can't be both a node of the lab and an adopted one", name);
-        if (!ruleset_find_node(ruleset, name))
+        const struct ruleset_node *node = ruleset_find_node(ruleset, name);
+        if (node && beyond && node->kind != kind) /* `isolate` would cut it off */
+            return error_set_at(error, -EEXIST, "nodes",
+                                "node '%s' stands for what is not adopted, and can't be a member: "
+                                "give that member another name",
+                                name);
+        if (!node)
             return error_set_at(error, -EINVAL, "nodes",
                                 "node '%s' %s, and stays until severctl release", name,
                                 beyond ? "belongs to those that are adopted" : "is adopted");

@@ -145,6 +145,9 @@ static void all_is_adopted_or_nothing(void **state)
 {
     (void)state;
     start_severd((const char *[]){"--adopt-by", "nftables", NULL});
+    must("severctl nodes add host");
+    expect_script("severctl adopt a", 1, "can't be a member");
+    must("severctl nodes remove host");
     expect_script("severctl adopt a", 0, "eth1 10.1.0.2 fd01::2");
     expect_refusal("adopt b shop", MOCK_ENGINE ": No such file");
     expect_refusal("adopt shop", "for a rootless engine, start severd as its user");
@@ -328,7 +331,7 @@ static void who_may_open_roots_engine_may_adopt(void **state)
     ask_as(MEMBER, "lab up n1", 1, "SEVER_TOKEN");
     for (size_t i = 0; i < sizeof(guarded) / sizeof(guarded[0]); i++) {
         json_int_t version = json_integer_value(get("/v1/status", "ruleset_version"));
-        ask_as(STRANGER, guarded[i], 1, "SEVER_TOKEN");
+        ask_as(STRANGER, guarded[i], 1, "root's container engine, or with a token");
         assert_int_equal(json_integer_value(get("/v1/status", "ruleset_version")), version);
         ask_as(MEMBER, guarded[i], 0, "");
     }
