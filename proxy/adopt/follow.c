@@ -97,8 +97,7 @@ static int take_state(struct follow *follow, json_t *answer, struct error *error
     if (!is_seen(follow, pid, mode))
         return error_set(error, -ESRCH,
                          "its process %d has just ended, or is not to be seen here: severd must "
-                         "run on the engine's "
-                         "machine, in a container with --pid host",
+                         "run on the engine's machine, in a container with --pid host",
                          (int)pid);
     if ((result = take_process(follow, pid, error)) == 0)
         follow->relayed = target_publishes(answer) && space_owner(follow->space) != 0 &&
