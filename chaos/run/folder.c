@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 #include <unistd.h>
 
 #include "proxy/base/guard.h"
+#include "proxy/base/plain.h"
 #include "proxy/base/text.h"
 
 #define FRESH_FOLDER "sever-results"
@@ -121,6 +123,37 @@ void folder_discard(int folder, const char *absolute, bool keep)
     if (slash && strcmp(slash + 1, FRESH_FOLDER) == 0)
         rmdir(text_get(&above));
     text_free(&above);
+}
+
+static bool is_closed_to(const char *path, const struct passwd *user)
+{
+    struct stat folder;
+    return stat(path, &folder) == 0 &&
+           !(folder.st_mode & (folder.st_uid == user->pw_uid   ? S_IXUSR
+                               : folder.st_gid == user->pw_gid ? S_IXGRP
+                                                               : S_IXOTH));
+}
+
+void folder_tell_if_closed(const char *absolute, const char *user)
+{
+    char room[4096];
+    struct passwd entry, *found = NULL;
+    if (geteuid() != 0 || getpwnam_r(user, &entry, room, sizeof(room), &found) || !found ||
+        found->pw_uid == 0)
+        return;
+    bool closed = false;
+    for (const char *end = absolute; *end && !closed;) {
+        end = strchrnul(end + 1, '/');
+        char *above = memory_must(strndup(absolute, (size_t)(end - absolute)));
+        char *shown = plain_copy(above, PLAIN_LINE);
+        if ((closed = is_closed_to(above, found)))
+            fprintf(stderr,
+                    "sever: the nodes are %s's, who may not enter %s: start it in a folder that "
+                    "is open to all, such as /tmp\n",
+                    found->pw_name, shown);
+        free(shown);
+        free(above);
+    }
 }
 
 int folder_of_file(const char *file, char **folder, struct error *error)

@@ -16,6 +16,9 @@ int folder_make(const char *wanted, const char *name, char **told, char **absolu
  * and the folder too unless it is to be kept, as one is that was there before. What can't be
  * removed stays. */
 void folder_discard(int folder, const char *absolute, bool keep);
+/* After nodes have failed: says on standard error if their `user` (or "") can't get to the folder,
+ * as below /root. Not before: nodes may do without it, or have a way by a private folder. */
+void folder_tell_if_closed(const char *absolute, const char *user);
 /* The absolute path of the folder that a file is in; the caller frees it. */
 int folder_of_file(const char *file, char **folder, struct error *error);
 

@@ -255,6 +255,8 @@ static int bring_up(struct run *run, struct error *error)
                   experiment->cluster.prefix[0] ? "this run's keys begin with "
                                                 : "the cluster is empty",
                   experiment->cluster.prefix);
+    else if (code != -ECANCELED)
+        folder_tell_if_closed(run->account.absolute, experiment->cluster.user);
     return code;
 }
 

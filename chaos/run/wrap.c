@@ -379,6 +379,8 @@ static enum report_outcome perform(struct wrap *wrap)
         command_print_error(&error);
     else
         outcome = stay(wrap);
+    if (outcome != REPORT_PASS && wrap->begun)
+        folder_tell_if_closed(wrap->absolute, wrap->experiment.cluster.user);
     if (wrap->lab) {
         end_nodes(wrap);
         lab_destroy(wrap->lab);

@@ -326,6 +326,33 @@ static void a_node_has_what_it_is_given(void **state)
     text_free(&output);
 }
 
+static void a_folder_that_is_closed_to_the_user_is_named(void **state)
+{
+    (void)state;
+    char closed[256], out[256], file[256];
+    as_nobody = false;
+    if (geteuid() != 0)
+        skip();
+    assert_int_equal(mkdir(path_of(closed, sizeof(closed), "closed", ""), 0700), 0);
+    write_experiment("closed.yaml",
+                     "name: x\nduration: 1s\nexpect: [linearizable]\n"
+                     "workload: {kind: register, clients: 1, rate: 10}\n"
+                     "cluster: {nodes: 1, user: nobody, ports: {client: 1}, ",
+                     "command: [ls, '{dir}']}\n");
+    for (int i = 0; i < 2; i++) {
+        struct child child;
+        struct text output = {0};
+        const char *verb = i ? "run" : "wrap";
+        start_program(&child,
+                      (const char *[]){sever, verb, path_of(file, sizeof(file), "closed.yaml", ""),
+                                       "--out", path_of(out, sizeof(out), "closed", verb), NULL});
+        expect_code(child_finish(&child, &output), i ? CANNOT_RUN : FAIL, &output);
+        if (!strstr(text_get(&output), "/closed: start it in a folder that is open to all"))
+            fail_msg("%s", text_get(&output));
+        text_free(&output);
+    }
+}
+
 static void mistakes_are_refused(void **state)
 {
     (void)state;
@@ -393,6 +420,7 @@ int main(void)
         AS_BOTH(the_cluster_of_a_file_is_wrapped),
         AS_BOTH(commands_that_end_are_told),
         AS_BOTH(a_node_has_what_it_is_given),
+        cmocka_unit_test(a_folder_that_is_closed_to_the_user_is_named),
         AS_BOTH(a_killed_severd_is_told),
         AS_BOTH(what_did_not_begin_leaves_no_results),
         cmocka_unit_test(a_minority_of_etcd_reads_what_is_old),
