@@ -147,6 +147,7 @@ struct packet_plane {
     uint64_t link_bytes_max;
     unsigned worker;
     const struct fault_plan *plan;
+    uint64_t applied_ns; /* of the plan: all links that it heals are healed at one moment */
     const struct match_set *matches;
     struct packet_node nodes[RULESET_NODES_MAX]; /* by slot */
     uint16_t present[RULESET_NODES_MAX];         /* the slots in use */

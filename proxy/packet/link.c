@@ -275,7 +275,7 @@ static void link_apply(struct packet_link *link)
         fault_plan_chain(plane->plan, link->from, link->to, FAULT_NO_ROUTE, RULESET_BOTH, entries);
     bool cut = fault_plan_is_cut(plane->plan, link->from, link->to);
     if (link->cut && !cut)
-        link->healed_ns = loop_arrival_ns(plane->loop);
+        link->healed_ns = plane->applied_ns;
     link->cut = cut;
     if (count > 0 && !link->pipeline_ready)
         link_start_pipeline(link);

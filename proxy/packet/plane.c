@@ -161,6 +161,7 @@ void packet_plane_apply(struct packet_plane *plane, const struct fault_plan *pla
 {
     assert(plane->leaving_count == 0 && plane->unsettled_count == 0); /* between two callbacks */
     plane->plan = plan;
+    plane->applied_ns = loop_arrival_ns(plane->loop);
     plane->matches = matches;
     plane->captures = captures;
     close_nodes(plane, table);

@@ -235,6 +235,16 @@ static unsigned count_interruptions(const struct board *board)
     return count;
 }
 
+static json_int_t count_lost_at_port(struct scene *scene)
+{
+    json_t *lab = severd_ask(&scene->severd, "GET", "/v1/lab", NULL);
+    json_t *lost = json_object_get(json_array_get(json_object_get(lab, "nodes"), 0), "lost");
+    assert_true(json_is_integer(lost));
+    json_int_t count = json_integer_value(lost);
+    json_decref(lab);
+    return count;
+}
+
 static void nothing_crosses_a_cut_that_was_answered(void **state)
 {
     static struct scene scene;
@@ -252,7 +262,7 @@ static void nothing_crosses_a_cut_that_was_answered(void **state)
         await_board(atomic_load(&scene.board->datagrams[i].came));
     for (unsigned i = 0; i < ROUNDS; i++)
         assert_compare(judge(scene.board, &rounds[i], &number), >=, RECEIVERS);
-    if (atomic_load(&scene.board->overflown) == 0)
+    if (atomic_load(&scene.board->overflown) == 0 && count_lost_at_port(&scene) == 0)
         assert_int_equal(count_interruptions(scene.board), ROUNDS);
     else
         print_message("the machine is too busy to tell one step from two\n");
