@@ -236,6 +236,7 @@ static inline int count_copies(struct pair pair)
     int copies = -1;
     char byte = 0;
     send_byte(pair.sender, '1');
+    is_ready(pair.receiver, POLLIN, PATIENCE_MS); /* while it waits for ARP it can be overtaken */
     send_byte(pair.sender, '2');
     while (byte != '2' && is_ready(pair.receiver, POLLIN, PATIENCE_MS) &&
            read(pair.receiver, &byte, 1) == 1)

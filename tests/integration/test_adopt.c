@@ -147,8 +147,10 @@ static bool is_delayed_once(const struct path *path, uint64_t delay_ns)
     struct pair pair =
         open_pair(path->from, path->to, address_of(path->to, path->net, 4), SOCK_DGRAM);
     uint64_t sent_ns = monotonic_now_ns();
-    assert_int_equal(count_copies(pair), 1);
+    send_byte(pair.sender, 'x');
+    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
     uint64_t delays = (monotonic_now_ns() - sent_ns) / delay_ns;
+    close_pair(pair);
     if (delays == 0)
         excuse(words("%s: a datagram was early", link_of(path->from, path->to)));
     return delays == 1;
