@@ -5,7 +5,8 @@
  * where it leaves. So each receiver of a broadcast has it on a link of its own, and each link is
  * one worker's. Who is at the far end is known by the Ethernet address, and behind a router by the
  * IP address; what has neither is one of the *peers* within the cable's subnets, and the *world*
- * outside. Questions for neighbours and their answers always pass, so that a cut is silence. */
+ * outside. Questions for neighbours and their answers always pass, so that a cut is silence. So
+ * does the kernels' own chatter (neighbour.h). */
 #ifndef SEVER_PACKET_CABLE_H
 #define SEVER_PACKET_CABLE_H
 
