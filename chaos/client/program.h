@@ -1,5 +1,5 @@
 /* A program that answers questions for us: one JSON object a line, in and out, as Maelstrom's nodes
- * do (proxy/doc/CLIENTS.md).
+ * do (chaos/doc/CLIENTS.md).
  *
  * It is started at once, sent `init`, and started anew whenever it ends. One that is not `shared`
  * has one question at a time, and is ended when an answer is late: so what is still under way ends,

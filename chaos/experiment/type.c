@@ -65,7 +65,7 @@ static const struct system_type apkv = {
     .lacks = "cas", /* nobody can say what is there now */
 };
 
-/* Tells what its `ready` and `role` say (proxy/doc/CLIENTS.md). Ready without them: it answers a
+/* Tells what its `ready` and `role` say (chaos/doc/CLIENTS.md). Ready without them: it answers a
  * read, if it knows that. */
 static const struct system_type client = {
     .name = "client",

@@ -111,7 +111,7 @@ static int write_for_command(const struct wrap_options *options, struct error *e
     text_append(
         &experiment,
         "# A first experiment: one node is cut off, and comes back. sever(1) has the format,\n"
-        "# CLIENTS.md (beside it, or in proxy/doc) how a client answers.\n"
+        "# CLIENTS.md (beside it, or in chaos/doc) how a client answers.\n"
         "name: %s\n"
         "duration: 25s\n"
         "cluster:\n",

@@ -1,5 +1,5 @@
 /* Programs that are not ours, by Maelstrom's protocol: what they are asked, and what their answers
- * mean (proxy/doc/CLIENTS.md). */
+ * mean (chaos/doc/CLIENTS.md). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The contract of severd (proxy/doc/ARCHITECTURE.md), against the real process. */
+/* The contract of severd (.github/ARCHITECTURE.md), against the real process. */
 #include "tests/integration/net.h"
 #include "tests/integration/severd.h"
 

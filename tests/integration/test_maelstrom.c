@@ -197,8 +197,8 @@ static void the_manual_has_every_option_and_the_first_example(void **state)
     expect(
         0, "--nemesis-interval",
         "for option in $(\"$SEVER\" maelstrom --help | grep -o '^  --[a-z-]*'); do echo $option; "
-        "grep -q -e $option \"$SEVER_SOURCE_DIR\"/proxy/doc/MAELSTROM.md || exit 1; done");
-    expect(1, "", "grep -v -x -F -f \"$SEVER_SOURCE_DIR\"/proxy/doc/MAELSTROM.md " NODES "echo.py");
+        "grep -q -e $option \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md || exit 1; done");
+    expect(1, "", "grep -v -x -F -f \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md " NODES "echo.py");
 }
 
 static void no_request_times_out_while_sever_is_held_up(void **state)
