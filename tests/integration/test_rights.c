@@ -1,4 +1,4 @@
-/* Who can do what, as severd(8) has it under WHO MAY ASK: severd of one user, asked by another one
+/* Who can do what, as proxy/doc/SEVERD.md lists it: severd of one user, asked by another one
  * of the same machine. This process is root and becomes each of them to ask, which is what the
  * kernel notes on its sockets. */
 #include "tests/conformance/server.h"
