@@ -113,6 +113,8 @@ void txn_copy(struct txn_history *history, const struct txn_history *from, size_
     history->lists = from->lists;
     history->balances = from->balances;
     history->timed = from->timed;
+    history->has_initial = from->has_initial;
+    history->initial = from->initial;
 }
 
 void txn_from_registers(const struct history *registers, struct txn_history *history)
@@ -127,7 +129,8 @@ void txn_from_registers(const struct history *registers, struct txn_history *his
         txn_begin(history, &(struct txn){.invoke = operation->invoke_ns,
                                          .end = operation->return_ns,
                                          .process = operation->process,
-                                         .outcome = other ? HISTORY_FAIL : operation->outcome});
+                                         .outcome = other ? HISTORY_FAIL : operation->outcome,
+                                         .reads_known = cas});
         if (cas || operation->function == HISTORY_READ)
             txn_add(history, &(struct txn_operation){
                                  .key = key, .length = found != HISTORY_NIL, .value = found});

@@ -34,8 +34,11 @@ struct txn {
     uint32_t operation; /* the first of `count` */
     uint32_t count;
     uint32_t process;
-    /* HISTORY_OK, _FAIL, _UNKNOWN. What it read counts only when ok. */
+    /* HISTORY_OK, _FAIL or _UNKNOWN. The reads of a failed transaction are ignored. A transaction
+     * with an unknown outcome keeps the reads that have a result (length > 0), if it committed. */
     enum history_outcome outcome;
+    /* Its reads of nil are results too, even if the outcome is unknown, as in a compare-and-set. */
+    bool reads_known;
 };
 
 struct txn_history {
@@ -49,6 +52,9 @@ struct txn_history {
     bool lists;    /* the keys are lists, else registers */
     bool balances; /* or accounts */
     bool timed;    /* times are ns, not numbers of lines or events */
+    /* If has_initial is set, every register starts with the value `initial` instead of nil. */
+    bool has_initial;
+    int64_t initial;
     /* Names of keys, each with its NUL, and where each begins. */
     struct text names;
     size_t *name_at;

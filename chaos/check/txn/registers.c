@@ -109,16 +109,31 @@ static void find_effective(struct reading *reading)
     }
 }
 
+static bool reads_initial(struct reading *reading, uint32_t place)
+{
+    const struct txn_history *history = reading->work->history;
+    const struct txn_operation *read = operation_of(reading, place);
+    if (!history->has_initial || read->length == 0)
+        return !history->has_initial && read->length == 0;
+    if (read->value == history->initial && slot_of(reading, read->value)->write) {
+        reading->work->ambiguous = true;
+        reading->work->ambiguous_operation = reading->places[place].operation;
+    }
+    return read->value == history->initial;
+}
+
 /* What a read from outside found. */
 static void take_read(struct reading *reading, uint32_t place)
 {
     const struct txn_operation *read = operation_of(reading, place);
     struct work *work = reading->work;
     struct source source = {reading->places[place], {NONE, NONE}};
-    if (read->length == 0) {
+    if (reads_initial(reading, place)) {
+        if (read->length && slot_of(reading, read->value)->write)
+            return;
         reading->nils[reading->nil_count++] = reading->places[place];
     } else {
-        uint32_t write = slot_of(reading, read->value)->write - 1;
+        uint32_t write = read->length ? slot_of(reading, read->value)->write - 1 : NONE;
         if (write == NONE) {
             find(reading, TXN_UNWRITTEN, place, NONE, read->value);
             return;

@@ -127,6 +127,21 @@ static void what_tests_nothing_is_unknown(void **state)
     }
 }
 
+static void registers_may_start_with_a_value(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {"rx0 wx1 > rx1", "wx1 > rx0 | rx1", "rx wx1 > rx1"};
+    for (size_t i = 0; i < 3; i++) {
+        struct txn_history history = txns_of(texts[i]);
+        struct txn_result result;
+        history.has_initial = true;
+        txn_check(&history, TXN_STRICT_SERIALIZABLE, NULL, &result);
+        assert_int_equal(result.verdict, i == 0 ? CHECK_PASS : CHECK_FAIL);
+        txn_result_free(&result);
+        txn_history_free(&history);
+    }
+}
+
 static void the_cycle_is_told_in_words(void **state)
 {
     (void)state;
@@ -154,6 +169,7 @@ int main(void)
         cmocka_unit_test(lists_that_a_transaction_reads_twice_must_agree),
         cmocka_unit_test(what_was_over_must_be_seen_only_by_strong_models),
         cmocka_unit_test(what_tests_nothing_is_unknown),
+        cmocka_unit_test(registers_may_start_with_a_value),
         cmocka_unit_test(the_cycle_is_told_in_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
