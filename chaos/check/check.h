@@ -71,6 +71,11 @@ void check_linearizable_explain(const struct history *history,
 /* ---- availability, minority, recovery ---------------------------------------------------------
  * They need to know what was in force when: */
 enum { CHECK_SIDE_NONE = 0, CHECK_SIDE_MAJORITY = 1, CHECK_SIDE_MINORITY = 2 };
+enum check_exit {
+    CHECK_EXIT_NONE,       /* the node is running, or the timeline has stopped it */
+    CHECK_EXIT_SHUTDOWN,   /* it exited by itself without a majority, with an accepted status */
+    CHECK_EXIT_UNEXPECTED, /* it crashed, or it exited although it had a majority */
+};
 struct check_period { /* between two changes of the ruleset or of the set of live nodes */
     uint64_t begin_ns, end_ns;
     bool faulty; /* a partition, fault or clock offset is in force, or a node is down or paused */
@@ -79,6 +84,11 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
      * nodes that can all reach each other both ways), CHECK_SIDE_NONE when not, or node is down */
     uint8_t side[EXPERIMENT_NODES_MAX];
     bool alive[EXPERIMENT_NODES_MAX];
+    /* The partitions alone leave the node without a majority, whichever nodes are alive. */
+    bool cut_off[EXPERIMENT_NODES_MAX];
+    /* An enum check_exit, which lasts until the node is restarted. A node that has shut down and is
+     * never restarted does not make a period faulty, because Sever injected nothing there. */
+    uint8_t exit[EXPERIMENT_NODES_MAX];
     /* faulty for no other reason than that nodes which were started again do not answer yet */
     bool only_restarting;
     bool restarting[EXPERIMENT_NODES_MAX]; /* those nodes; they are not alive */

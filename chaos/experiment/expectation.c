@@ -152,11 +152,16 @@ static int take_bound(struct sentence *sentence, struct experiment_expectation *
                                                            : refuse(sentence, "'least' or 'most'");
 }
 
-static int take_minority_stops(struct sentence *sentence,
-                               struct experiment_expectation *expectation)
+/* Two kinds begin with "minority". The second word selects the kind. */
+static int take_minority(struct sentence *sentence, struct experiment_expectation *expectation)
 {
-    return take(sentence, "stops") ? take_within(sentence, expectation)
-                                   : refuse(sentence, "'stops within' and a duration");
+    if (take(sentence, "stops"))
+        expectation->kind = EXPECT_MINORITY_STOPS;
+    else if (take(sentence, "shuts") && take(sentence, "down"))
+        expectation->kind = EXPECT_SHUTS_DOWN;
+    else
+        return refuse(sentence, "'stops within' or 'shuts down within' and a duration");
+    return take_within(sentence, expectation);
 }
 
 static int take_steps_down(struct sentence *sentence, struct experiment_expectation *expectation)
@@ -289,7 +294,12 @@ static const struct expectation_type linearizable = {
 
 static const struct expectation_type minority_stops = {
     .beginnings = {{"minority", " stops within 2s"}},
-    .take = take_minority_stops,
+    .take = take_minority,
+};
+
+static const struct expectation_type shuts_down = {
+    .beginnings = {{"minority", " shuts down within 2s"}},
+    .take = take_minority,
 };
 
 static const struct expectation_type recovers = {

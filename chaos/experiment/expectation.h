@@ -17,7 +17,8 @@
         EXPECTATION(TRANSACTIONS, transactions), EXPECTATION(LATENCY, latency),                    \
         EXPECTATION(ADDS_UP, adds_up), EXPECTATION(BALANCES, balances), EXPECTATION(SEEN, seen),   \
         EXPECTATION(ONCE, once), EXPECTATION(OFFSETS, offsets), EXPECTATION(UNIQUE, unique),       \
-        EXPECTATION(ECHOES, echoes), EXPECTATION(ORDER, order), EXPECTATION(BEHIND, behind)
+        EXPECTATION(ECHOES, echoes), EXPECTATION(ORDER, order), EXPECTATION(BEHIND, behind),       \
+        EXPECTATION(SHUTS_DOWN, shuts_down)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),

@@ -56,9 +56,7 @@ void nemesis_note_exits(struct nemesis *nemesis)
         found.excused = is_excused(nemesis, &found, status);
         if (nemesis->state.restarting[node])
             nemesis_set_proof(nemesis, nemesis->restart_record[node], NEMESIS_UNPROVED, found.what);
-        nemesis->state.restarting[node] = false;
-        nemesis->state.quit[node] = nemesis->side[node] == CHECK_SIDE_MINORITY;
-        nemesis->state.alive[node] = false;
+        periods_state_exit(&nemesis->state, found.node, nemesis->side[node], found.excused);
         if (!nemesis->finished)
             nemesis_state_changed(nemesis, found.at_ns);
         add_exit(nemesis, &found);

@@ -397,6 +397,7 @@ static int hit_process(struct nemesis *nemesis, size_t index, struct scene *scen
     bool restart = step->action == EXPERIMENT_RESTART;
     nemesis->state.alive[node] = step->action == EXPERIMENT_RESUME;
     nemesis->state.restarting[node] = restart;
+    nemesis->state.exit[node] = CHECK_EXIT_NONE;
     nemesis_state_changed(nemesis, stops ? monotonic_now_ns() : asked_ns);
     if (restart) {
         nemesis->restart_record[node] = index;

@@ -143,9 +143,7 @@ static void note_exit(struct sim_world *world, struct sim_node *node)
     node->exited = false;
     if (timeline->state.restarting[node->index])
         sim_set_proof(world, timeline->restart_record[node->index], NEMESIS_UNPROVED, found.what);
-    timeline->state.restarting[node->index] = false;
-    timeline->state.quit[node->index] = timeline->side[node->index] == CHECK_SIDE_MINORITY;
-    timeline->state.alive[node->index] = false;
+    periods_state_exit(&timeline->state, node->index, timeline->side[node->index], found.excused);
     sim_state_changed(world);
     result->exits = memory_resize(result->exits, result->exit_count + 1, sizeof(*result->exits));
     result->exits[result->exit_count++] = found;

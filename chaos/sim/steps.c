@@ -333,6 +333,7 @@ static int hit_process(struct sim_world *world, struct scene *scene, struct erro
         return code;
     timeline->state.alive[node] = action == EXPERIMENT_RESUME;
     timeline->state.restarting[node] = restart;
+    timeline->state.exit[node] = CHECK_EXIT_NONE;
     sim_state_changed(world);
     timeline->restart_record[node] = restart ? scene->index : timeline->restart_record[node];
     if (restart)

@@ -15,6 +15,7 @@ struct periods_state {
     bool restarting[EXPERIMENT_NODES_MAX];                 /* started again, does not answer yet */
     bool shifted[EXPERIMENT_NODES_MAX];                    /* its clock is off */
     bool quit[EXPERIMENT_NODES_MAX];                       /* see periods_state_sides */
+    uint8_t exit[EXPERIMENT_NODES_MAX];                    /* as in struct check_period */
     unsigned faults;                                       /* delays, losses, rates in force */
     bool changing;                                         /* as in struct check_period */
 };
@@ -24,6 +25,9 @@ struct periods_state {
  * stays on that side until the cuts end, and what clients ask it counts as asked of the minority.
  * Other nodes that are not alive are on no side. All zero when no link is cut. */
 void periods_state_sides(const struct periods_state *state, uint8_t *side);
+
+/* Records that a node has exited by itself while it was on `side`. */
+void periods_state_exit(struct periods_state *state, size_t node, uint8_t side, bool excused);
 
 struct periods_cuts { /* which links were cut from a moment on */
     uint64_t at_ns;

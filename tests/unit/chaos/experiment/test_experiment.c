@@ -319,7 +319,7 @@ static const struct refusal bad[] = {
      "'recovers within 5s', 'availability of majority during faults at least 80%', 'leader steps "
      "down within 3s', 'new leader within 3s', 'terms rise by at most 2 after faults', 'writes "
      "wait within 1s', 'transactions fit serializable', 'operations fit causal', '99% of reads "
-     "within 50ms during faults' or 'reads at most 1s behind'"},
+     "within 50ms during faults', 'reads at most 1s behind' or 'minority shuts down within 2s'"},
     {"- linearizable", "- reads at most 1s",
      "23:5: 'reads at most 1s' ends too early: 'behind' must follow"},
     {"- linearizable", "- reads at least 1s behind",
@@ -340,7 +340,8 @@ static const struct refusal bad[] = {
     {"minority stops within 2s", "minority stops within 2",
      "24:5: '2' is not a duration: write a number and a unit, such as 250us, 80ms, 1.5s or 2m"},
     {"minority stops within 2s", "minority halts within 2s",
-     "24:5: 'halts' in 'minority halts within 2s' is not understood: write 'stops within' and a "
+     "24:5: 'halts' in 'minority halts within 2s' is not understood: write 'stops within' or "
+     "'shuts down within' and a "
      "duration there"},
     {"majority during", "everybody during",
      "25:5: 'everybody' in 'availability of everybody during faults at least 80%' is not "

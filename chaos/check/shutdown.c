@@ -1,0 +1,147 @@
+/* The expectation "minority shuts down within DURATION".
+ *
+ * Theory of operation. A *stay* is an unbroken span of periods in which a node runs on a side
+ * without a majority. The way in which each stay ends is the evidence:
+ *
+ *   the node exits in time, with an accepted status    counts towards a pass
+ *   it is still running at the deadline, or crashes    fails
+ *   the timeline kills, pauses or restarts it first    unknown: it had no chance to exit
+ *   the partition or the run ends first                shows nothing, and is ignored
+ *
+ * A node that the timeline keeps down on the minority side makes the verdict unknown, too. An exit
+ * on the majority side fails: a cluster in which every node exits has not shut its minority down.
+ */
+#include <stdio.h>
+
+#include "chaos/check/judge.h"
+
+enum { NAMED_EXITS_MAX = 4 }; /* more would not fit into the summary */
+
+struct findings {
+    char failure[sizeof(((struct check_result *)0)->summary)]; /* the first one, or "" */
+    char untested[sizeof(((struct check_result *)0)->summary)];
+    struct text exits; /* "n4 after 0.91 s, n5 after 0.93 s" */
+    size_t exit_count;
+    uint64_t slowest_ns;
+    uint64_t longest_ns; /* of the stays that ended before the deadline without an exit */
+    uint64_t doubt_ns;   /* of a stay that it leaves undecided */
+};
+
+#define NOTE_FIRST(buffer, ...)                                                                    \
+    ((buffer)[0] ? (void)0 : (void)snprintf(buffer, sizeof(buffer), __VA_ARGS__))
+
+static bool runs_in_minority(const struct check_period *period, size_t node)
+{
+    return period->alive[node] && period->side[node] == CHECK_SIDE_MINORITY;
+}
+
+static void add_exit(struct findings *findings, const char *name, uint64_t took_ns)
+{
+    if (findings->exit_count++ < NAMED_EXITS_MAX)
+        text_append(&findings->exits, "%s%.20s after %.2f s", findings->exits.length ? ", " : "",
+                    name, judge_seconds(took_ns));
+    if (took_ns > findings->slowest_ns)
+        findings->slowest_ns = took_ns;
+}
+
+/* The stay consists of the periods from `first` up to, but not including, `end`. */
+static void check_stay(const struct judge *judge, size_t node, size_t first, size_t end,
+                       struct findings *findings)
+{
+    const struct check_timeline *timeline = judge->timeline;
+    const struct check_period *next = end < timeline->count ? &timeline->periods[end] : NULL;
+    const char *name = timeline->nodes[node];
+    uint64_t within_ns = judge->expectation->within_ns;
+    uint64_t took_ns = timeline->periods[end - 1].end_ns - timeline->periods[first].begin_ns;
+    double took = judge_seconds(took_ns), allowed = judge_seconds(within_ns);
+    uint8_t how = next ? next->exit[node] : CHECK_EXIT_NONE;
+    if (how == CHECK_EXIT_UNEXPECTED) {
+        NOTE_FIRST(findings->failure,
+                   "%s did not shut down cleanly: %.2f s after it lost the majority, it ended by a "
+                   "signal or with a status that minority_exit does not list",
+                   name, took);
+    } else if (how == CHECK_EXIT_SHUTDOWN && took_ns > within_ns) {
+        NOTE_FIRST(findings->failure,
+                   "%s exited only %.2f s after it lost the majority (%.3g s allowed)", name, took,
+                   allowed);
+    } else if (how == CHECK_EXIT_SHUTDOWN) {
+        add_exit(findings, name, took_ns);
+        if (took_ns + judge_doubt_ns(judge, first) > within_ns)
+            findings->doubt_ns = judge_doubt_ns(judge, first);
+    } else if (took_ns >= within_ns) {
+        NOTE_FIRST(findings->failure,
+                   "%s was still running after %.2f s without a majority (%.3g s allowed)", name,
+                   took, allowed);
+    } else if (next && !next->alive[node]) {
+        NOTE_FIRST(findings->untested,
+                   "the timeline stopped %s %.2f s after it lost the majority; leave it running "
+                   "for %.3g s",
+                   name, took, allowed);
+    } else if (took_ns > findings->longest_ns) {
+        findings->longest_ns = took_ns;
+    }
+}
+
+/* Looks at period `i` for what a node did outside of its stays. */
+static void check_absence(const struct judge *judge, size_t node, size_t i,
+                          struct findings *findings)
+{
+    const struct check_period *period = &judge->timeline->periods[i];
+    const struct check_period *before = i ? period - 1 : period;
+    const char *name = judge->timeline->nodes[node];
+    if (period->exit[node] == CHECK_EXIT_UNEXPECTED && before->side[node] == CHECK_SIDE_MAJORITY)
+        NOTE_FIRST(findings->failure, "%s exited although it was on the majority side", name);
+    else if (period->exit[node] == CHECK_EXIT_UNEXPECTED)
+        NOTE_FIRST(findings->untested, "%s exited unexpectedly; look at its log", name);
+    else if (period->cut_off[node] && !period->restarting[node] &&
+             period->exit[node] == CHECK_EXIT_NONE)
+        NOTE_FIRST(findings->untested,
+                   "%s was already down or paused on the minority side; restart or resume it "
+                   "before the partition",
+                   name);
+}
+
+static void check_node(const struct judge *judge, size_t node, struct findings *findings)
+{
+    const struct check_timeline *timeline = judge->timeline;
+    for (size_t i = 0; i < timeline->count;) {
+        size_t end = i;
+        while (end < timeline->count && runs_in_minority(&timeline->periods[end], node))
+            end++;
+        if (end > i)
+            check_stay(judge, node, i, end, findings);
+        else if (!timeline->periods[i].alive[node])
+            check_absence(judge, node, i, findings);
+        i = end > i ? end : i + 1;
+    }
+}
+
+void judge_shuts_down(struct judge *judge)
+{
+    struct findings findings = {0};
+    double allowed = judge_seconds(judge->expectation->within_ns);
+    for (size_t node = 0; node < judge->timeline->node_count; node++)
+        check_node(judge, node, &findings);
+    if (findings.exit_count > NAMED_EXITS_MAX)
+        text_append(&findings.exits, " and %zu more, all within %.2f s",
+                    findings.exit_count - NAMED_EXITS_MAX, judge_seconds(findings.slowest_ns));
+    if (findings.failure[0])
+        judge_conclude(judge, CHECK_FAIL, "%s", findings.failure);
+    else if (findings.untested[0])
+        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s", findings.untested);
+    else if (findings.doubt_ns)
+        judge_conclude_in_doubt(judge, findings.doubt_ns);
+    else if (findings.exit_count)
+        judge_conclude(judge, CHECK_PASS, "the minority exited by itself: %s (%.3g s allowed)",
+                       text_get(&findings.exits), allowed);
+    else if (findings.longest_ns)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: no node was without a majority for more than %.2f s; keep the "
+                       "partition for at least %.3g s",
+                       judge_seconds(findings.longest_ns), allowed);
+    else
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: no partition left a node without a majority; add a split or "
+                       "isolate step");
+    text_free(&findings.exits);
+}

@@ -1,0 +1,38 @@
+# The minority shuts itself down.
+#
+# Five servers run with --on-minority exit. At 2 s a network partition separates n4 and n5 from the
+# other three. Two of five are not a quorum, so n4 and n5 exit by themselves: Sever sends them no
+# signal. A server that has exited cannot return a stale value or accept a conflicting write. This
+# is known as self-fencing. The other three are a quorum and keep serving.
+#
+# At 5 s the partition heals and the two servers are restarted, as an operator or systemd would do.
+# They catch up from the leader's log. Clients add numbers to a set all the time. The final read goes
+# to n5, which was down for most of the partition, and must return every acknowledged number.
+#
+# To see the expectation fail, let the minority keep running:
+#     sever sim examples/split-brain/shutdown.yaml -- --on-minority refuse
+name: minority shutdown
+seed: 1
+duration: 8s
+cluster:
+  nodes: 5
+  command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
+            --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}", --on-minority, exit]
+  ports: {client: 6379, peer: 16379}
+  peers: "{name}={address}:{port.peer}"
+  leader: "role:leader"
+workload:
+  kind: set
+  clients: 10               # two for each server
+  rate: 200
+  final: n5
+timeline:
+  - {at: 2s, split: "n1,n2,n3 / n4,n5", name: rooms}
+  - {at: 5s, heal: rooms}
+  - {at: 5s, restart: n4}
+  - {at: 5s, restart: n5}
+expect:
+  - minority shuts down within 2.5s                       # n4 and n5 exit by themselves
+  - availability of majority during faults at least 60%   # n1, n2 and n3 may need an election
+  - recovers within 2.5s                                  # all five serve again
+  - no acknowledged write lost

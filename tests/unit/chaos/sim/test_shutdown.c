@@ -1,0 +1,159 @@
+/* "minority shuts down", and the other expectations when nodes exit by themselves. */
+#include "tests/unit/chaos/sim/sim_fixture.h"
+
+#include "chaos/timeline/verdict.h"
+
+static void assert_result(const struct check_result *found, enum check_verdict verdict,
+                          const char *summary)
+{
+    if (found->verdict != verdict || !strstr(found->summary, summary))
+        fail_msg("expected %s with '%s', got %s: %s", check_verdict_name(verdict), summary,
+                 check_verdict_name(found->verdict), found->summary);
+}
+
+/* Simulates three raftkv servers with `--on-minority ACTION`, and checks one expectation. */
+static void assert_simulated(const char *action, const char *steps, const char *expectation,
+                             enum check_verdict verdict, const char *summary)
+{
+    char option[] = "--on-minority", *value = memory_copy_text(action);
+    struct text text = {0};
+    struct played played;
+    struct check_result found;
+    text_append(&text, RAFTKV REGISTER "timeline: [%s]\nexpect: [%s]\n", steps, expectation);
+    play_with(text_get(&text), 1, (char *[]){option, value}, 2, &played);
+    if (played.code < 0)
+        fail_msg("%s: %s", steps, played.error.message);
+    struct check_timeline timeline =
+        verdict_timeline(&played.experiment.cluster, &played.result.periods, NULL, 0);
+    check_expectation(&played.experiment.expectations[0], &played.result.history, &timeline,
+                      &found);
+    assert_result(&found, verdict, summary);
+    forget(&played);
+    text_free(&text);
+    free(value);
+}
+
+#define SHUTS_DOWN "minority shuts down within 2s"
+#define SPLIT "{at: 1s, isolate: n1}"
+#define SPLIT_AND_HEAL SPLIT ", {at: 4s, heal: all}"
+
+static void a_minority_that_exits_in_time_passes(void **state)
+{
+    (void)state;
+    assert_simulated("exit", SPLIT, SHUTS_DOWN, CHECK_PASS, "exited by itself: n1 after ");
+    assert_simulated("exit", "{at: 1s, split: n1 / n2 / n3}", SHUTS_DOWN, CHECK_PASS, ", n3 after");
+    assert_simulated("exit", "{at: 500ms, isolate: n2}, {at: 550ms, heal: all}, " SPLIT, SHUTS_DOWN,
+                     CHECK_PASS, "n1 after");
+}
+
+static void a_minority_that_runs_past_the_deadline_fails(void **state)
+{
+    (void)state;
+    assert_simulated("refuse", SPLIT_AND_HEAL, SHUTS_DOWN, CHECK_FAIL,
+                     "n1 was still running after 3.00 s without a majority (2 s allowed)");
+    assert_simulated("refuse", SPLIT ", {at: 4s, kill: n1}", SHUTS_DOWN, CHECK_FAIL,
+                     "n1 was still running");
+    assert_simulated("exit", SPLIT, "minority shuts down within 100ms", CHECK_FAIL,
+                     "n1 exited only");
+    assert_simulated("exit", SPLIT ", {at: 3500ms, restart: n1}", SHUTS_DOWN, CHECK_FAIL,
+                     "n1 was still running");
+}
+
+static void a_node_that_the_timeline_stops_proves_nothing(void **state)
+{
+    (void)state;
+    assert_simulated("refuse", SPLIT ", {at: 1500ms, kill: n1}", SHUTS_DOWN, CHECK_UNKNOWN,
+                     "the timeline stopped n1 0.50 s after");
+    assert_simulated("refuse", SPLIT ", {at: 1500ms, pause: n1}", SHUTS_DOWN, CHECK_UNKNOWN,
+                     "the timeline stopped n1");
+    assert_simulated("exit", "{at: 500ms, kill: n1}, " SPLIT, SHUTS_DOWN, CHECK_UNKNOWN,
+                     "n1 was already down");
+}
+
+static void without_a_lasting_minority_it_is_unknown(void **state)
+{
+    (void)state;
+    assert_simulated("exit", "", SHUTS_DOWN, CHECK_UNKNOWN, "no partition left a node");
+    assert_simulated("exit", "{at: 1s, cut: n1<->n2}, {at: 1100ms, heal: all}", SHUTS_DOWN,
+                     CHECK_UNKNOWN, "no partition left a node");
+    assert_simulated("refuse", SPLIT ", {at: 2s, heal: all}", SHUTS_DOWN, CHECK_UNKNOWN,
+                     "for more than 1.00 s");
+    assert_simulated("refuse", "{at: 5s, isolate: n1}", SHUTS_DOWN, CHECK_UNKNOWN,
+                     "for more than 1.00 s");
+}
+
+struct test_exit {
+    size_t node;
+    bool excused;
+};
+
+/* Five nodes are split into n1,n2 / n3,n4,n5 from 1 s to 5 s. Then one exits every 100 ms. */
+static void assert_exits(const struct test_exit *exits, size_t count, enum check_verdict verdict,
+                         const char *summary)
+{
+    static const char nodes[][RULESET_NAME_MAX] = {"n1", "n2", "n3", "n4", "n5"};
+    struct periods_state state = {.count = 5, .alive = {true, true, true, true, true}};
+    struct periods periods = {0};
+    struct check_result found;
+    for (size_t i = 0; i < 25; i++)
+        state.cut[i] = (i / 5 < 2) != (i % 5 < 2);
+    periods_change(&periods, NS_PER_S, &state);
+    for (size_t i = 0; i < count; i++) {
+        uint8_t side = periods.items[periods.count - 1].side[exits[i].node];
+        periods_state_exit(&state, exits[i].node, side, exits[i].excused);
+        periods_change(&periods, NS_PER_S + (i + 1) * 100 * NS_PER_MS, &state);
+    }
+    periods_end(&periods, 5 * NS_PER_S);
+    struct check_timeline timeline = {
+        .periods = periods.items, .count = periods.count, .nodes = nodes, .node_count = 5};
+    struct experiment_expectation expectation = {.kind = EXPECT_SHUTS_DOWN,
+                                                 .within_ns = 2 * NS_PER_S};
+    check_expectation(&expectation, &(struct history){0}, &timeline, &found);
+    assert_result(&found, verdict, summary);
+    periods_free(&periods);
+}
+
+static void the_whole_minority_and_nobody_else_must_exit(void **state)
+{
+    (void)state;
+    assert_exits((struct test_exit[]){{0, true}, {1, true}}, 2, CHECK_PASS,
+                 "n1 after 0.10 s, n2 after 0.20 s (2 s allowed)");
+    assert_exits((struct test_exit[]){{0, true}}, 1, CHECK_FAIL, "n2 was still running");
+    assert_exits((struct test_exit[]){{0, true}, {1, false}}, 2, CHECK_FAIL,
+                 "n2 did not shut down cleanly");
+    assert_exits((struct test_exit[]){{0, true}, {1, true}, {2, false}, {3, true}, {4, true}}, 5,
+                 CHECK_FAIL, "n3 exited although it was on the majority side");
+}
+
+static void a_node_that_stays_down_is_no_fault_after_the_heal(void **state)
+{
+    (void)state;
+    assert_simulated("exit", SPLIT_AND_HEAL, "recovers within 1s", CHECK_PASS, "2 live nodes");
+    assert_simulated("exit", SPLIT_AND_HEAL, "minority stops within 2s", CHECK_PASS, "");
+    assert_simulated("exit", SPLIT_AND_HEAL, "availability of n2 after faults at least 99%",
+                     CHECK_PASS, "");
+    /* Its clients still get no answer, and availability says so. */
+    assert_simulated("exit", SPLIT_AND_HEAL, "availability after faults at least 90%", CHECK_FAIL,
+                     "");
+}
+
+static void recovery_counts_from_a_late_restart(void **state)
+{
+    (void)state;
+    assert_simulated("exit", SPLIT ", {at: 3s, heal: all}, {at: 4500ms, restart: n1}",
+                     "recovers within 1s", CHECK_PASS, "3 live nodes");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_minority_that_exits_in_time_passes),
+        cmocka_unit_test(a_minority_that_runs_past_the_deadline_fails),
+        cmocka_unit_test(a_node_that_the_timeline_stops_proves_nothing),
+        cmocka_unit_test(without_a_lasting_minority_it_is_unknown),
+        cmocka_unit_test(the_whole_minority_and_nobody_else_must_exit),
+        cmocka_unit_test(a_node_that_stays_down_is_no_fault_after_the_heal),
+        cmocka_unit_test(recovery_counts_from_a_late_restart),
+    };
+    return cmocka_run_group_tests_name("shutdown", tests, NULL, NULL);
+}
