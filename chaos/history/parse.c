@@ -243,9 +243,11 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
     bool ok = strcmp(type, "ok") == 0, known = strcmp(type, "info") != 0;
     const json_t *reason = json_object_get(line, "error");
     bool told = ok && (operation->function == HISTORY_SEND || operation->function == HISTORY_POLL);
-    int result = check_same(parser, line, operation, known && !told);
+    const json_t *value = json_object_get(line, "value");
+    bool has_value = known || (value && !json_is_null(value)); /* An "info" may omit it. */
+    int result = check_same(parser, line, operation, has_value && !told);
     if (!result && ok)
-        result = read_answer(parser, json_object_get(line, "value"), operation);
+        result = read_answer(parser, value, operation);
     if (!result && reason && !json_is_string(reason))
         return refuse(parser, "\"error\" must be a text");
     if (result)
@@ -269,6 +271,11 @@ static int on_final(struct parser *parser, const json_t *line, uint64_t time_ns)
     const json_t *values = json_object_get(line, "value");
     if (final->read)
         return refuse(parser, "there is a \"final\" already");
+    const json_t *key = json_object_get(line, "key");
+    const char *name = json_is_string(key) ? json_string_value(key) : "";
+    if (key && strcmp(name, HISTORY_SET_KEY) != 0 && parser->history->count > 0 &&
+        strcmp(name, parser->history->operations[0].key) != 0)
+        return refuse(parser, "the \"final\" line has a different \"key\" than the operations");
     if (!json_is_array(values))
         return refuse(parser, "the \"value\" of a final must be a list of whole numbers");
     final->values = memory_allocate_zeroed(json_array_size(values), sizeof(final->values[0]));
@@ -298,6 +305,8 @@ static int on_line(struct parser *parser, const json_t *line)
     parser->time_ns = time_ns;
     if (final)
         return on_final(parser, line, time_ns);
+    if (parser->history->final.read)
+        return refuse(parser, "an operation follows the \"final\" line, which must be the last");
     if (type && strcmp(type, "invoke") == 0)
         return on_invoke(parser, line, process, time_ns);
     if (type && (strcmp(type, "ok") == 0 || strcmp(type, "fail") == 0 || strcmp(type, "info") == 0))
@@ -347,8 +356,7 @@ static bool scan_end(struct parser *parser, const struct scan_line *line, size_t
     bool read = line->function == HISTORY_READ;
     if (operation->function != line->function || operation->key[line->key.length] ||
         memcmp(operation->key, line->key.bytes, line->key.length) != 0 ||
-        (known && !read &&
-         (operation->value != line->value || operation->expected != line->expected)) ||
+        (!read && (operation->value != line->value || operation->expected != line->expected)) ||
         (line->reason.bytes && !copy(&line->reason, sizeof(operation->reason), operation->reason)))
         return false;
     if (ok && read)
@@ -369,7 +377,7 @@ static bool scan(struct parser *parser, const char *text, size_t length)
 {
     struct scan_line line;
     if (!scan_line(text, length, &line) || line.time_ns < parser->time_ns ||
-        line.key.length >= HISTORY_KEY_MAX)
+        line.key.length >= HISTORY_KEY_MAX || parser->history->final.read)
         return false;
     size_t *flight = flight_find(&parser->flight, line.process);
     if (!(line.type == SCAN_INVOKE ? scan_invoke : scan_end)(parser, &line, flight))

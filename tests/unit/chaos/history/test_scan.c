@@ -329,7 +329,9 @@ static void an_end_is_held_to_its_call(void **state)
     check_pair(END("1", "ok", "write", TEN TEN TEN TEN TEN TEN TEN, "7") "}", false);
     check_pair(END("1", "ok", "add", "k", "7") "}", false);
     check_pair(END("0", "ok", "write", "k", "7") "}", false);
-    check_pair(END("1", "info", "write", "k", "8") "}", true); /* it isn't looked at */
+    check_pair(END("1", "info", "write", "k", "8") "}", false);
+    check_pair(END("1", "info", "write", "k", "null") "}", true);
+    check_pair("{\"time_ns\":1,\"type\":\"final\",\"key\":\"other\",\"value\":[]}", false);
     check_pair(END("1", "fail", "write", "k", "7") ",\"error\":\"" TEN TEN TEN TEN TEN "\"}", true);
     check_pair(END("1", "fail", "write", "k",
                    "7") ",\"error\":\"" TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN "\"}",
