@@ -9,8 +9,9 @@
  * another may be started in its place, up to a bound. Threads beyond the usual number end when they
  * have answered.
  *
- * getaddrinfo can't be interrupted. At destroy a thread that is in the middle of it is left behind:
- * it finds its lookup abandoned, and frees it. */
+ * getaddrinfo can't be interrupted, so resolver_destroy leaves behind a thread that is in the
+ * middle of it; that thread finds its lookup abandoned and frees it. Idle threads are joined,
+ * because the C library frees a thread's resolver state only as the thread exits. */
 #include "proxy/io/resolver.h"
 
 #include <assert.h>
@@ -27,6 +28,7 @@
 enum lookup_state { LOOKUP_FREE, LOOKUP_ASKED, LOOKUP_DONE, LOOKUP_ABANDONED };
 
 struct lookup {
+    pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t asked;
     enum lookup_state state; /* under lock, as is all that follows */
@@ -128,21 +130,16 @@ static void *lookup_main(void *context)
 static struct lookup *lookup_start(int done_fd)
 {
     sigset_t all, before;
-    pthread_t thread;
-    pthread_attr_t attributes;
     struct lookup *lookup = calloc(1, sizeof(*lookup));
     if (!lookup)
         return NULL;
     lookup->done_fd = done_fd;
     pthread_mutex_init(&lookup->lock, NULL);
     pthread_cond_init(&lookup->asked, NULL);
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int result = pthread_create(&thread, &attributes, lookup_main, lookup);
+    int result = pthread_create(&lookup->thread, NULL, lookup_main, lookup);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attributes);
     if (result == 0)
         return lookup;
     lookup_free(lookup);
@@ -246,13 +243,19 @@ static void on_timer(struct loop_timer *timer)
     dispatch(loop_container(timer, struct resolver, timer));
 }
 
-/* Its thread ends by itself. */
-static void lookup_leave(struct lookup *lookup)
+/* Makes the lookup's thread exit, and waits for that if may_wait is set and the thread is idle. */
+static void lookup_leave(struct lookup *lookup, bool may_wait)
 {
+    pthread_t thread = lookup->thread;
     pthread_mutex_lock(&lookup->lock);
+    bool idle = lookup->state != LOOKUP_ASKED;
     lookup->state = LOOKUP_ABANDONED;
     pthread_cond_signal(&lookup->asked);
     pthread_mutex_unlock(&lookup->lock);
+    if (may_wait && idle)
+        pthread_join(thread, NULL);
+    else
+        pthread_detach(thread);
 }
 
 static void on_done(struct loop_watch *watch, uint32_t events)
@@ -280,7 +283,7 @@ static void on_done(struct loop_watch *watch, uint32_t events)
         resolver->busy[i] =
             false; /* not before: a callback that waits anew must not change the name */
         if (i >= RESOLVER_THREADS) {
-            lookup_leave(lookup);
+            lookup_leave(lookup, false);
             resolver->lookups[i] = NULL;
         }
     }
@@ -314,7 +317,7 @@ void resolver_destroy(struct resolver *resolver)
         waiter_remove(resolver->first);
     for (size_t i = 0; i < RESOLVER_THREADS_MAX; i++)
         if (resolver->lookups[i])
-            lookup_leave(resolver->lookups[i]);
+            lookup_leave(resolver->lookups[i], true);
     loop_timer_cancel(&resolver->timer);
     int fd = resolver->watch.fd;
     loop_watch_remove(&resolver->watch);

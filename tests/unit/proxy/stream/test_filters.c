@@ -2,6 +2,7 @@
  * filters. */
 #include "tests/unit/proxy/stream/rig.h"
 
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -490,6 +491,20 @@ static void nobody_is_asked_during_a_cut(void **state)
 }
 
 /* "localhost" may be ::1 first: the next address is tried. */
+int __real_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+                       struct addrinfo **list);
+int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+                       struct addrinfo **list);
+
+/* Stands in for the machine's name server and hosts file. It knows only "localhost". */
+int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+                       struct addrinfo **list)
+{
+    if (strcmp(name, "localhost") != 0)
+        return EAI_NONAME;
+    return __real_getaddrinfo("127.0.0.1", service, hints, list);
+}
+
 static void an_upstream_may_be_a_name(void **state)
 {
     (void)state;
@@ -520,7 +535,8 @@ static void an_upstream_may_be_a_name(void **state)
     rig.spec.serial++;
     rig_apply(&rig);
     client = rig_connect(&rig);
-    await(&rig, stream_plane_total(rig.plane) == 3); /* the look-up may take its time */
+    await(&rig, rig_has_reset(client));
+    await(&rig, fault_counter_get(&rig_link(&rig, "a", "b")->refused) == 2);
     close(client);
     rig_close(&rig);
 }
