@@ -15,7 +15,7 @@ while getopts n:j:t:l: option; do
 done
 shift $((OPTIND - 1))
 [ $# -gt 0 ] || { echo "$label: no test programs" >&2; exit 1; }
-[[ $times =~ ^[1-9][0-9]*$ ]] || { echo "$label: how often is '$times'?" >&2; exit 1; }
+[[ $times =~ ^[1-9][0-9]*$ ]] || { echo "$label: TIMES must be a positive number, not '$times'" >&2; exit 1; }
 
 # Root runs some tests as an ordinary user, too, who must be able to reach what was built. Where a
 # folder above keeps others out, as /root does, the tree is shown at /mnt, to these tests alone.
@@ -33,9 +33,14 @@ logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 trap 'exit 130' INT TERM
 
+# Where it is permitted, each program gets a network namespace with only a loopback device. It then
+# can't meet the machine's name server, the machine's services, or the ports of another test.
+own_network=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+"${own_network[@]}" true 2>/dev/null || own_network=()
+
 run_one() { # PROGRAM INDEX
     local TIMEFORMAT='%2R %P'
-    { time timeout -k 10 "$limit" ${TEST_WRAPPER:-} "$1" >"$logs/$2.log" 2>&1 </dev/null; } 2>"$logs/$2.time"
+    { time timeout -k 10 "$limit" "${own_network[@]}" ${TEST_WRAPPER:-} "$1" >"$logs/$2.log" 2>&1 </dev/null; } 2>"$logs/$2.time"
     echo "$? $(tail -1 "$logs/$2.time")" >"$logs/$2.status"
 }
 
@@ -51,7 +56,7 @@ how_to_repeat() { # PROGRAM LOG
         $2 == "RUN" { open[name] } $2 == "OK" || $2 == "SKIPPED" { delete open[name] }
         END { for (name in open) count++; if (count == 1) print name }' "$2")
     [ -z "$only" ] || local -x CMOCKA_TEST_FILTER=$only
-    printf '%senv' "${RUN_AT_MNT-}"
+    printf '%s%senv' "${RUN_AT_MNT-}" "${own_network[*]@Q}${own_network[*]:+ }"
     for name in SEVER_{BIN_DIR,SOURCE_DIR,KEEP,SIM_SEEDS,SOAK_CONNECTIONS,TORTURE} \
         {ASAN,LSAN,TSAN,UBSAN}_OPTIONS CMOCKA_TEST_FILTER; do
         [ -z "${!name-}" ] || printf ' %s=%q' "$name" "${!name}"

@@ -17,7 +17,7 @@ RUN_ENV += SEVER_SIM_SEEDS=$${SEVER_SIM_SEEDS:-300}
 endif
 
 .PHONY: help deps deps-build deps-lint install uninstall page deb image debug clang asan tsan coverage fuzz-build check check-unit \
-    check-integration check-fuzz test valgrind demo lint fuzz kernel soak soak-connections bench bench-labs
+    check-integration check-fuzz test ci valgrind demo lint fuzz kernel soak soak-connections bench bench-labs
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' \
@@ -96,25 +96,22 @@ endif
 $(foreach kind,$(TEST_KINDS),$(eval \
     $(kind)_ALL := $(sort $(foreach part,$(ONLY),$(call having,$(part),$($(kind)_ALL))))))
 endif
-# $(call run_tests,JOBS,SECONDS,LABEL,PROGRAMS): TIMES (1) times each.
+# The slowest programs start first, so that none of them runs alone at the end.
+SLOW_TESTS := clusters_redis clusters run workloads run_lab clients clusters_postgres lessons routed \
+    maelstrom lab filters apkv_sim ends filter faults raft_sim
+slow_first = $(foreach name,$(SLOW_TESTS),$(filter %/test_$(name),$(1))) \
+    $(filter-out $(addprefix %/test_,$(SLOW_TESTS)),$(1))
+# $(call run_tests,JOBS,SECONDS,LABEL,PROGRAMS) runs each program TIMES (1) times.
 run_tests = $(if $(strip $(4)),$(RUN_ENV) tests/run.sh -n $(or $(TIMES),1) -j $(1) -t $(2) \
-    -l '$(3) ($(CONFIG))' $(4),:)
+    -l '$(3) ($(CONFIG))' $(call slow_first,$(4)),:)
 
-# The simulation is the longest of all under a sanitizer: it begins first. Many others wait.
+# Most tests spend their time waiting, so more of them run at once than there are cores.
 check-unit: $(sim_ALL) $(platform_ALL) $(unit_ALL)
-	@$(call run_tests,$$((2 * $(UNIT_JOBS))),300,unit,$^)
-# Most of their time is spent waiting. But a leader that comes too late to be followed, or a clock that
-# is read too late, is nothing that a test could wait for: those have more of the cores.
-INTEGRATION_JOBS ?= $(if $(filter asan tsan,$(CONFIG)),5,4)
-INTEGRATION_FEW = $(filter $(addprefix %/test_,clusters clusters_postgres clusters_redis lessons clock raftkv \
-    raftkv_client raftkv_transactions routed storm),$(integration_ALL))
-# The longest first: none is left to run alone.
-INTEGRATION_LONG = $(filter %/test_run %/test_run_lab %/test_workloads %/test_clients %/test_lab,$(integration_ALL))
+	@$(call run_tests,$$((3 * $(UNIT_JOBS))),300,unit,$^)
+INTEGRATION_JOBS ?= $(if $(filter asan tsan,$(CONFIG)),4,6)
 check-integration: $(if $(conformance_ALL)$(integration_ALL)$(browser_ALL),$(PROGRAMS) $(EXTRA_OUTPUTS)) \
     $(conformance_ALL) $(integration_ALL) $(browser_ALL)
-	@$(call run_tests,$(INTEGRATION_JOBS),600,integration,$(INTEGRATION_LONG) $(conformance_ALL) \
-	    $(filter-out $(INTEGRATION_FEW) $(INTEGRATION_LONG),$(integration_ALL)))
-	@$(call run_tests,3,600,integration by threes,$(INTEGRATION_FEW))
+	@$(call run_tests,$(INTEGRATION_JOBS),600,integration,$(conformance_ALL) $(integration_ALL))
 	@if [ -n '$(browser_ALL)' ] && [ -f build/node/skipped ]; then \
 	    echo "browser ($(CONFIG)): SKIPPED: $$(cat build/node/skipped)"; \
 	else $(call run_tests,2,600,browser,$(browser_ALL)); fi
@@ -129,9 +126,16 @@ check-fuzz: $(FUZZERS)
 	@rm -rf $(BUILD)/fuzz/work-* && tests/fuzz/run.sh $(BUILD)/fuzz -seed=1 -reload=0 \
 	    -runs=3000 -max_total_time=3
 
-TEST_CONFIGS ?= release asan tsan
-test: deps ## everything that must be green: lint, then the tests with gcc, clang's asan+ubsan and fuzzers, tsan
-	@tests/all.sh $(TEST_CONFIGS)
+test: ## the unit, simulation and integration tests of one build
+	@.ci/deps build page test
+	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
+	@$(MAKE) --no-print-directory check
+	@echo 'make test: all tests passed'
+	@[ ! -f build/node/skipped ] || echo "make test: tests/browser was SKIPPED: $$(cat build/node/skipped)"
+
+SANITIZERS ?= asan tsan
+ci: deps ## make test, then lint, the tests under the sanitizers, and the fuzzers
+	@tests/ci.sh $(SANITIZERS)
 
 .PHONY: build-all
 build-all: all $(platform_ALL) $(unit_ALL) $(sim_ALL) $(conformance_ALL) $(integration_ALL) $(browser_ALL)
