@@ -17,11 +17,56 @@ typedef unsigned __int128 wide;
 enum { FRACTION_DIGITS = 9 };
 #define FRACTION_ONE UINT64_C(1000000000)
 
+enum { QUANTITY_MAX = 64, MALFORMED = -1, TOO_LARGE = -2 };
+
 struct unit {
-    const char *name;
+    const char *names;  /* its spellings, separated by spaces; "" stands for a bare number */
     uint64_t numerator; /* target units in one of these */
     uint64_t denominator;
 };
+
+/* Each table ends with a row of zeros. Durations are in ascending order. */
+static const struct unit duration_units[] = {
+    {"ns nsec nanosecond nanoseconds", 1, 1},
+    /* The micro sign and the Greek letter mu look the same. */
+    {"us \xc2\xb5s \xce\xbcs usec usecs microsecond microseconds", 1000, 1},
+    {"ms msec msecs millis millisecond milliseconds", 1000000, 1},
+    {"s sec secs second seconds", 1000000000, 1},
+    {"m min mins minute minutes", UINT64_C(60000000000), 1},
+    {"h hr hrs hour hours", UINT64_C(3600000000000), 1},
+    {"d day days", UINT64_C(86400000000000), 1},
+    {NULL, 0, 0},
+};
+
+static const struct unit probability_units[] = {
+    {"", RANDOM_PPB_ONE, 1}, {"% percent", RANDOM_PPB_ONE, 100}, {NULL, 0, 0}};
+
+/* "kbps", "mbps" and "gbps" are left out: tc(8) means bytes by them, and most people mean bits. */
+static const struct unit rate_units[] = {
+    {"bit bit/s", 1, 8},
+    {"kbit kbit/s Kbps kb/s Kb/s", 1000, 8},
+    {"mbit mbit/s Mbps Mb/s", 1000000, 8},
+    {"gbit gbit/s Gbps Gb/s", 1000000000, 8},
+    {"B/s", 1, 1},
+    {"kB/s KB/s", 1000, 1},
+    {"MB/s", 1000000, 1},
+    {"GB/s", 1000000000, 1},
+    {"KiB/s", 1 << 10, 1},
+    {"MiB/s", 1 << 20, 1},
+    {"GiB/s", 1 << 30, 1},
+    {NULL, 0, 0},
+};
+
+static const struct unit size_units[] = {
+    {"", 1, 1},          {"B byte bytes", 1, 1}, {"kB KB", 1000, 1},
+    {"MB", 1000000, 1},  {"GB", 1000000000, 1},  {"KiB", 1 << 10, 1},
+    {"MiB", 1 << 20, 1}, {"GiB", 1 << 30, 1},    {NULL, 0, 0},
+};
+
+static const struct unit drift_units[] = {
+    {"ppb", 1, 1}, {"ppm", 1000, 1}, {"% percent", RANDOM_PPB_ONE, 100}, {NULL, 0, 0}};
+
+static const struct unit speed_units[] = {{"x ×", RANDOM_PPB_ONE, 1}, {NULL, 0, 0}};
 
 /* Reads digits[.digits] into billionths. Returns the first character after, NULL when there is no
  * number there or it is too large. */
@@ -51,54 +96,106 @@ static const char *read_decimal(const char *text, wide *billionths)
     return p;
 }
 
+/* Returns the length of the space at the start of the text, or 0. Word processors put a no-break
+ * space (U+00A0 or U+202F) between a number and its unit. */
+static size_t space_length(const char *text)
+{
+    if (*text == ' ' || *text == '\t')
+        return 1;
+    if (strncmp(text, "\xc2\xa0", 2) == 0)
+        return 2;
+    return strncmp(text, "\xe2\x80\xaf", 3) == 0 ? 3 : 0;
+}
+
+static const char *skip_spaces(const char *text)
+{
+    while (space_length(text))
+        text += space_length(text);
+    return text;
+}
+
+/* A unit's name ends at a space or at the next number. */
+static size_t name_length(const char *text)
+{
+    size_t length = 0;
+    while (text[length] && !isdigit((unsigned char)text[length]) && !space_length(text + length))
+        length++;
+    return length;
+}
+
+/* Letter case matters only where it distinguishes bits from bytes. */
 static const struct unit *find_unit(const struct unit *units, const char *name, size_t length)
 {
-    for (const struct unit *unit = units; unit->name; unit++)
-        if (strlen(unit->name) == length && memcmp(unit->name, name, length) == 0)
-            return unit;
+    for (const struct unit *unit = units; unit->names; unit++) {
+        const char *known = unit->names;
+        do {
+            size_t size = strcspn(known, " ");
+            bool any_case =
+                (units != rate_units && units != size_units) ||
+                (size >= 3 && (strncmp(known, "bit", 3) == 0 || strncmp(known + 1, "bit", 3) == 0));
+            if (size == length && (any_case ? strncasecmp : strncmp)(known, name, length) == 0)
+                return unit;
+            known += size + (known[size] == ' ');
+        } while (*known);
+    }
     return NULL;
 }
 
-/* number + unit -> target units, truncated; -1 when malformed, -2 when out of range. */
+/* Converts a number and its unit to target units, rounding down. A duration may be a sum of parts
+ * whose units get smaller, such as "1m30s". Returns 0, MALFORMED or TOO_LARGE. */
 static int read_quantity(const char *text, size_t length, const struct unit *units, uint64_t *value)
 {
-    char copy[64];
+    char copy[QUANTITY_MAX];
     if (length >= sizeof(copy))
-        return -1;
+        return MALFORMED;
     memcpy(copy, text, length);
     copy[length] = '\0';
-    wide billionths;
-    const char *name = read_decimal(copy, &billionths);
-    if (!name)
-        return -1;
-    const struct unit *unit = find_unit(units, name, strlen(name));
-    if (!unit && billionths == 0 && *name == '\0')
-        unit = &units[0];
-    if (!unit)
-        return -1;
-    wide limit = ~(wide)0 / (unit->numerator ? unit->numerator : 1);
-    if (billionths > limit)
-        return -2;
-    wide result = billionths * unit->numerator / unit->denominator / FRACTION_ONE;
-    if (result > INT64_MAX)
-        return -2;
-    *value = (uint64_t)result;
+    const struct unit *previous = NULL;
+    const char *at = skip_spaces(copy);
+    wide sum = 0;
+    do {
+        wide billionths;
+        const char *name = read_decimal(at, &billionths);
+        if (!name)
+            return MALFORMED;
+        name = skip_spaces(name);
+        const struct unit *unit = find_unit(units, name, name_length(name));
+        if (!unit && !previous && billionths == 0 && *name == '\0')
+            unit = &units[0]; /* zero needs no unit */
+        if (!unit || (previous && (units != duration_units || unit >= previous)))
+            return MALFORMED;
+        if (billionths > ~(wide)0 / unit->numerator)
+            return TOO_LARGE;
+        sum += billionths * unit->numerator / unit->denominator / FRACTION_ONE;
+        previous = unit;
+        at = skip_spaces(name + name_length(name));
+    } while (*at);
+    if (sum > INT64_MAX)
+        return TOO_LARGE;
+    *value = (uint64_t)sum;
     return 0;
 }
 
-static const struct unit duration_units[] = {
-    {"ns", 1, 1},
-    {"us", 1000, 1},
-    {"\xc2\xb5s", 1000, 1}, /* the micro sign, and the Greek letter that looks the same */
-    {"\xce\xbcs", 1000, 1},
-    {"ms", 1000000, 1},
-    {"s", 1000000000, 1},
-    {"m", UINT64_C(60000000000), 1},
-    {"min", UINT64_C(60000000000), 1},
-    {"h", UINT64_C(3600000000000), 1},
-    {"d", UINT64_C(86400000000000), 1},
-    {NULL, 0, 0},
-};
+/* Whether the word is a bare number, or ends in one after "=" or a sign, as "delay=80" does. */
+static bool ends_in_number(const char *word)
+{
+    size_t length = strlen(word), start = length;
+    while (start > 0 && (isdigit((unsigned char)word[start - 1]) || word[start - 1] == '.'))
+        start--;
+    return start < length && (start == 0 || strchr("=+-\xb1", word[start - 1]));
+}
+
+bool units_belong_together(const char *number, const char *unit)
+{
+    static const struct unit *const tables[] = {duration_units, probability_units, rate_units,
+                                                size_units,     drift_units,       speed_units};
+    if (!*unit || !ends_in_number(number))
+        return false;
+    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+        if (find_unit(tables[i], unit, strlen(unit)))
+            return true;
+    return false;
+}
 
 static const char duration_hint[] = "write a number and a unit, such as 250us, 80ms, 1.5s or 2m";
 
@@ -106,7 +203,7 @@ static int parse_duration_span(const char *text, size_t length, uint64_t *value,
                                struct error *error)
 {
     int result = read_quantity(text, length, duration_units, value);
-    if (result == -2)
+    if (result == TOO_LARGE)
         return error_set(error, -EINVAL, "duration '%.*s' is too long (292 years at most)",
                          (int)length, text);
     if (result)
@@ -155,10 +252,8 @@ int units_parse_duration_spread(const char *text, uint64_t *duration_ns, uint64_
 
 int units_parse_probability(const char *text, uint32_t *ppb, struct error *error)
 {
-    static const struct unit units[] = {
-        {"", RANDOM_PPB_ONE, 1}, {"%", RANDOM_PPB_ONE, 100}, {NULL, 0, 0}};
     uint64_t value;
-    if (read_quantity(text, strlen(text), units, &value) || value > RANDOM_PPB_ONE)
+    if (read_quantity(text, strlen(text), probability_units, &value) || value > RANDOM_PPB_ONE)
         return error_set(error, -EINVAL,
                          "'%s' is not a probability: write 0%% to 100%%, such as 5%% or 0.1%%",
                          text);
@@ -172,45 +267,16 @@ int units_parse_share(const char *text, uint32_t *ppb, struct error *error)
     int result = units_parse_probability(text, &value, error);
     if (result)
         return result;
-    if (value == RANDOM_PPB_ONE && !strchr(text, '%'))
+    if (value == RANDOM_PPB_ONE && !strpbrk(text, "%pP"))
         return error_set(error, -EINVAL, "'%s' may mean 1%% or 100%%: write which of them", text);
     *ppb = value;
     return 0;
 }
 
-/* Rates are looked up in lower case for "bit", exactly for bytes. */
-static const struct unit rate_units[] = {
-    {"bit", 1, 8},
-    {"kbit", 1000, 8},
-    {"mbit", 1000000, 8},
-    {"gbit", 1000000000, 8},
-    {"B/s", 1, 1},
-    {"kB/s", 1000, 1},
-    {"KB/s", 1000, 1},
-    {"MB/s", 1000000, 1},
-    {"GB/s", 1000000000, 1},
-    {"KiB/s", 1 << 10, 1},
-    {"MiB/s", 1 << 20, 1},
-    {"GiB/s", 1 << 30, 1},
-    {NULL, 0, 0},
-};
-
 int units_parse_rate(const char *text, uint64_t *bytes_per_s, struct error *error)
 {
-    char copy[64];
     uint64_t value = 0;
-    int length = snprintf(copy, sizeof(copy), "%s", text);
-    size_t used = length < (int)sizeof(copy) ? (size_t)length : sizeof(copy) - 1;
-    size_t number = strspn(copy, "0123456789.");
-    size_t tail = used - number;
-    if (tail >= 5 && strcasecmp(copy + used - 5, "bit/s") == 0)
-        copy[used - 2] = '\0';
-    used = strlen(copy);
-    if (used - number >= 3 && strcasecmp(copy + used - 3, "bit") == 0)
-        for (size_t i = number; i < used; i++)
-            copy[i] = (char)tolower((unsigned char)copy[i]);
-    int result = length < (int)sizeof(copy) ? read_quantity(copy, used, rate_units, &value) : -1;
-    if (result || value == 0)
+    if (read_quantity(text, strlen(text), rate_units, &value) || value == 0)
         return error_set(
             error, -EINVAL,
             "'%s' is not a rate: write one above zero, such as 10mbit, 64kbit or 1MB/s", text);
@@ -220,13 +286,8 @@ int units_parse_rate(const char *text, uint64_t *bytes_per_s, struct error *erro
 
 int units_parse_size(const char *text, uint64_t *bytes, struct error *error)
 {
-    static const struct unit units[] = {
-        {"", 1, 1},          {"B", 1, 1},           {"kB", 1000, 1},     {"KB", 1000, 1},
-        {"MB", 1000000, 1},  {"GB", 1000000000, 1}, {"KiB", 1 << 10, 1}, {"MiB", 1 << 20, 1},
-        {"GiB", 1 << 30, 1}, {NULL, 0, 0},
-    };
     uint64_t value;
-    if (read_quantity(text, strlen(text), units, &value))
+    if (read_quantity(text, strlen(text), size_units, &value))
         return error_set(error, -EINVAL,
                          "'%s' is not a size: write bytes, such as 1500, 64KiB or 1MB", text);
     *bytes = value;
@@ -235,20 +296,17 @@ int units_parse_size(const char *text, uint64_t *bytes, struct error *error)
 
 int units_parse_drift(const char *text, int64_t *drift_ppb, struct error *error)
 {
-    static const struct unit units[] = {
-        {"ppb", 1, 1}, {"ppm", 1000, 1}, {"%", RANDOM_PPB_ONE, 100}, {NULL, 0, 0}};
     bool negative = text[0] == '-';
     const char *digits = text + (text[0] == '-' || text[0] == '+');
-    static const struct unit factors[] = {
-        {"x", RANDOM_PPB_ONE, 1}, {"×", RANDOM_PPB_ONE, 1}, {NULL, 0, 0}};
     uint64_t value;
-    bool has_unit = text[strspn(text, "0123456789.")] != '\0'; /* a bare 0 is no drift, 0x stands */
-    if (has_unit && read_quantity(text, strlen(text), factors, &value) == 0 &&
+    /* A bare 0 means no drift, whereas 0x stops the clock. */
+    bool has_unit = strpbrk(text, "xX") || strstr(text, "×");
+    if (has_unit && read_quantity(text, strlen(text), speed_units, &value) == 0 &&
         value <= UINT64_C(2) * RANDOM_PPB_ONE) {
         *drift_ppb = (int64_t)value - (int64_t)RANDOM_PPB_ONE;
         return 0;
     }
-    if (read_quantity(digits, strlen(digits), units, &value) || value > RANDOM_PPB_ONE)
+    if (read_quantity(digits, strlen(digits), drift_units, &value) || value > RANDOM_PPB_ONE)
         return error_set(
             error, -EINVAL,
             "'%s' is not a drift: write 50ppm, -20ppm or 100ppb (at most 100%%), or 0x to 2x",

@@ -1,10 +1,14 @@
 /* Durations, rates, sizes and percentages as people write them, and back.
  *
  * Parsers take the whole text, refuse trailing garbage, overflow and missing units, and say in
- * *error what to write instead. On failure outputs are untouched. */
+ * *error what to write instead. On failure outputs are untouched.
+ *
+ * A space may stand between a number and its unit ("100 ms", "10 %"). Letter case matters only
+ * where it distinguishes bits from bytes. */
 #ifndef SEVER_BASE_UNITS_H
 #define SEVER_BASE_UNITS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -12,7 +16,8 @@
 
 enum { UNITS_TEXT_MAX = 48 }; /* enough for every *_format */
 
-/* "80ms", "1.5s", "250us", "10ns", "2m", "1h"; "0" needs no unit. Not negative. -> nanoseconds */
+/* Reads "80ms", "1.5s", "250us", "2 minutes", or a sum whose units get smaller ("1m30s", "1h 30m")
+ * as nanoseconds. "0" needs no unit. A duration is never negative. */
 int units_parse_duration(const char *text, uint64_t *duration_ns, struct error *error);
 /* The same with an optional sign: "+2ms", "-1.5s". -> nanoseconds */
 int units_parse_offset(const char *text, int64_t *offset_ns, struct error *error);
@@ -24,7 +29,7 @@ int units_parse_probability(const char *text, uint32_t *ppb, struct error *error
 /* The same for a part of some traffic: a 1 without a unit, which some mean as 1 % and others as all
  * of it, is refused. */
 int units_parse_share(const char *text, uint32_t *ppb, struct error *error);
-/* "10mbit", "10mbit/s", "1.5gbit", "64kbit", "800bit", "125kB/s", "1MB/s", "1MiB/s", "500B/s".
+/* "10mbit", "10mbit/s", "10Mbps", "64kbit", "800bit", "125kB/s", "1MB/s", "1MiB/s", "500B/s".
  * Decimal prefixes k, M, G (any case before "bit"), binary Ki, Mi, Gi. -> bytes per second, > 0 */
 int units_parse_rate(const char *text, uint64_t *bytes_per_s, struct error *error);
 /* "64KiB", "1MB", "1500B", "1500". -> bytes */
@@ -37,6 +42,10 @@ int units_parse_integer(const char *text, int64_t minimum, int64_t maximum, cons
 
 /* As units_parse_integer, from 0 to 2^64 - 1. */
 int units_parse_unsigned(const char *text, const char *what, uint64_t *value, struct error *error);
+
+/* Returns true if the first word ends in a bare number ("100", "delay=100") and the second is the
+ * name of a unit ("ms"). Callers that split their input at spaces join such words again. */
+bool units_belong_together(const char *number, const char *unit);
 
 /* Shortest exact text that the parser above reads back to the same value. buffer: UNITS_TEXT_MAX
  * bytes. Return buffer. */

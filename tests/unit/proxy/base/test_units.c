@@ -25,6 +25,13 @@ static void durations_are_exact(void **state)
         {"1.5d", UINT64_C(129600000000000), "129600s"},
         {"1.000000001s", 1000000001, "1.000000001s"},
         {"7ns", 7, "7ns"},
+        {"100 ms", 100000000, "100ms"},
+        {"100\xc2\xa0ms", 100000000, "100ms"},
+        {"20 S", UINT64_C(20000000000), "20s"},
+        {"2 minutes", UINT64_C(120000000000), "120s"},
+        {"1m30s", UINT64_C(90000000000), "90s"},
+        {"1h 30m", UINT64_C(5400000000000), "5400s"},
+        {"1 min 0.5 sec", UINT64_C(60500000000), "60.5s"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         uint64_t ns = 1;
@@ -44,7 +51,13 @@ static void bad_durations_say_what_to_write(void **state)
                                         "ms",
                                         "-1s",
                                         "1.2.3s",
-                                        "80 ms",
+                                        "8 0ms",
+                                        "1m30",
+                                        "1m 0",
+                                        "30s1m",
+                                        "1s 1s",
+                                        "1m-30s",
+                                        "106751d 24h",
                                         "1e3s",
                                         "80msx",
                                         "999999999999999999999s",
@@ -68,6 +81,9 @@ static void spreads(void **state)
     assert_int_equal(spread, 20000000);
     assert_int_equal(units_parse_duration_spread("1s+-5us", &ns, &spread, NULL), 0);
     assert_int_equal(spread, 5000);
+    assert_int_equal(units_parse_duration_spread("80 ms ± 20 ms", &ns, &spread, NULL), 0);
+    assert_int_equal(ns, 80000000);
+    assert_int_equal(spread, 20000000);
     assert_int_equal(units_parse_duration_spread("1s", &ns, &spread, NULL), 0);
     assert_int_equal(spread, 0);
     assert_compare(units_parse_duration_spread("1s±", &ns, &spread, NULL), <, 0);
@@ -115,8 +131,9 @@ static void shares_of_one_have_a_unit(void **state)
     static const struct {
         const char *text;
         uint32_t ppb;
-    } cases[] = {{"1%", 10000000}, {"100%", 1000000000}, {"0.3", 300000000}, {"0", 0}};
-    static const char *const bad[] = {"1", "1.0", "01", "1.", "2", "-1", ""};
+    } cases[] = {{"1%", 10000000},    {"100%", 1000000000},        {"0.3", 300000000},
+                 {"10 %", 100000000}, {"100 percent", 1000000000}, {"0", 0}};
+    static const char *const bad[] = {"1", "1.0", "01", "1.", "2", "-1", "", "1 ", "5% 5%"};
     uint32_t ppb = 7;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         struct error error = {0};
@@ -143,7 +160,9 @@ static void rates_and_sizes(void **state)
         {"10mbit", 1250000, "10mbit"},     {"10Mbit/s", 1250000, "10mbit"},
         {"1.5gbit", 187500000, "1.5gbit"}, {"64kbit", 8000, "64kbit"},
         {"125kB/s", 125000, "1mbit"},      {"1MiB/s", 1048576, "8.388608mbit"},
-        {"800bit", 100, "800bit"},
+        {"800bit", 100, "800bit"},         {"10 MBIT", 1250000, "10mbit"},
+        {"10 Mbps", 1250000, "10mbit"},    {"1 MB/s", 1000000, "8mbit"},
+        {"1 Mb/s", 125000, "1mbit"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         assert_int_equal(units_parse_rate(cases[i].text, &value, NULL), 0);
@@ -153,7 +172,8 @@ static void rates_and_sizes(void **state)
     assert_compare(units_parse_rate("0mbit", &value, NULL), <, 0);
     assert_compare(units_parse_rate("10", &value, NULL), <, 0);
     assert_compare(units_parse_rate("10mb", &value, NULL), <, 0);
-    assert_int_equal(units_parse_size("64KiB", &value, NULL), 0);
+    assert_compare(units_parse_rate("10mbps", &value, NULL), <, 0); /* bytes for tc, else bits */
+    assert_int_equal(units_parse_size("64 KiB", &value, NULL), 0);
     assert_int_equal(value, 65536);
     assert_int_equal(units_parse_size("1500", &value, NULL), 0);
     assert_int_equal(value, 1500);
@@ -183,12 +203,26 @@ static void drifts_and_integers(void **state)
         units_parse_integer("99999999999999999999999999", 0, INT64_MAX, "n", &value, NULL), <, 0);
 }
 
+static void a_number_and_a_unit_belong_together(void **state)
+{
+    (void)state;
+    assert_true(units_belong_together("100", "ms"));
+    assert_true(units_belong_together("delay=1.5", "s"));
+    assert_true(units_belong_together("80ms±20", "ms"));
+    assert_true(units_belong_together("10", "%"));
+    assert_false(units_belong_together("n1", "s"));
+    assert_false(units_belong_together("1s", "500ms"));
+    assert_false(units_belong_together("100", "n2"));
+    assert_false(units_belong_together("100", ""));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(durations_are_exact),
         cmocka_unit_test(bad_durations_say_what_to_write),
         cmocka_unit_test(spreads),
+        cmocka_unit_test(a_number_and_a_unit_belong_together),
         cmocka_unit_test(offsets_have_signs),
         cmocka_unit_test(probabilities),
         cmocka_unit_test(shares_of_one_have_a_unit),
