@@ -26,16 +26,17 @@ static int check_keys(const struct reader *reader, const struct document_node *c
     const struct document_node *network = document_get(cluster, "network");
     if (!document_get(cluster, "adopt"))
         return reader_refuse(reader, network,
-                             "the cluster has no 'adopt': add what runs, such as adopt: PROJECT or "
-                             "adopt: [CONTAINER, ...]");
+                             "the cluster needs the key 'adopt': name the running containers, as "
+                             "in adopt: PROJECT or adopt: [CONTAINER, ...]");
     if (network && !reader_adopts(reader))
-        return reader_refuse(reader, network,
-                             "what is adopted keeps its network: write network: adopt, or none");
+        return reader_refuse(
+            reader, network,
+            "adopted nodes keep their own network: write network: adopt, or omit the key");
     for (size_t i = 0; i < cluster->count; i += 2)
         if (!is_key_of_adopted(cluster->items[i]->text))
             return reader_refuse(
                 reader, cluster->items[i],
-                "'%s' is for nodes that sever starts, and these are adopted: remove it",
+                "'%s' applies only to nodes that sever starts, not to adopted nodes: remove it",
                 cluster->items[i]->text);
     return 0;
 }
@@ -67,10 +68,10 @@ static int take_nodes(const struct reader *reader, const struct document_node *n
     for (size_t i = 0; i < adoption->node_count; i++) {
         const char *name = adoption->nodes[i];
         if (reader_is_reserved(name))
-            return reader_refuse(reader, node,
-                                 "'%s' means something else in the timeline: give that node "
-                                 "another name, as in adopt: [n1=%s, ...]",
-                                 name, name);
+            return reader_refuse(
+                reader, node,
+                "'%s' is a reserved word: give that node another name, as in adopt: [n1=%s, ...]",
+                name, name);
         int result = reader_check_node_name(reader, node, name);
         if (result)
             return result;
@@ -108,7 +109,8 @@ int reader_check_own_keys(const struct reader *reader, const struct document_nod
                   experiment->workload.kind != EXPERIMENT_UNIQUE_IDS;
     if (!reader_adopts(reader) || !client || !stores || names_prefix(client))
         return 0;
-    return reader_refuse(reader, client,
-                         "an adopted cluster has data from before: let the client put {prefix}, "
-                         "which is new in each run, before its keys, tables or queues");
+    return reader_refuse(
+        reader, client,
+        "an adopted cluster may already contain data: the client must begin the names of its keys, "
+        "tables or queues with {prefix}, which is unique to each run");
 }

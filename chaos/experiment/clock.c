@@ -29,7 +29,8 @@ static int read_freeze(const struct reader *reader, const struct document_node *
     if (result || !frozen)
         return result;
     if (rule->drift_ppb)
-        return reader_refuse(reader, value, "a frozen clock has no drift: leave one of them out");
+        return reader_refuse(reader, value,
+                             "'freeze' and 'drift' can't be combined: remove one of them");
     rule->drift_ppb = CLOCK_FROZEN_PPB;
     return 0;
 }
@@ -63,8 +64,9 @@ int reader_read_clock(const struct reader *reader, const struct document_node *v
     if (result)
         return result;
     if (!changes)
-        return reader_refuse(reader, value,
-                             "clock changes nothing: add offset: +2ms or drift: 50ppm");
+        return reader_refuse(
+            reader, value,
+            "the clock step changes nothing: add a key such as offset: +2ms or drift: 50ppm");
     const char *key, *wrong = clock_rule_check(&step->clock, &key);
     if (wrong)
         return reader_refuse(reader, value, "%s", wrong);

@@ -54,20 +54,22 @@ static int read_ports(const struct reader *reader, const struct document_node *m
     if (!node && cluster->network != EXPERIMENT_ROUTES)
         return 0;
     if (!node)
-        return reader_refuse(reader, map, "the cluster has no 'ports': add the key");
+        return reader_refuse(reader, map, "the cluster needs the key 'ports'");
     if (node->kind != DOCUMENT_MAP || node->count == 0)
         return reader_refuse(
-            reader, node, "ports names each port: write {client: 6379, peer: 16379} or the like");
+            reader, node,
+            "ports must map names to port numbers, such as {client: 6379, peer: 16379}");
     for (size_t i = 0; i < node->count; i += 2) {
         const struct document_node *key = node->items[i];
         if (cluster->port_count == EXPERIMENT_PORTS_MAX)
-            return reader_refuse(reader, key, "more than %d ports a node", EXPERIMENT_PORTS_MAX);
+            return reader_refuse(reader, key, "a node may have at most %d ports",
+                                 EXPERIMENT_PORTS_MAX);
         size_t plain = strspn(key->text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
                                          "0123456789_-");
         if (key->text[plain] || plain == 0 || plain >= RULESET_NAME_MAX)
-            return reader_refuse(reader, key,
-                                 "'%.60s' can't name a port: write letters, digits, '_' and '-'",
-                                 key->text);
+            return reader_refuse(
+                reader, key, "'%.60s' is not a valid port name: use letters, digits, '_' and '-'",
+                key->text);
         int64_t number;
         int result = reader_integer(reader, node->items[i + 1], "port", 1, UINT16_MAX, &number);
         if (result)
@@ -75,7 +77,7 @@ static int read_ports(const struct reader *reader, const struct document_node *m
         for (size_t j = 0; j < cluster->port_count; j++)
             if (cluster->ports[j].port == number)
                 return reader_refuse(reader, node->items[i + 1],
-                                     "port %d is '%s' already: give each its own number",
+                                     "port %d is already named '%s': give each port its own number",
                                      (int)number, cluster->ports[j].name);
         struct experiment_port *port = &cluster->ports[cluster->port_count++];
         snprintf(port->name, sizeof(port->name), "%s", key->text);
@@ -89,18 +91,18 @@ static int read_environment(const struct reader *reader, const struct document_n
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     if (node->kind != DOCUMENT_MAP || node->count > (size_t)2 * ENVIRONMENT_MAX)
         return reader_refuse(reader, node,
-                             "environment is a map {KEY: value} of at most %d variables",
+                             "environment must be a map {KEY: value} of at most %d variables",
                              ENVIRONMENT_MAX);
     cluster->environment = memory_allocate_zeroed(node->count / 2, sizeof(cluster->environment[0]));
     int result = 0;
     for (size_t i = 0; i < node->count && !result; i += 2) {
         const struct document_node *key = node->items[i], *value = node->items[i + 1];
         if (key->text[0] == '\0' || strchr(key->text, '='))
-            return reader_refuse(reader, key, "'%.60s' can't name an environment variable",
-                                 key->text);
+            return reader_refuse(
+                reader, key, "'%.60s' is not a valid name for an environment variable", key->text);
         if (value->kind != DOCUMENT_SCALAR || strlen(value->text) > READER_ARGUMENT_MAX)
-            return reader_refuse(reader, value, "%.60s is one text of at most %d bytes", key->text,
-                                 READER_ARGUMENT_MAX);
+            return reader_refuse(reader, value, "%.60s must be a string of at most %d bytes",
+                                 key->text, READER_ARGUMENT_MAX);
         result = reader_check_template(reader, value, value->text, cluster->peer_template != NULL);
         cluster->environment[cluster->environment_count++] =
             (struct experiment_pair){memory_copy_text(key->text), memory_copy_text(value->text)};
@@ -164,11 +166,10 @@ static int read_system(const struct reader *reader, const struct document_node *
         }
     struct text choice = {0};
     if (!result)
-        result =
-            reader_refuse(reader, node,
-                          "unknown system '%s': write %s, which is for any other; 'sever init' "
-                          "writes a first experiment with it",
-                          text, reader_append_choice(&choice, names, EXPERIMENT_SYSTEMS));
+        result = reader_refuse(reader, node,
+                               "unknown system '%s': write %s, which works with any other system; "
+                               "'sever init' writes a first experiment for it",
+                               text, reader_append_choice(&choice, names, EXPERIMENT_SYSTEMS));
     text_free(&choice);
     return result;
 }
@@ -245,10 +246,11 @@ static int read_private(const struct reader *reader, const struct document_node 
     folders->items = memory_allocate_zeroed(node->count, sizeof(folders->items[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         const char *path = "";
-        result = reader_line(reader, node->items[i], "a folder", PATH_LENGTH_MAX, &path);
+        result = reader_line(reader, node->items[i], "a directory", PATH_LENGTH_MAX, &path);
         if (!result && path[0] != '/')
-            return reader_refuse(reader, node->items[i],
-                                 "'%.60s' is no absolute path: write such as /var/lib/mysql", path);
+            return reader_refuse(
+                reader, node->items[i],
+                "'%.60s' is not an absolute path: write one such as /var/lib/mysql", path);
         if (!result)
             folders->items[folders->count++] = memory_copy_text(path);
     }
@@ -259,7 +261,7 @@ static int read_privileged(const struct reader *reader, const struct document_no
 {
     bool yes = node->kind == DOCUMENT_SCALAR && strcmp(node->text, "true") == 0;
     if (!yes && (node->kind != DOCUMENT_SCALAR || strcmp(node->text, "false") != 0))
-        return reader_refuse(reader, node, "privileged is true or false");
+        return reader_refuse(reader, node, "privileged must be true or false");
     reader->experiment->cluster.privileged = yes;
     return 0;
 }
@@ -298,8 +300,8 @@ static int check_start(const struct reader *reader, const struct document_node *
     return !here->one_by_one || told
                ? 0
                : reader_refuse(reader, start,
-                               "nothing tells when a node has started: add 'ports', which are open "
-                               "then");
+                               "sever can't detect when a node has started: add 'ports', so that "
+                               "it can wait for them to open");
 }
 
 int reader_read_cluster(const struct reader *reader, const struct document_node *node)

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <libfyaml.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,10 +70,12 @@ static int check_characters(struct builder *builder, const char *text, size_t le
         size_t width = utf8_length(p, length - i);
         if (width == 0)
             return refuse(builder, line, column,
-                          "byte 0x%02x is not UTF-8 text: save the file as UTF-8", *p);
+                          "byte 0x%02x is not valid UTF-8: save the file as UTF-8", *p);
         if (*p == 0x7f || (*p < 0x20 && *p != '\n' && *p != '\r' && *p != '\t'))
             return refuse(builder, line, column,
-                          "control character 0x%02x: remove it, or write an escape in quotes", *p);
+                          "control character 0x%02x is not allowed: remove it, or write an escape "
+                          "sequence in double quotes",
+                          *p);
         column = *p == '\n' ? 1 : column + 1;
         line += *p == '\n';
         i += width;
@@ -108,11 +111,12 @@ static int check_key(struct builder *builder, const struct document_node *map,
     if (key->kind != DOCUMENT_SCALAR)
         return refuse(builder, key->line, key->column, "a key must be a word, not a list or map");
     if (map->count >= (size_t)2 * DOCUMENT_MAP_MAX)
-        return refuse(builder, key->line, key->column, "more than %d keys here", DOCUMENT_MAP_MAX);
+        return refuse(builder, key->line, key->column, "this map has more than %d keys",
+                      DOCUMENT_MAP_MAX);
     for (size_t i = 0; i < map->count; i += 2)
         if (strcmp(map->items[i]->text, key->text) == 0)
             return refuse(builder, key->line, key->column,
-                          "'%.60s' is there already (line %u): keep one of them", key->text,
+                          "duplicate key '%.60s' (first on line %u): keep one of them", key->text,
                           map->items[i]->line);
     return 0;
 }
@@ -123,7 +127,7 @@ static int attach(struct builder *builder, struct document_node *node, unsigned 
                   unsigned column)
 {
     if (builder->depth + node->height > DOCUMENT_DEPTH_MAX)
-        return refuse(builder, line, column, "nested deeper than %d lists and maps",
+        return refuse(builder, line, column, "lists and maps are nested more than %d levels deep",
                       DOCUMENT_DEPTH_MAX);
     if (builder->depth == 0) {
         builder->document->root = node;
@@ -144,7 +148,7 @@ static int attach(struct builder *builder, struct document_node *node, unsigned 
     }
     if (builder->stack[0]->weight > DOCUMENT_VALUES_MAX)
         return refuse(builder, line, column,
-                      "more than %d values (aliases count as what they stand for)",
+                      "the file has more than %d values after its aliases are expanded",
                       DOCUMENT_VALUES_MAX);
     return 0;
 }
@@ -156,7 +160,7 @@ static int add_anchor(struct builder *builder, struct fy_token *token, struct do
     size_t length = 0;
     const char *name = fy_token_get_text(token, &length);
     if (builder->anchor_count == DOCUMENT_ANCHORS_MAX)
-        return refuse(builder, node->line, node->column, "more than %d anchors",
+        return refuse(builder, node->line, node->column, "the file has more than %d anchors",
                       DOCUMENT_ANCHORS_MAX);
     struct text copy = {0};
     text_append_bytes(&copy, name ? name : "", name ? length : 0);
@@ -168,8 +172,7 @@ static int refuse_tag(struct builder *builder, struct fy_token *tag,
                       const struct document_node *node)
 {
     return tag ? refuse(builder, node->line, node->column,
-                        "tags such as !!str are not used here: "
-                        "write the plain value")
+                        "tags such as !!str are not supported: write the plain value")
                : 0;
 }
 
@@ -185,11 +188,11 @@ static int on_alias(struct builder *builder, const struct fy_event *event)
         if (strlen(anchor->name) != length || memcmp(anchor->name, name, length) != 0)
             continue;
         if (anchor->node->open)
-            return refuse(builder, line, column, "*%s stands inside what it stands for",
-                          anchor->name);
+            return refuse(builder, line, column,
+                          "the alias *%s is inside the value that it refers to", anchor->name);
         return attach(builder, anchor->node, line, column);
     }
-    return refuse(builder, line, column, "no anchor &%.*s before this alias",
+    return refuse(builder, line, column, "there is no anchor &%.*s before this alias",
                   (int)(length < 60 ? length : 60), name ? name : "");
 }
 
@@ -208,8 +211,9 @@ static int on_scalar(struct builder *builder, const struct fy_event *event)
     node->text = copy.data;
     node->empty = style == FYSS_PLAIN &&
                   (length == 0 || strcmp(copy.data, "~") == 0 || strcmp(copy.data, "null") == 0);
+    node->merges = style == FYSS_PLAIN && strcmp(copy.data, "<<") == 0;
     if (strlen(node->text) != length)
-        return refuse(builder, node->line, node->column, "a NUL character can't be in a text here");
+        return refuse(builder, node->line, node->column, "a string can't contain a NUL character");
     int result = refuse_tag(builder, event->scalar.tag, node);
     if (!result)
         result = attach(builder, node, node->line, node->column);
@@ -235,6 +239,52 @@ static int on_start(struct builder *builder, const struct fy_event *event)
     return result;
 }
 
+/* Adds the entries of `source` whose keys the map does not have yet. */
+static int merge_map(struct builder *builder, struct document_node *map,
+                     const struct document_node *key, const struct document_node *source)
+{
+    if (source->kind != DOCUMENT_MAP)
+        return refuse(builder, key->line, key->column,
+                      "the merge key '<<' needs a map or a list of maps, as in <<: *defaults");
+    for (size_t i = 0; i < source->count; i += 2) {
+        if (document_get(map, source->items[i]->text))
+            continue;
+        int result = check_key(builder, map, source->items[i]);
+        if (result)
+            return result;
+        document_append(map, source->items[i]);
+        document_append(map, source->items[i + 1]);
+    }
+    return 0;
+}
+
+/* Replaces the merge key of a complete map (https://yaml.org/type/merge.html). The map's own keys
+ * take precedence, and then the earlier maps of a list. */
+static int resolve_merge(struct builder *builder, struct document_node *map)
+{
+    size_t at = 0;
+    while (at < map->count && !map->items[at]->merges)
+        at += 2;
+    if (at + 1 >= map->count)
+        return 0;
+    const struct document_node *key = map->items[at], *value = map->items[at + 1];
+    map->count -= 2;
+    memmove(&map->items[at], &map->items[at + 2], (map->count - at) * sizeof(map->items[0]));
+    if (value->kind != DOCUMENT_LIST)
+        return merge_map(builder, map, key, value);
+    int result = 0;
+    for (size_t i = 0; i < value->count && !result; i++)
+        result = merge_map(builder, map, key, value->items[i]);
+    return result;
+}
+
+static int on_end(struct builder *builder)
+{
+    struct document_node *node = builder->stack[--builder->depth];
+    node->open = false;
+    return node->kind == DOCUMENT_MAP ? resolve_merge(builder, node) : 0;
+}
+
 static int on_event(struct builder *builder, const struct fy_event *event)
 {
     switch (event->type) {
@@ -243,7 +293,8 @@ static int on_event(struct builder *builder, const struct fy_event *event)
                                          ? fy_token_start_mark(event->document_start.document_start)
                                          : NULL;
         return builder->ended ? refuse(builder, mark ? (unsigned)mark->line + 1 : 1, 1,
-                                       "one document a file: remove what comes from '---' on")
+                                       "a file may contain only one YAML document: remove this "
+                                       "'---' and what follows it")
                               : 0;
     }
     case FYET_DOCUMENT_END:
@@ -254,8 +305,7 @@ static int on_event(struct builder *builder, const struct fy_event *event)
         return on_start(builder, event);
     case FYET_MAPPING_END:
     case FYET_SEQUENCE_END:
-        builder->stack[--builder->depth]->open = false;
-        return 0;
+        return on_end(builder);
     case FYET_SCALAR:
         return on_scalar(builder, event);
     case FYET_ALIAS:
@@ -274,14 +324,42 @@ static void swallow(struct fy_diag *diag, void *user, const char *bytes, size_t 
     (void)length;
 }
 
-static int refuse_syntax(struct builder *builder, struct fy_diag *diag)
+/* Returns advice for the usual causes of a syntax error in line `number`, or "". */
+static const char *advise(const char *text, size_t length, int number)
+{
+    const char *line = text, *end = text + length, *newline;
+    for (; (newline = memchr(line, '\n', (size_t)(end - line))) && number > 1; number--)
+        line = newline + 1;
+    char copy[256];
+    snprintf(copy, sizeof(copy), "%.*s", (int)((newline ? newline : end) - line), line);
+    if (copy[strspn(copy, " ")] == '\t')
+        return "; indent with spaces, because YAML does not allow tabs";
+    if (strncmp(copy, "```", 3) == 0)
+        return "; remove the Markdown code fence";
+    for (const char *brace = copy; (brace = strchr(brace, '{')); brace++) {
+        size_t name = strspn(brace + 1, "abcdefghijklmnopqrstuvwxyz0123456789._-");
+        if (name > 0 && brace[name + 1] == '}')
+            return "; put quotes around each value that contains a {variable}";
+    }
+    const char *colon = strstr(copy, ": ");
+    if (colon && strstr(colon + 1, ": ") && !strpbrk(copy, "{["))
+        return "; put quotes around a value that contains a colon and a space";
+    if (memmem(text, length, "\xc2\xa0", 2))
+        return "; the file contains a no-break space (U+00A0), which YAML does not treat as a "
+               "space";
+    return "";
+}
+
+static int refuse_syntax(struct builder *builder, struct fy_diag *diag, const char *text,
+                         size_t length)
 {
     void *cursor = NULL;
     const struct fy_diag_error *first = fy_diag_errors_iterate(diag, &cursor);
     if (!first || first->line < 1)
-        return refuse(builder, 1, 1, "not YAML%s%s", first ? ": " : "", first ? first->msg : "");
+        return refuse(builder, 1, 1, "invalid YAML%s%s", first ? ": " : "",
+                      first ? first->msg : "");
     return refuse(builder, (unsigned)first->line, first->column > 0 ? (unsigned)first->column : 1,
-                  "not YAML: %s", first->msg);
+                  "invalid YAML: %s%s", first->msg, advise(text, length, first->line));
 }
 
 static int build(struct builder *builder, struct fy_parser *parser, struct fy_diag *diag,
@@ -296,7 +374,7 @@ static int build(struct builder *builder, struct fy_parser *parser, struct fy_di
         fy_parser_event_free(parser, event);
     }
     if (!result && fy_parser_get_stream_error(parser))
-        result = refuse_syntax(builder, diag);
+        result = refuse_syntax(builder, diag, text, length);
     return result;
 }
 
@@ -320,7 +398,7 @@ int document_parse(const char *text, size_t length, const char *file, struct doc
         .flags = FYPCF_QUIET | FYPCF_COLLECT_DIAG | FYPCF_SLOPPY_FLOW_INDENTATION, .diag = diag};
     struct fy_parser *parser = diag ? fy_parser_create(&config) : NULL;
     if (!parser)
-        result = error_set(error, -ENOMEM, "no memory for the YAML parser");
+        result = error_set(error, -ENOMEM, "the YAML parser ran out of memory");
     if (!result)
         result = build(builder, parser, diag, text, length);
     if (parser)

@@ -1,6 +1,7 @@
 /* A YAML text as a tree whose every value knows its place. Own tree rather than libfyaml's
  * document: it is built from the event stream under limits on depth and on the number of values,
- * aliases included, so that no small text becomes a large tree ("billion laughs"). */
+ * aliases included, so that no small text becomes a large tree ("billion laughs"). Merge keys
+ * ("<<: *defaults") are resolved while the tree is built, so readers never see them. */
 #ifndef SEVER_CHAOS_EXPERIMENT_DOCUMENT_H
 #define SEVER_CHAOS_EXPERIMENT_DOCUMENT_H
 
@@ -23,6 +24,7 @@ struct document_node {
     unsigned line, column; /* from 1; column in characters */
     char *text;            /* scalar: NUL-terminated, without NUL inside; else NULL */
     bool empty;            /* scalar: nothing was written (`key:`), "~" or null, unquoted */
+    bool merges;           /* scalar: the unquoted merge key, "<<" */
     /* list: the values. map: key, value, key, value, ... (count is of both); keys are scalars, each
      * once. An alias is the node itself, shared: never written to. */
     struct document_node **items;

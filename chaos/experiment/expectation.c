@@ -1,15 +1,20 @@
 /* What must hold, as sentences: a list of words, matched from the left. The first one tells the
  * kind of expectation, each of which is a row here. */
+#include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
+#include "chaos/experiment/phrases.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
+#include "chaos/experiment/typing.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 
-enum { WORDS_MAX = 16, SENTENCE_MAX = 400, EXAMPLE_MAX = 80 };
+enum { WORDS_MAX = PHRASES_WORDS_MAX, SENTENCE_MAX = 400, EXAMPLE_MAX = 80 };
 
 struct sentence {
     const struct reader *reader;
@@ -55,7 +60,7 @@ static int refuse(const struct sentence *sentence, const char *expected)
 {
     if (sentence->next >= sentence->count)
         return reader_refuse(sentence->reader, sentence->node,
-                             "'%.80s' ends too early: %s must follow", sentence->node->text,
+                             "'%.80s' is incomplete: %s must follow", sentence->node->text,
                              expected);
     return reader_refuse(sentence->reader, sentence->node,
                          "'%.60s' in '%.80s' is not understood: write %s there", peek(sentence),
@@ -225,7 +230,7 @@ static int take_availability(struct sentence *sentence, struct experiment_expect
     else if (!take(sentence, "least"))
         return refuse(sentence, "'least' or 'most'");
     if (sentence->next == sentence->count)
-        return refuse(sentence, "a share such as 80%");
+        return refuse(sentence, "a percentage such as 80%");
     if (units_parse_share(peek(sentence), &expectation->share_ppb, &cause))
         return reader_refuse_as(sentence->reader, sentence->node, &cause);
     sentence->next++;
@@ -266,7 +271,7 @@ static int take_adds_up(struct sentence *sentence, struct experiment_expectation
     if (!result)
         result = take_phase(sentence, expectation);
     if (!result && expectation->within_ns && expectation->phase != EXPERIMENT_PHASE_AFTER)
-        return refuse(sentence, "'after faults', which is what 'within' counts from,");
+        return refuse(sentence, "'after faults' ('within' counts from the end of the faults)");
     return result;
 }
 
@@ -288,7 +293,7 @@ static int take_behind(struct sentence *sentence, struct experiment_expectation 
 
 static const struct expectation_type linearizable = {
     .beginnings = {{"linearizable", ""}},
-    .only = "only registers and strings are linearizable",
+    .only = "'linearizable' applies only to the workloads register and kv",
     .workloads = {[EXPERIMENT_REGISTER] = true, [EXPERIMENT_KV] = true},
 };
 
@@ -332,7 +337,7 @@ static const struct expectation_type terms = {
 
 static const struct expectation_type lost = {
     .beginnings = {{"no", " acknowledged write lost"}, {"acknowledged", " writes lost at most 5"}},
-    .only = "what is lost is counted of a set or a queue only",
+    .only = "lost writes are counted only for the workloads set and queue",
     .workloads = {[EXPERIMENT_SET] = true, [EXPERIMENT_QUEUE] = true},
     .take = take_lost,
 };
@@ -344,7 +349,7 @@ static const struct expectation_type writes_wait = {
 
 static const struct expectation_type transactions = {
     .beginnings = {{"transactions", " fit serializable"}, {"operations", " fit causal"}},
-    .only = "what it fits is asked of transactions, or of the operations of a register",
+    .only = "consistency models apply only to transactional workloads and to registers",
     .workloads = {[EXPERIMENT_LIST_APPEND] = true,
                   [EXPERIMENT_RW_REGISTER] = true,
                   [EXPERIMENT_LONG_FORK] = true,
@@ -360,56 +365,56 @@ static const struct expectation_type latency = {
 
 static const struct expectation_type adds_up = {
     .beginnings = {{"counter", " adds up"}},
-    .only = "only a workload of kind counter adds up",
+    .only = "this expectation applies only to the workload counter",
     .workloads = {[EXPERIMENT_COUNTER] = true},
     .take = take_adds_up,
 };
 
 static const struct expectation_type balances = {
     .beginnings = {{"balances", " add up"}},
-    .only = "only a bank has balances",
+    .only = "this expectation applies only to the workload bank",
     .workloads = {[EXPERIMENT_BANK] = true},
     .whole = true,
 };
 
 static const struct expectation_type seen = {
     .beginnings = {{"elements", " seen within 2s"}},
-    .only = "only a set has elements to be seen",
+    .only = "this expectation applies only to the workload set",
     .workloads = {[EXPERIMENT_SET] = true},
     .take = take_seen,
 };
 
 static const struct expectation_type once = {
     .beginnings = {{"messages", " arrive once"}},
-    .only = "only a queue has messages that arrive",
+    .only = "this expectation applies only to the workload queue",
     .workloads = {[EXPERIMENT_QUEUE] = true},
     .whole = true,
 };
 
 static const struct expectation_type offsets = {
     .beginnings = {{"offsets", " agree"}},
-    .only = "only a log has offsets",
+    .only = "this expectation applies only to the workload log",
     .workloads = {[EXPERIMENT_LOG] = true},
     .whole = true,
 };
 
 static const struct expectation_type unique = {
     .beginnings = {{"ids", " are unique"}},
-    .only = "only a workload of kind unique-ids has ids",
+    .only = "this expectation applies only to the workload unique-ids",
     .workloads = {[EXPERIMENT_UNIQUE_IDS] = true},
     .whole = true,
 };
 
 static const struct expectation_type echoes = {
     .beginnings = {{"echoes", " match"}},
-    .only = "only a workload of kind echo has echoes",
+    .only = "this expectation applies only to the workload echo",
     .workloads = {[EXPERIMENT_ECHO] = true},
     .whole = true,
 };
 
 static const struct expectation_type order = {
     .beginnings = {{"additions", " stand in order"}},
-    .only = "only a set has additions that can stand in order",
+    .only = "this expectation applies only to the workload set",
     .workloads = {[EXPERIMENT_SET] = true},
     .whole = true,
     .needs_order = true,
@@ -417,7 +422,7 @@ static const struct expectation_type order = {
 
 static const struct expectation_type behind = {
     .beginnings = {{"reads", " at most 1s behind"}},
-    .only = "only of a register it is known what a read is behind of",
+    .only = "this expectation applies only to the workload register",
     .workloads = {[EXPERIMENT_REGISTER] = true},
     .take = take_behind,
 };
@@ -479,14 +484,14 @@ static int check_cluster(const struct sentence *sentence, const struct expectati
                              "'%.80s' needs 'leader' in the cluster, such as \"role:leader\"",
                              sentence->node->text);
     if (type->needs_terms && !system_type_of(cluster->system)->has_terms)
-        return reader_refuse(sentence->reader, sentence->node, "%s has no terms: remove it",
+        return reader_refuse(sentence->reader, sentence->node,
+                             "%s does not report election terms: remove this expectation",
                              system_type_of(cluster->system)->name);
     if (type->needs_order && system_type_of(cluster->system)->unordered_sets)
-        return reader_refuse(
-            sentence->reader, sentence->node,
-            "%s tells a set in no order: remove it, or write 'no acknowledged write "
-            "lost'",
-            system_type_of(cluster->system)->name);
+        return reader_refuse(sentence->reader, sentence->node,
+                             "%s returns the elements of a set in no particular order: remove this "
+                             "expectation, or write 'no acknowledged write lost'",
+                             system_type_of(cluster->system)->name);
     return 0;
 }
 
@@ -540,21 +545,82 @@ static int take_expectation(struct sentence *sentence, struct experiment_expecta
     return result ? result : check_workload(sentence, types[kind]);
 }
 
-/* Splits a copy of the text at spaces. */
+/* Letter case matters only in the name of a node, which follows "of" or "of the". */
+static bool keeps_case(const struct sentence *sentence, const char *word)
+{
+    static const char *const keywords[] = {"reads",    "writes",   "operations",
+                                           "majority", "minority", "the"};
+    const char *before = sentence->count ? sentence->words[sentence->count - 1] : "";
+    if (strcmp(before, "of") != 0 && strcmp(before, "the") != 0)
+        return false;
+    /* Before the nodes are adopted, any word may be the name of one. */
+    for (size_t i = 0; i < sizeof(keywords) / sizeof(keywords[0]); i++)
+        if (reader_awaits_nodes(sentence->reader) && strcasecmp(word, keywords[i]) == 0)
+            return false;
+    return reader_is_node(sentence->reader, word);
+}
+
+/* Splits a copy of the text into lower-case words, without the commas that end a phrase and without
+ * a final period. */
 static int split_words(struct sentence *sentence, const char *text)
 {
-    snprintf(sentence->copy, sizeof(sentence->copy), "%s", text);
-    char *p = sentence->copy + strspn(sentence->copy, " ");
+    char *p = sentence->copy;
+    snprintf(p, sizeof(sentence->copy), "%s", text);
+    for (size_t i = 0; p[i]; i++)
+        if ((p[i] == ',' && p[i + 1] == ' ') || (p[i] == '.' && !p[i + 1]))
+            p[i] = ' ';
+    typing_join_quantities(p);
     while (*p) {
         if (sentence->count == WORDS_MAX)
-            return refuse_form(sentence, "too many words");
-        sentence->words[sentence->count++] = p;
+            return refuse_form(sentence, "the expectation has too many words");
+        char *word = p;
         p += strcspn(p, " ");
         if (*p)
             *p++ = '\0';
-        p += strspn(p, " ");
+        if (!keeps_case(sentence, word))
+            for (char *letter = word; *letter; letter++)
+                *letter = (char)tolower((unsigned char)*letter);
+        sentence->words[sentence->count++] = word;
     }
     return 0;
+}
+
+struct attempt {
+    struct sentence sentence;
+    struct experiment_expectation *expectation;
+};
+
+static bool accept_words(void *context, const char *const words[], size_t count)
+{
+    struct attempt *attempt = context;
+    struct sentence *sentence = &attempt->sentence;
+    memcpy(sentence->words, words, count * sizeof(words[0]));
+    sentence->count = count;
+    sentence->next = 0;
+    *attempt->expectation = (struct experiment_expectation){0};
+    if (take_expectation(sentence, attempt->expectation))
+        return false;
+    if (sentence->next == count)
+        return true;
+    reader_refuse(sentence->reader, sentence->node,
+                  "'%.60s' is not expected in '%.80s': this expectation has no such phrase",
+                  peek(sentence), sentence->node->text);
+    return false;
+}
+
+/* The error, if there is one, describes the words in the order in which they were written. */
+static int take_in_any_order(const struct sentence *sentence,
+                             struct experiment_expectation *expectation)
+{
+    struct reader silent = *sentence->reader;
+    struct error ignored;
+    silent.error = &ignored;
+    struct attempt attempt = {{.reader = &silent, .node = sentence->node}, expectation};
+    if (accept_words(&attempt, sentence->words, sentence->count) ||
+        phrases_try_orders(sentence->words, sentence->count, accept_words, &attempt))
+        return 0;
+    attempt.sentence.reader = sentence->reader;
+    return accept_words(&attempt, sentence->words, sentence->count) ? 0 : -EINVAL;
 }
 
 static int read_expectation(const struct reader *reader, const struct document_node *node,
@@ -566,10 +632,7 @@ static int read_expectation(const struct reader *reader, const struct document_n
     if (!result)
         result = split_words(&sentence, text);
     if (!result)
-        result = take_expectation(&sentence, expectation);
-    if (!result && sentence.next < sentence.count)
-        result = reader_refuse(reader, node, "'%.60s' after the end of the expectation: remove it",
-                               peek(&sentence));
+        result = take_in_any_order(&sentence, expectation);
     if (result)
         return result;
     expectation->text = memory_copy_text(text);
@@ -593,8 +656,8 @@ int reader_read_expectations(const struct reader *reader, const struct document_
         for (size_t j = 0; j < i && !result; j++)
             if (strcmp(experiment->expectations[j].text, here->text) == 0)
                 result = reader_refuse(reader, node->items[i],
-                                       "'%s' is expected already (line %u): remove one", here->text,
-                                       experiment->expectations[j].line);
+                                       "duplicate expectation '%s' (first on line %u): remove one",
+                                       here->text, experiment->expectations[j].line);
     }
     return result;
 }

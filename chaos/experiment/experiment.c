@@ -41,7 +41,8 @@ static int read_root(const struct reader *reader, const struct document *documen
     const struct document_node *root = document->root;
     if (!root)
         return reader_refuse(reader, &nothing,
-                             "no experiment here: write name, duration, cluster, workload, expect");
+                             "the file is empty: an experiment needs the keys name, duration, "
+                             "cluster, workload and expect");
     int result = reader_check_map(reader, root, "the experiment", keys, KEYS, REQUIRED);
     reader->experiment->cluster.speaks = true;
     if (!result)
@@ -68,7 +69,7 @@ static int read_cluster_alone(const struct reader *reader, const struct document
     const struct document_node *cluster = root ? document_get(root, "cluster") : NULL;
     if (!cluster)
         return reader_refuse(reader, root ? root : &nothing,
-                             "no cluster here: write cluster: {nodes: 3, command: [...], "
+                             "the file has no cluster: write cluster: {nodes: 3, command: [...], "
                              "ports: {client: 6379}}");
     const struct document_node *name = document_get(root, "name");
     const char *text = "cluster";
@@ -88,8 +89,7 @@ static int parse(const char *text, size_t length, const char *file,
     struct reader reader = {
         .file = file, .error = error, .experiment = experiment, .adoption = adoption};
     if (length > EXPERIMENT_TEXT_MAX)
-        return error_set_at(error, -EINVAL, file,
-                            "larger than %d bytes: too long for an experiment",
+        return error_set_at(error, -EINVAL, file, "an experiment may have at most %d bytes",
                             EXPERIMENT_TEXT_MAX);
     struct document document;
     int result = document_parse(text, length, file, &document, error);

@@ -23,7 +23,9 @@ static int refuse_table(const struct reader *reader, const struct document_node 
 {
     bool draws = fault->type == RULESET_TRACE ||
                  (fault->type == RULESET_LATENCY && fault->latency.distribution == RULESET_TABLE);
-    return draws ? reader_refuse(reader, node, "an experiment has no tables to draw from") : 0;
+    return draws ? reader_refuse(reader, node,
+                                 "experiments do not support link traces or distribution tables")
+                 : 0;
 }
 
 int reader_read_delay(const struct reader *reader, const struct document_node *value,
@@ -45,7 +47,8 @@ int reader_read_delay(const struct reader *reader, const struct document_node *v
     if (units_parse_duration_spread(text, &delay_ns, &jitter_ns, &cause))
         return reader_refuse_as(reader, node, &cause);
     if (delay_ns + jitter_ns == 0)
-        return reader_refuse(reader, node, "a delay by nothing: write 80ms or 80ms±20ms");
+        return reader_refuse(reader, node,
+                             "the delay is zero: write one such as 80ms or 80ms±20ms");
     step->fault.latency.delay_ns = delay_ns;
     step->fault.latency.jitter_ns = jitter_ns;
     node = document_get(value, "distribution");
@@ -73,7 +76,7 @@ int reader_read_loss(const struct reader *reader, const struct document_node *va
     if (!result && units_parse_share(text, &step->fault.loss.probability_ppb, &cause))
         return reader_refuse_as(reader, node, &cause);
     if (!result && step->fault.loss.probability_ppb == 0)
-        return reader_refuse(reader, node, "a loss of nothing: write 5%% or the like");
+        return reader_refuse(reader, node, "the loss is zero: write a percentage such as 5%%");
     return result;
 }
 
@@ -121,9 +124,9 @@ static int read_type(const struct reader *reader, const struct document_node *va
     const char *text;
     struct error cause = {0};
     if (value->kind != DOCUMENT_MAP || !node)
-        return reader_refuse(reader, value,
-                             "a fault names its type: write {type: corrupt, link: n1->n2, "
-                             "probability: 1%%} or the like");
+        return reader_refuse(
+            reader, value,
+            "a fault needs a type, as in {type: corrupt, link: n1->n2, probability: 1%%}");
     int result = reader_line(reader, node, "the type", UNITS_TEXT_MAX, &text);
     if (!result && ruleset_parse_fault_type(text, &fault->type, &cause))
         return reader_refuse_as(reader, node, &cause);
@@ -146,7 +149,7 @@ static int read_row(const struct reader *reader, const struct document_node *val
                              ruleset_loss_model_name(fault->loss.model));
     if (!node)
         return there && row->required
-                   ? reader_refuse(reader, value, "a %s has no '%s': add the key",
+                   ? reader_refuse(reader, value, "a %s fault needs the key '%s'",
                                    ruleset_fault_type_name(fault->type), key)
                    : 0;
     int result = reader_line(reader, node, key, RULESET_MATCH_MAX - 1, &text);
@@ -178,6 +181,7 @@ int reader_read_fault(const struct reader *reader, const struct document_node *v
     if (!result)
         result = refuse_table(reader, value, &step->fault);
     if (!result && step->fault.type == RULESET_RATE && step->fault.rate.shared)
-        result = reader_refuse(reader, value, "a rate is shared on a route, and this is a link");
+        result = reader_refuse(reader, value,
+                               "'shared' applies only to a route, and this fault is on a link");
     return result;
 }

@@ -1,9 +1,11 @@
 /* What runs on each node: command, init, files and further processes, with the overrides of single
  * nodes. Each node gets its own copy, read from where it is written for this node. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 
 enum { COMMAND_MAX = 256, FILE_MAX = 1024 };
@@ -21,8 +23,8 @@ static const struct document_node *find_part(const struct document_node *cluster
     return own ? own : document_get(cluster, part);
 }
 
-static int read_words(const struct reader *reader, const struct document_node *node,
-                      const char *what, struct experiment_words *words)
+static int read_arguments(const struct reader *reader, const struct document_node *node,
+                          const char *what, struct experiment_words *words)
 {
     bool peers = reader->experiment->cluster.peer_template != NULL;
     int result = reader_check_list(reader, node, what, 1, COMMAND_MAX);
@@ -31,14 +33,27 @@ static int read_words(const struct reader *reader, const struct document_node *n
     words->items = memory_allocate_zeroed(node->count, sizeof(words->items[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         const struct document_node *item = node->items[i];
+        if (typing_check_braces(reader, item))
+            return -EINVAL;
         if (item->kind != DOCUMENT_SCALAR || strlen(item->text) > READER_ARGUMENT_MAX)
-            return reader_refuse(reader, item, "an argument is one text of at most %d bytes",
+            return reader_refuse(reader, item, "an argument must be a string of at most %d bytes",
                                  READER_ARGUMENT_MAX);
         if (i == 0 && item->text[0] == '\0')
             return reader_refuse(reader, item, "the program's name is empty");
         result = reader_check_template(reader, item, item->text, peers);
         words->items[words->count++] = memory_copy_text(item->text);
     }
+    return result;
+}
+
+static int read_words(const struct reader *reader, const struct document_node *node,
+                      const char *what, struct experiment_words *words)
+{
+    struct document scratch = {0};
+    int result = typing_split_command(reader, &node, &scratch);
+    if (!result)
+        result = read_arguments(reader, node, what, words);
+    document_free(&scratch);
     return result;
 }
 
@@ -60,12 +75,14 @@ static int read_files(const struct reader *reader, const struct document_node *n
         result = reader_line(reader, node->items[i], "a file", FILE_MAX, &path);
         const char *name = last_part(path);
         if (!result && (!*name || strcmp(name, ".") == 0 || strcmp(name, "..") == 0))
-            return reader_refuse(reader, node->items[i], "'%.60s' names no file", path);
+            return reader_refuse(reader, node->items[i], "'%.60s' does not end in a file name",
+                                 path);
         for (size_t k = 0; k < files->count && !result; k++)
             if (strcmp(last_part(files->items[k]), name) == 0)
-                result = reader_refuse(reader, node->items[i],
-                                       "there is a %.60s already: both would be {dir}/%.60s", name,
-                                       name);
+                result = reader_refuse(
+                    reader, node->items[i],
+                    "two files are named %.60s, and both would be copied to {dir}/%.60s", name,
+                    name);
         if (!result)
             files->items[files->count++] = memory_copy_text(path);
     }
@@ -80,7 +97,7 @@ static int read_also(const struct reader *reader, const struct document_node *no
     if (node->kind != DOCUMENT_MAP || node->count == 0 ||
         node->count > (size_t)2 * EXPERIMENT_FILES_MAX)
         return reader_refuse(reader, node,
-                             "also is a map {name: [command]} of 1 to %d further processes",
+                             "also must be a map {name: [command]} of 1 to %d additional processes",
                              EXPERIMENT_FILES_MAX);
     launch->also = memory_allocate_zeroed(node->count / 2, sizeof(launch->also[0]));
     int result = 0;
@@ -89,8 +106,8 @@ static int read_also(const struct reader *reader, const struct document_node *no
         if (key->text[0] == '\0' || key->text[strspn(key->text, allowed)] ||
             strlen(key->text) >= RULESET_NAME_MAX || strcmp(key->text, "data") == 0)
             return reader_refuse(reader, key,
-                                 "'%.60s' can't name a process: write letters, digits, '_' and "
-                                 "'-', and not data",
+                                 "'%.60s' is not a valid process name: use letters, digits, '_' "
+                                 "and '-' (the name data is reserved)",
                                  key->text);
         struct experiment_process *process = &launch->also[launch->also_count++];
         snprintf(process->name, sizeof(process->name), "%s", key->text);
@@ -105,7 +122,7 @@ static int check_overrides(const struct reader *reader, const struct document_no
     int result = 0;
     if (node->kind != DOCUMENT_MAP)
         return reader_refuse(reader, node,
-                             "overrides is a map: write {n1: {command: [...]}} or the like");
+                             "overrides must be a map, such as {n1: {command: [...]}}");
     for (size_t i = 0; i < node->count && !result; i += 2) {
         if (!reader_is_node(reader, node->items[i]->text))
             return reader_refuse(reader, node->items[i], "unknown node '%.60s': write one of %s",
@@ -121,7 +138,8 @@ static int read_launch(const struct reader *reader, const struct document_node *
     const struct document_node *part = find_part(cluster, name, "command");
     int result = read_words(reader, part, "command", &launch->command);
     part = find_part(cluster, name, "init");
-    if (!result && part && part->count > 0) /* init: [] of a node that has none */
+    /* An override switches init off with an empty list or value. */
+    if (!result && part && (part->count > 0 || (part->text && !part->empty && part->text[0])))
         result = read_words(reader, part, "init", &launch->init);
     part = find_part(cluster, name, "files");
     if (!result && part)

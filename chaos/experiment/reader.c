@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 
@@ -99,19 +100,26 @@ int reader_check_map(const struct reader *reader, const struct document_node *no
                      const char *what, const char *const *known, size_t count, size_t required)
 {
     if (node->kind != DOCUMENT_MAP)
-        return reader_refuse(reader, node,
-                             "%s is %s: write it as 'key: value' with the keys %s, ...", what,
-                             kind_name(node), known[0]);
+        return reader_refuse(
+            reader, node,
+            "%s is %s, but must be a map: write 'key: value' pairs with keys such as %s", what,
+            kind_name(node), known[0]);
     for (size_t i = 0; i < node->count; i += 2) {
         size_t at = 0;
         while (at < count && strcmp(known[at], node->items[i]->text) != 0)
             at++;
+        if (at == count && typing_follows_comma(node, i))
+            return reader_refuse(reader, node->items[i - 1],
+                                 "the comma after '%.60s' ends the value of '%.60s', so '%.60s' "
+                                 "is read as a key: put quotes around the whole value",
+                                 node->items[i - 1]->text, node->items[i - 2]->text,
+                                 node->items[i]->text);
         if (at == count)
             return refuse_key(reader, node->items[i], what, known, count);
     }
     for (size_t i = 0; i < required; i++)
         if (!document_get(node, known[i]))
-            return reader_refuse(reader, node, "%s has no '%s': add the key", what, known[i]);
+            return reader_refuse(reader, node, "%s needs the key '%s'", what, known[i]);
     return 0;
 }
 
@@ -119,11 +127,11 @@ int reader_check_list(const struct reader *reader, const struct document_node *n
                       const char *what, size_t minimum, size_t maximum)
 {
     if (node->kind != DOCUMENT_LIST)
-        return reader_refuse(reader, node,
-                             "%s is %s: write a list, such as [a, b] or lines of '- a'", what,
-                             kind_name(node));
+        return reader_refuse(
+            reader, node, "%s is %s, but must be a list: write [a, b], or one '- a' on each line",
+            what, kind_name(node));
     if (node->count < minimum || node->count > maximum)
-        return reader_refuse(reader, node, "%s has %zu entries: write %zu to %zu", what,
+        return reader_refuse(reader, node, "%s has %zu entries, but must have %zu to %zu", what,
                              node->count, minimum, maximum);
     return 0;
 }
@@ -131,8 +139,11 @@ int reader_check_list(const struct reader *reader, const struct document_node *n
 int reader_line(const struct reader *reader, const struct document_node *node, const char *what,
                 size_t maximum, const char **text)
 {
+    int result = typing_check_braces(reader, node);
+    if (result)
+        return result;
     if (node->kind != DOCUMENT_SCALAR || node->empty || node->text[0] == '\0')
-        return reader_refuse(reader, node, "%s is %s: write a text", what,
+        return reader_refuse(reader, node, "%s is %s: write a single value", what,
                              node->kind == DOCUMENT_SCALAR ? "empty" : kind_name(node));
     if (strlen(node->text) > maximum)
         return reader_refuse(reader, node, "%s is longer than %zu bytes", what, maximum);
@@ -240,16 +251,14 @@ int reader_check_node_name(const struct reader *reader, const struct document_no
     static const char allowed[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-";
     if (name[strspn(name, allowed)] != '\0' || !isalnum((unsigned char)name[0]))
-        return reader_refuse(
-            reader, node,
-            "'%.60s' can't name a node: write letters, digits, '_', '.' and '-', a "
-            "letter or digit first",
-            name);
+        return reader_refuse(reader, node,
+                             "'%.60s' is not a valid node name: use letters, digits, '_', '.' and "
+                             "'-', and begin with a letter or digit",
+                             name);
     if (reader_is_reserved(name))
-        return reader_refuse(
-            reader, node, "'%s' means something else in the timeline: choose another name", name);
+        return reader_refuse(reader, node, "'%s' is a reserved word: choose another name", name);
     if (reader_is_node(reader, name))
-        return reader_refuse(reader, node, "node '%s' is there already: name each node once", name);
+        return reader_refuse(reader, node, "duplicate node '%s': name each node once", name);
     return 0;
 }
 

@@ -52,8 +52,8 @@ static int read_end(const struct reader *reader, const struct document_node *nod
     if (leader || strcmp(name, "follower") == 0) {
         if (!reader->experiment->cluster.leader_line)
             return reader_refuse(reader, node,
-                                 "'%s' needs 'leader' in the cluster: the line by which a leader "
-                                 "is known, such as \"role:leader\"",
+                                 "'%s' needs the key 'leader' in the cluster: the status line that "
+                                 "identifies a leader, such as \"role:leader\"",
                                  name);
         selector->kind = leader ? EXPERIMENT_NODE_LEADER : EXPERIMENT_NODE_FOLLOWER;
         return 0;
@@ -72,19 +72,20 @@ int reader_read_selector(const struct reader *reader, const struct document_node
     int result = read_end(reader, node, text, length, selector);
     if (!result && selector->kind == EXPERIMENT_NODE_OUTSIDE)
         return reader_refuse(reader, node,
-                             "'%s' is outside of the cluster: only groups and links have it, as in "
-                             "cut: \"rest<->%s\"",
+                             "'%s' is outside the cluster, so it can appear only in a group or "
+                             "link, as in cut: \"rest<->%s\"",
                              selector->name, selector->name);
     return result;
 }
 
 static int refuse_outside(const struct reader *reader, const struct document_node *node)
 {
-    return reader_refuse(reader, node,
-                         "only what a node sends or gets crosses severd: write a node on one side");
+    return reader_refuse(
+        reader, node,
+        "severd sees only the traffic to and from nodes: write a node on at least one side");
 }
 
-/* "+K" and "rest" are for groups only. */
+/* Reads a member of a group, which may also be "+K" or "rest". */
 static int read_member(const struct reader *reader, const struct document_node *node,
                        const char *text, size_t length, struct experiment_selector *selector)
 {
@@ -99,9 +100,10 @@ static int read_member(const struct reader *reader, const struct document_node *
     int64_t count;
     snprintf(digits, sizeof(digits), "%.*s", (int)(length - 1 < 7 ? length - 1 : 7), text + 1);
     if (units_parse_integer(digits, 1, EXPERIMENT_NODES_MAX, "+K", &count, NULL))
-        return reader_refuse(reader, node,
-                             "'%.*s' is not +K: write how many further nodes, such as +1",
-                             (int)(length < 60 ? length : 60), text);
+        return reader_refuse(
+            reader, node,
+            "'%.*s' is not a valid +K: write the number of additional nodes, such as +1",
+            (int)(length < 60 ? length : 60), text);
     *selector =
         (struct experiment_selector){.kind = EXPERIMENT_NODE_MORE, .count = (unsigned)count};
     return 0;
@@ -185,7 +187,8 @@ static const char *find_separator(const struct reader *reader, const struct docu
 {
     const char *arrow = strstr(text, "<->") ? "<->" : strstr(text, "->") ? "->" : NULL;
     if (arrow && strchr(text, '/'))
-        reader_refuse(reader, node, "groups have either '/' between them or one arrow, not both");
+        reader_refuse(reader, node,
+                      "groups must be separated either by '/' or by one arrow, not by both");
     else if (arrow)
         return arrow;
     else if (step->action == EXPERIMENT_CUT)
@@ -196,8 +199,7 @@ static const char *find_separator(const struct reader *reader, const struct docu
     else if (strchr(text, '/'))
         return "/";
     else
-        reader_refuse(reader, node,
-                      "split needs two groups or more: write \"n1,n2 / rest\" or the like");
+        reader_refuse(reader, node, "split needs at least two groups, such as \"n1,n2 / rest\"");
     return NULL;
 }
 
@@ -216,8 +218,8 @@ int reader_read_groups(const struct reader *reader, const struct document_node *
     step->groups = memory_allocate_zeroed(limit, sizeof(step->groups[0]));
     do {
         if (step->group_count == limit)
-            return reader_refuse(reader, node, "more than %zu groups: write %s", limit,
-                                 limit == 2 ? "one arrow" : "no more than there are nodes");
+            return reader_refuse(reader, node, "there are more than %zu groups: write %s", limit,
+                                 limit == 2 ? "one arrow" : "at most one group for each node");
         end = strstr(text, separator);
         step->group_count++;
         result = read_group(reader, node, text, end ? (size_t)(end - text) : strlen(text), step);
@@ -242,18 +244,22 @@ int reader_read_link(const struct reader *reader, const struct document_node *no
                              "'%.60s' is not a link: write n1->n2 (one way) or n1<->n2 (both ways)",
                              text);
     const char *to = arrow + (step->both_ways ? 3 : 2);
-    result = read_end(reader, node, text, (size_t)(arrow - text), &step->from);
+    result = read_member(reader, node, text, (size_t)(arrow - text), &step->from);
     if (!result)
-        result = read_end(reader, node, to, strlen(to), &step->to);
+        result = read_member(reader, node, to, strlen(to), &step->to);
     if (result)
         return result;
+    if (step->from.kind == EXPERIMENT_NODE_MORE || step->to.kind == EXPERIMENT_NODE_MORE)
+        return reader_refuse(reader, node,
+                             "+K works only in a split or cut: write a node, leader, follower or "
+                             "rest at each end of the link");
     if (step->from.kind == EXPERIMENT_NODE_OUTSIDE && step->to.kind == EXPERIMENT_NODE_OUTSIDE)
         return refuse_outside(reader, node);
     bool same = step->from.kind == step->to.kind && strcmp(step->from.name, step->to.name) == 0;
     if (same)
         return reader_refuse(reader, node,
-                             "both ends are '%.*s': write two different ends (a node's name, "
-                             "leader, follower)",
+                             "both ends of the link are '%.*s': write two different ends (a node's "
+                             "name, leader, follower or rest)",
                              (int)strcspn(text, " <-"), text);
     return 0;
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/type.h"
@@ -69,7 +70,7 @@ static int read_isolate(struct timeline *timeline, const struct document_node *v
 {
     if (timeline->reader->experiment->cluster.node_count == 1)
         return reader_refuse(timeline->reader, value,
-                             "a cluster of one node has nothing to isolate it from");
+                             "isolate needs a cluster of at least two nodes");
     return read_node(timeline, value, step);
 }
 
@@ -90,9 +91,9 @@ static int read_end(struct timeline *timeline, const struct document_node *value
         struct text list = {0};
         for (size_t i = 0; i < names->count && list.length < 200; i++)
             text_append(&list, ", %s", names->names[i]);
-        result =
-            reader_refuse(timeline->reader, value, "no %s '%.60s' is in force here: write all%s",
-                          what, text, text_get(&list));
+        result = reader_refuse(timeline->reader, value,
+                               "no %s named '%.60s' is active at this step: write one of all%s",
+                               what, text, text_get(&list));
         text_free(&list);
         return result;
     }
@@ -141,9 +142,10 @@ static int read_clock(struct timeline *timeline, const struct document_node *val
                       struct experiment_step *step)
 {
     if (reader_adopts(timeline->reader))
-        return reader_refuse(timeline->reader, value,
-                             "a process gets its clock when it starts, and adopted ones run "
-                             "already: take the step out, or let sever start the cluster");
+        return reader_refuse(
+            timeline->reader, value,
+            "the clock of an adopted node can't be shifted, because its processes are already "
+            "running: remove the step, or let sever start the cluster");
     int result = reader_read_clock(timeline->reader, value, step);
     return result ? result : read_node(timeline, document_get(value, "node"), step);
 }
@@ -184,17 +186,16 @@ static int find_action(const struct reader *reader, const struct document_node *
                 continue;
             if (*action)
                 return reader_refuse(reader, node->items[i],
-                                     "a step has one action, this one has '%s' already: write two "
-                                     "steps with the same 'at'",
+                                     "a step may have only one action, and this one already has "
+                                     "'%s': write two steps with the same 'at'",
                                      (*action)->word);
             *action = &actions[a];
             *value = node->items[i + 1];
         }
     if (!*action)
-        return reader_refuse(
-            reader, node,
-            "a step without an action: add one of split, isolate, cut, heal, "
-            "clear, delay, loss, rate, fault, clock, kill, pause, resume, restart");
+        return reader_refuse(reader, node,
+                             "the step has no action: add one of split, isolate, cut, heal, clear, "
+                             "delay, loss, rate, fault, clock, kill, pause, resume, restart");
     return 0;
 }
 
@@ -219,7 +220,8 @@ static int read_name(struct timeline *timeline, const struct document_node *node
     const struct document_node *name = document_get(node, "name");
     const char *text;
     if (!action->names)
-        return name ? reader_refuse(reader, name, "'%s' takes no name: remove it", action->word)
+        return name ? reader_refuse(reader, name, "'%s' does not take a name: remove the name",
+                                    action->word)
                     : 0;
     struct names *names = action->names(timeline);
     if (!name) {
@@ -230,12 +232,12 @@ static int read_name(struct timeline *timeline, const struct document_node *node
         if (result)
             return result;
         if (strcmp(text, "all") == 0)
-            return reader_refuse(reader, name, "'all' means every one: choose another name");
+            return reader_refuse(reader, name, "'all' is a reserved word: choose another name");
         snprintf(step->name, sizeof(step->name), "%s", text);
     }
     if (find_name(names, step->name) < names->count)
         return reader_refuse(reader, name ? name : node,
-                             "'%s' is in force already: choose another name, or end it first",
+                             "'%s' is already active: choose another name, or end it first",
                              step->name);
     names->names[names->count++] = step->name;
     if (action->action == EXPERIMENT_FAULT)
@@ -263,19 +265,18 @@ static int read_step(struct timeline *timeline, const struct document_node *node
         return result;
     char before[UNITS_TEXT_MAX];
     if (step->at_ns < previous_ns)
-        return reader_refuse(reader, at,
-                             "'%s' is before the step above (%s): put steps in time order",
-                             at->text, units_format_duration(previous_ns, before));
+        return reader_refuse(
+            reader, at, "'%s' is earlier than the previous step (%s): put the steps in time order",
+            at->text, units_format_duration(previous_ns, before));
     if (step->at_ns > experiment->duration_ns)
-        return reader_refuse(reader, at, "'%s' is after the end: the duration is %s", at->text,
-                             units_format_duration(experiment->duration_ns, before));
+        return reader_refuse(reader, at, "'%s' is after the end of the run: the duration is %s",
+                             at->text, units_format_duration(experiment->duration_ns, before));
     bool ends = step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR ||
                 step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART;
     if (step->at_ns == experiment->duration_ns && !ends)
-        return reader_refuse(reader, at,
-                             "'%s' at the very end of the run has no time to do anything: the "
-                             "duration is %s",
-                             action->word, units_format_duration(experiment->duration_ns, before));
+        return reader_refuse(
+            reader, at, "'%s' can have no effect at the very end of the run: the duration is %s",
+            action->word, units_format_duration(experiment->duration_ns, before));
     result = action->read(timeline, value, step);
     if (!result)
         result = read_name(timeline, node, action, step);
@@ -310,8 +311,8 @@ static int check_quiet(const struct reader *reader, const struct document_node *
     if (quiet_ns < there_ns)
         return 0;
     return reader_refuse(reader, node,
-                         "the %s does nothing for the first %s, and ends after %s: make that "
-                         "shorter, or end it later",
+                         "the %s fault has no effect for the first %s, but ends after %s: make it "
+                         "act sooner, or end it later",
                          fault_type_of(step->fault.type)->name,
                          units_format_duration(quiet_ns, quiet),
                          units_format_duration(there_ns, there));
@@ -330,7 +331,10 @@ int reader_read_timeline(const struct reader *reader, const struct document_node
     timeline->reader = reader;
     uint64_t previous_ns = 0;
     for (size_t i = 0; i < node->count && !result; i++) {
-        result = read_step(timeline, node->items[i], previous_ns);
+        struct document scratch = {0};
+        result =
+            read_step(timeline, typing_join_groups(reader, node->items[i], &scratch), previous_ns);
+        document_free(&scratch);
         previous_ns = experiment->steps[i].at_ns;
     }
     for (size_t i = 0; i < node->count && !result; i++)

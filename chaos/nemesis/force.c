@@ -106,15 +106,20 @@ static int look_at_partition(struct nemesis *nemesis, struct active *active, jso
 static int look_at_fault(struct nemesis *nemesis, struct active *active, bool final,
                          struct error *error)
 {
-    char path[512] = "/v1/faults/";
     json_t *fault = NULL;
+    json_int_t touched = 0;
     struct text evidence = {0};
-    wire_path_append(path, sizeof(path), active->name);
-    int code =
-        wire_client_request(lab_client(nemesis->setup.lab), "GET", path, NULL, &fault, error);
-    if (code < 0)
-        return code;
-    json_int_t touched = json_integer_value(json_object_get(fault, "touched"));
+    for (size_t i = 0; i < active->fault_count; i++) {
+        char path[512] = "/v1/faults/", name[RULESET_FAULT_NAME_MAX];
+        wire_path_append(path, sizeof(path), select_fault_name(active->name, i, name));
+        json_decref(fault);
+        fault = NULL;
+        int code =
+            wire_client_request(lab_client(nemesis->setup.lab), "GET", path, NULL, &fault, error);
+        if (code < 0)
+            return code;
+        touched += json_integer_value(json_object_get(fault, "touched"));
+    }
     const char *applied = json_string_value(json_object_get(fault, "applied"));
     text_append(&evidence, "touched %lld units; applies to %s", (long long)touched,
                 applied ? applied : "?");

@@ -15,6 +15,7 @@ struct active {
     size_t record;            /* index of the step that set it */
     struct proof_link *links; /* of a partition */
     size_t link_count;
+    size_t fault_count; /* more than 1 if a fault's link has the end `rest` */
 };
 
 struct nemesis {

@@ -257,6 +257,23 @@ static int reset_clocks(struct nemesis *nemesis, struct error *error)
     return code;
 }
 
+/* Removes the second and later faults of the step with this name (see select_fault_name). */
+static int remove_further_faults(struct nemesis *nemesis, const char *name, struct error *error)
+{
+    size_t count = 0;
+    int code = 0;
+    for (size_t i = 0; i < nemesis->active_count; i++)
+        if (nemesis->actives[i].kind == ACTIVE_FAULT && strcmp(nemesis->actives[i].name, name) == 0)
+            count = nemesis->actives[i].fault_count;
+    for (size_t i = 1; i < count && code == 0; i++) {
+        char path[512] = "/v1/faults/", fault[RULESET_FAULT_NAME_MAX];
+        wire_path_append(path, sizeof(path), select_fault_name(name, i, fault));
+        code =
+            wire_client_request(lab_client(nemesis->setup.lab), "DELETE", path, NULL, NULL, error);
+    }
+    return code;
+}
+
 /* heal (partitions) and clear (faults), of one name or all; clear: all means the clocks too. */
 static int end_active(struct nemesis *nemesis, size_t index, enum active_kind kind,
                       struct text *became, struct error *error)
@@ -273,8 +290,9 @@ static int end_active(struct nemesis *nemesis, size_t index, enum active_kind ki
     if (code == 0)
         code =
             wire_client_request(lab_client(nemesis->setup.lab), "DELETE", path, NULL, NULL, error);
-    if (code == 0 && kind == ACTIVE_FAULT && !step->name[0])
-        code = reset_clocks(nemesis, error);
+    if (code == 0 && kind == ACTIVE_FAULT)
+        code = step->name[0] ? remove_further_faults(nemesis, step->name, error)
+                             : reset_clocks(nemesis, error);
     if (code == 0)
         nemesis_forget(nemesis, kind, step->name, asked_ns);
     return code;
@@ -292,23 +310,25 @@ static int set_fault(struct nemesis *nemesis, size_t index, struct scene *scene,
     if (code < 0)
         return code;
     fault.both_ways = step->both_ways;
-    snprintf(fault.name, sizeof(fault.name), "%s", step->name);
-    json_t *body = wire_encode_fault(&fault), *answer = NULL;
-    if (!fault.name[0])
-        json_object_del(body, "name");
     text_append(became, "%s on %s", ruleset_fault_type_name(fault.type),
                 ruleset_format_link(&fault.link, fault.both_ways, link));
-    code = wire_client_request(lab_client(nemesis->setup.lab), "POST", "/v1/faults", body, &answer,
-                               error);
-    if (code == 0) {
-        add_active(nemesis, index, ACTIVE_FAULT, json_string_value(json_object_get(answer, "name")),
-                   NULL, 0);
-        nemesis->records[index].proof = NEMESIS_PENDING;
-        nemesis_state_changed(nemesis, monotonic_now_ns());
+    struct ruleset_link links[EXPERIMENT_NODES_MAX];
+    size_t count = select_expand_link(&nemesis->setup.experiment->cluster, &fault.link, links);
+    for (size_t i = 0; i < count && code == 0; i++) {
+        fault.link = links[i];
+        select_fault_name(step->name, i, fault.name);
+        json_t *body = wire_encode_fault(&fault);
+        code = wire_client_request(lab_client(nemesis->setup.lab), "POST", "/v1/faults", body, NULL,
+                                   error);
+        json_decref(body);
     }
-    json_decref(body);
-    json_decref(answer);
-    return code;
+    if (code < 0)
+        return code;
+    add_active(nemesis, index, ACTIVE_FAULT, step->name, NULL, 0);
+    nemesis->actives[nemesis->active_count - 1].fault_count = count;
+    nemesis->records[index].proof = NEMESIS_PENDING;
+    nemesis_state_changed(nemesis, monotonic_now_ns());
+    return 0;
 }
 
 static int shift_clock(struct nemesis *nemesis, size_t index, struct scene *scene,

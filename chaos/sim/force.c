@@ -49,10 +49,19 @@ static bool look_at_cuts(struct sim_world *world, struct sim_active *active, str
     return proof_count_effective(active->links, active->link_count) > 0;
 }
 
+uint64_t sim_count_touched(struct sim_world *world, const struct sim_active *active)
+{
+    char name[RULESET_FAULT_NAME_MAX];
+    uint64_t touched = 0;
+    for (size_t i = 0; i < active->fault_count; i++)
+        touched += sim_network_touched(&world->network, select_fault_name(active->name, i, name));
+    return touched;
+}
+
 static bool look_at_fault(struct sim_world *world, const struct sim_active *active,
                           struct text *evidence)
 {
-    uint64_t touched = sim_network_touched(&world->network, active->name) - active->touched;
+    uint64_t touched = sim_count_touched(world, active) - active->touched;
     text_append(evidence, "touched %llu units; applies to packets", (unsigned long long)touched);
     return touched > 0;
 }
@@ -102,8 +111,12 @@ int sim_end_active(struct sim_world *world, bool cuts, const char *name, struct 
             timeline->actives[kept++] = *active;
             continue;
         }
-        (cuts ? ruleset_remove_partition : ruleset_remove_fault)(&world->network.ruleset,
-                                                                 active->name);
+        char fault[RULESET_FAULT_NAME_MAX];
+        if (cuts)
+            ruleset_remove_partition(&world->network.ruleset, active->name);
+        for (size_t k = 0; k < active->fault_count; k++)
+            ruleset_remove_fault(&world->network.ruleset,
+                                 select_fault_name(active->name, k, fault));
         free(active->links);
         free(active->at);
     }

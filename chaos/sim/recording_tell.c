@@ -95,9 +95,12 @@ static void tell_active(const struct sim_world *world, const struct sim_active *
     sim_json_open(out, "links", '[');
     for (size_t i = 0; i < active->link_count; i++)
         tell_link(active->at[i] / world->node_count, active->at[i] % world->node_count, out);
-    if (!active->cuts) {
-        size_t one = find_node(world->experiment, active->link.from);
-        size_t other = find_node(world->experiment, active->link.to);
+    struct ruleset_link links[EXPERIMENT_NODES_MAX];
+    size_t count =
+        active->cuts ? 0 : select_expand_link(&world->experiment->cluster, &active->link, links);
+    for (size_t i = 0; i < count; i++) {
+        size_t one = find_node(world->experiment, links[i].from);
+        size_t other = find_node(world->experiment, links[i].to);
         tell_link(one, other, out);
         if (step->both_ways)
             tell_link(other, one, out);

@@ -217,17 +217,23 @@ static int set_fault(struct sim_world *world, struct scene *scene, struct error 
     if (code < 0)
         return code;
     fault.both_ways = scene->step->both_ways;
-    snprintf(fault.name, sizeof(fault.name), "%s", scene->step->name);
+    struct ruleset_link chosen = fault.link, links[EXPERIMENT_NODES_MAX];
+    size_t count = select_expand_link(&world->experiment->cluster, &chosen, links);
     text_append(&scene->became, "%s on %s", ruleset_fault_type_name(fault.type),
                 ruleset_format_link(&fault.link, fault.both_ways, link));
     ruleset_copy(&before, &world->network.ruleset);
-    ruleset_add_fault(&world->network.ruleset, &fault);
+    for (size_t i = 0; i < count; i++) {
+        fault.link = links[i];
+        select_fault_name(scene->step->name, i, fault.name);
+        ruleset_add_fault(&world->network.ruleset, &fault);
+    }
     code = sim_network_apply(&world->network, &before, error);
     if (code < 0)
         return code;
     struct sim_active *active = add_active(world, scene, false);
-    active->link = fault.link;
-    active->touched = sim_network_touched(&world->network, active->name);
+    active->link = chosen;
+    active->fault_count = count;
+    active->touched = sim_count_touched(world, active);
     sim_state_changed(world);
     return 0;
 }

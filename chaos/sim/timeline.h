@@ -14,6 +14,7 @@ struct sim_active { /* a partition or fault in force */
     size_t *at;               /* the number of each in the network */
     size_t link_count;
     struct ruleset_link link; /* of a fault */
+    size_t fault_count;       /* more than 1 if the link has the end `rest` */
     uint64_t touched;         /* by faults that were in its place before */
 };
 
@@ -41,6 +42,8 @@ void sim_set_proof(struct sim_world *world, size_t record, enum nemesis_proof pr
 /* As nemesis_look_for_proof: of all that has no sign yet; or, as the last look, of what ends. */
 void sim_look_for_proof(struct sim_world *world);
 void sim_look_last(struct sim_world *world, bool cuts, const char *name);
+/* Returns how many packets the faults of one step have affected so far. */
+uint64_t sim_count_touched(struct sim_world *world, const struct sim_active *active);
 /* Ends what matches (name "": all of this kind). -ENOENT when there is no such thing. */
 int sim_end_active(struct sim_world *world, bool cuts, const char *name, struct error *error);
 /* Takes note of the nodes that have ended by themselves. */

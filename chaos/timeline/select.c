@@ -123,6 +123,10 @@ static int select_end(const struct experiment_selector *selector, const struct s
                       bool *taken, struct random_stream *stream, char name[RULESET_NAME_MAX],
                       struct error *error)
 {
+    if (selector->kind == EXPERIMENT_NODE_REST) {
+        snprintf(name, RULESET_NAME_MAX, "rest");
+        return view->count > 1 ? 0 : error_set(error, -EINVAL, "the cluster has no other node");
+    }
     size_t node = 0;
     bool outside = selector->kind == EXPERIMENT_NODE_OUTSIDE;
     int code = outside ? 0 : select_node(selector, view, taken, stream, &node, error);
@@ -143,6 +147,34 @@ int select_link(const struct experiment_step *step, const struct select_view *vi
     if (code == 0 && strcmp(link->from, link->to) == 0)
         return error_set(error, -EINVAL, "both ends of the link are %s", link->from);
     return code;
+}
+
+size_t select_expand_link(const struct experiment_cluster *cluster, const struct ruleset_link *link,
+                          struct ruleset_link links[EXPERIMENT_NODES_MAX])
+{
+    bool from_rest = strcmp(link->from, "rest") == 0;
+    size_t count = 0;
+    links[0] = *link;
+    if (!from_rest && strcmp(link->to, "rest") != 0)
+        return 1;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (strcmp(cluster->nodes[i], from_rest ? link->to : link->from) == 0)
+            continue;
+        links[count] = *link;
+        memcpy(from_rest ? links[count].from : links[count].to, cluster->nodes[i],
+               RULESET_NAME_MAX);
+        count++;
+    }
+    return count;
+}
+
+const char *select_fault_name(const char *name, size_t index, char buffer[RULESET_FAULT_NAME_MAX])
+{
+    if (index)
+        snprintf(buffer, RULESET_FAULT_NAME_MAX, "%s/%zu", name, index + 1);
+    else
+        snprintf(buffer, RULESET_FAULT_NAME_MAX, "%s", name);
+    return buffer;
 }
 
 const char *select_outside(const struct experiment_group *group, size_t index)

@@ -44,9 +44,17 @@ struct select_last {
 int select_step_node(const struct experiment_step *step, const struct select_view *view,
                      struct select_last *last, struct random_stream *stream, size_t *node,
                      struct error *error);
-/* The two ends of a fault's link; they can't be the same node. */
+/* Chooses the two ends of a fault's link, which can't be the same node. The end `rest` keeps that
+ * name, for select_expand_link. */
 int select_link(const struct experiment_step *step, const struct select_view *view,
                 struct random_stream *stream, struct ruleset_link *link, struct error *error);
+/* A link to or from `rest` stands for one link to or from each other node of the cluster. Fills
+ * links[] with the links that `link` stands for, and returns their number. */
+size_t select_expand_link(const struct experiment_cluster *cluster, const struct ruleset_link *link,
+                          struct ruleset_link links[EXPERIMENT_NODES_MAX]);
+/* A step sets one fault on each of these links. The first has the step's name, and the others are
+ * named "NAME/2", "NAME/3" and so on. `index` counts from 0. Returns `buffer`. */
+const char *select_fault_name(const char *name, size_t index, char buffer[RULESET_FAULT_NAME_MAX]);
 
 /* The groups of a split or cut: group_of[i] is node i's group or SELECT_NO_GROUP. Named nodes and
  * leaders are placed first, then followers, then each +K in order, then the rest. -EINVAL when a

@@ -31,7 +31,8 @@ static inline void assert_refused(const char *good, const struct refusal *refusa
     assert_non_null(at);
     text_append_bytes(&text, good, (size_t)(at - good));
     text_append(&text, "%s%s", refusal->to, at + strlen(refusal->from));
-    assert_int_equal(parse(text_get(&text), &experiment, &error), -EINVAL);
+    if (parse(text_get(&text), &experiment, &error) != -EINVAL)
+        fail_msg("'%s' was not refused", refusal->to);
     snprintf(expected, sizeof(expected), "f.yaml:%s", refusal->error);
     assert_string_equal(error_text(&error, got, sizeof(got)), expected);
     assert_memory_equal(&experiment, &empty, sizeof(empty));

@@ -45,10 +45,10 @@ static void the_file_is_held_against_the_nodes_that_there_are(void **state)
         const char *place, *message;
     } cases[] = {
         {{{"a", "b", "c"}, 3, "p_"}, "f.yaml:9:23", "unknown node 'db': write one of a, b, c,"},
-        {{{"db"}, 1, "p_"}, "f.yaml:9:23", "a cluster of one node"},
+        {{{"db"}, 1, "p_"}, "f.yaml:9:23", "at least two nodes"},
         {{{"a", "db"}, 2, "p_"}, "f.yaml:10:21", "the split needs 3 nodes"},
         {{{"leader", "db"}, 2, "p_"}, "f.yaml:4:10", "as in adopt: [n1=leader, ...]"},
-        {{{"../a", "db"}, 2, "p_"}, "f.yaml:4:10", "can't name a node"},
+        {{{"../a", "db"}, 2, "p_"}, "f.yaml:4:10", "not a valid node name"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct experiment experiment;
@@ -64,29 +64,29 @@ static void what_can_not_be_is_refused_before_anything_is_adopted(void **state)
     (void)state;
     static const struct refusal refusals[] = {
         {"adopt: shop", "network: adopt",
-         "4:12: the cluster has no 'adopt': add what runs, such as adopt: PROJECT or adopt: "
-         "[CONTAINER, ...]"},
-        {"shop", "[]", "4:10: adopt has 0 entries: write 1 to 63"},
+         "4:12: the cluster needs the key 'adopt': name the running containers, as in adopt: "
+         "PROJECT or adopt: [CONTAINER, ...]"},
+        {"shop", "[]", "4:10: adopt has 0 entries, but must have 1 to 63"},
         {"system: etcd", "network: lab",
-         "5:12: what is adopted keeps its network: write network: adopt, or none"},
+         "5:12: adopted nodes keep their own network: write network: adopt, or omit the key"},
         {"system: etcd", "nodes: 3",
-         "5:3: 'nodes' is for nodes that sever starts, and these are adopted: remove it"},
+         "5:3: 'nodes' applies only to nodes that sever starts, not to adopted nodes: remove it"},
         {"ports: {client: 2379}", "",
          "7:11: the cluster has no 'ports': add the one that clients use, as in ports: {client: "
          "6379}"},
         {"etcd", "client\n  client: {read: 'get k{key}'}",
-         "6:11: an adopted cluster has data from before: let the client put {prefix}, which is new "
-         "in each run, before its keys, tables or queues"},
+         "6:11: an adopted cluster may already contain data: the client must begin the names of "
+         "its keys, tables or queues with {prefix}, which is unique to each run"},
         {"isolate: db", "clock: {node: db, offset: +1s}",
-         "9:21: a process gets its clock when it starts, and adopted ones run already: take the "
-         "step out, or let sever start the cluster"},
+         "9:21: the clock of an adopted node can't be shifted, because its processes are already "
+         "running: remove the step, or let sever start the cluster"},
         {"isolate: db", "kill: host",
-         "9:20: 'host' is outside of the cluster: only groups and links have it, as in cut: "
-         "\"rest<->host\""},
+         "9:20: 'host' is outside the cluster, so it can appear only in a group or link, as in "
+         "cut: \"rest<->host\""},
         {"isolate: db", "cut: host->world",
-         "9:19: only what a node sends or gets crosses severd: write a node on one side"},
+         "9:19: severd sees only the traffic to and from nodes: write a node on at least one side"},
         {"isolate: db", "loss: {link: host->world, by: 1%}",
-         "9:27: only what a node sends or gets crosses severd: write a node on one side"},
+         "9:27: severd sees only the traffic to and from nodes: write a node on at least one side"},
     };
     for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
         assert_refused(good, &refusals[i]);

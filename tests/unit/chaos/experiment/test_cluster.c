@@ -36,17 +36,18 @@ static void only_the_cluster_is_looked_at(void **state)
     assert_int_equal(parse_cluster("cluster: {nodes: 2, command: [true], ports: {client: 1}}"), 0);
     assert_string_equal(experiment.name, "cluster");
     experiment_free(&experiment);
-    refused("", "a.yaml:1:1", "no cluster here");
-    refused("[cluster]", "a.yaml:1:1", "no cluster here");
-    refused("name: x", "a.yaml:1:1", "no cluster here");
-    refused("cluster: {nodes: 2}", "a.yaml:1:10", "no 'command'");
+    refused("", "a.yaml:1:1", "the file has no cluster");
+    refused("[cluster]", "a.yaml:1:1", "the file has no cluster");
+    refused("name: x", "a.yaml:1:1", "the file has no cluster");
+    refused("cluster: {nodes: 2}", "a.yaml:1:10", "the key 'command'");
 }
 
 static void routes_need_ports_and_a_lab_does_not(void **state)
 {
     (void)state;
-    refused("cluster: {nodes: 2, command: [true]}", "a.yaml:1:10", "no 'ports'");
-    refused("cluster: {nodes: 2, command: [true], network: routes}", "a.yaml:1:10", "no 'ports'");
+    refused("cluster: {nodes: 2, command: [true]}", "a.yaml:1:10", "the key 'ports'");
+    refused("cluster: {nodes: 2, command: [true], network: routes}", "a.yaml:1:10",
+            "the key 'ports'");
     assert_int_equal(parse_cluster("cluster: {nodes: 2, command: [true], network: lab}"), 0);
     assert_int_equal(experiment.cluster.network, EXPERIMENT_LAB);
     assert_int_equal(experiment.cluster.port_count, 0);
@@ -83,9 +84,9 @@ static void folders_and_privilege(void **state)
     assert_string_equal(experiment.cluster.subnet, "10.1.0.0/24");
     experiment_free(&experiment);
     refused("cluster: {nodes: 2, command: [true], network: lab, private: [run]}", "a.yaml:1:62",
-            "no absolute path");
+            "not an absolute path");
     refused("cluster: {nodes: 2, command: [true], network: lab, private: /run}", "a.yaml:1:61",
-            "write a list");
+            "must be a list");
     refused("cluster: {nodes: 2, command: [true], network: lab, privileged: 1}", "a.yaml:1:64",
             "true or false");
 }

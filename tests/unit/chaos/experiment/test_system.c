@@ -91,8 +91,8 @@ static void expectations_of_sets_and_leaders(void **state)
 
 static const struct refusal bad[] = {
     {"system: redis", "system: mysql",
-     "5:11: unknown system 'mysql': write raftkv, etcd, redis, postgres, apkv or client, which is "
-     "for any other; 'sever init' writes a first experiment with it"},
+     "5:11: unknown system 'mysql': write raftkv, etcd, redis, postgres, apkv or client, which "
+     "works with any other system; 'sever init' writes a first experiment for it"},
     {"system: redis", "system: etcd",
      "18:9: there are no clients for a set on etcd: write register, list-append, "
      "rw-register, bank, kv or long-fork"},
@@ -108,18 +108,21 @@ static const struct refusal bad[] = {
     {"    n1: {", "    n4: {", "12:5: unknown node 'n4': write one of n1, n2, n3"},
     {"n1: {files", "n1: {file", "12:10: unknown key 'file' in an override: did you mean 'files'?"},
     {"etc/sentinel.conf", "etc/replica.conf",
-     "7:25: there is a replica.conf already: both would be {dir}/replica.conf"},
-    {"etc/sentinel.conf", "etc/", "7:25: 'etc/' names no file"},
+     "7:25: two files are named replica.conf, and both would be copied to {dir}/replica.conf"},
+    {"etc/sentinel.conf", "etc/", "7:25: 'etc/' does not end in a file name"},
     {"{sentinel: [redis-server", "{data: [redis-server",
-     "10:10: 'data' can't name a process: write letters, digits, '_' and '-', and not data"},
+     "10:10: 'data' is not a valid process name: use letters, digits, '_' and '-' (the name data "
+     "is reserved)"},
     {"also: {sentinel: [redis-server, \"{dir}/sentinel.conf\", --sentinel]}", "also: []",
-     "10:9: also is a map {name: [command]} of 1 to 16 further processes"},
+     "10:9: also must be a map {name: [command]} of 1 to 16 additional processes"},
     {"[prepare, \"{dir}\"]", "[prepare, \"{dri}\"]",
      "8:19: unknown variable {dri}: did you mean {dir}?"},
     {"- no acknowledged write lost", "- linearizable",
-     "23:5: only registers and strings are linearizable: write 'no acknowledged write lost'"},
+     "23:5: 'linearizable' applies only to the workloads register and kv: write 'no acknowledged "
+     "write lost'"},
     {"- no acknowledged write lost", "- additions stand in order",
-     "23:5: redis tells a set in no order: remove it, or write 'no acknowledged write lost'"},
+     "23:5: redis returns the elements of a set in no particular order: remove this expectation, "
+     "or write 'no acknowledged write lost'"},
     {"- no acknowledged write lost", "- no write lost",
      "23:5: 'write' in 'no write lost' is not understood: write 'no acknowledged write lost' "
      "there"},
@@ -133,7 +136,8 @@ static const struct refusal bad[] = {
     {"99.5% of writes", "99.5% of rites",
      "28:5: 'rites' in '99.5% of rites of majority within 50ms during faults' is not understood: "
      "write 'of reads', 'of writes' or 'of operations' there"},
-    {"- writes wait within 1s", "- terms rise by at most 1", "27:5: redis has no terms: remove it"},
+    {"- writes wait within 1s", "- terms rise by at most 1",
+     "27:5: redis does not report election terms: remove this expectation"},
 };
 
 static void refuses_with_place_and_advice(void **state)

@@ -194,6 +194,23 @@ static void a_cut_one_way_and_faults_on_links(void **state)
     forget(&played);
 }
 
+/* The link to n2 is cut, so only the fault on the link to n3 can show an effect. The name can be
+ * used again only if the clear has removed both faults. */
+static void a_fault_to_the_rest_is_on_each_link(void **state)
+{
+    (void)state;
+    struct played played;
+    play(APKV REGISTER "timeline:\n  - {at: 1s, cut: 'n1<->n2'}\n"
+                       "  - {at: 2s, delay: {link: 'n1->rest', by: 80ms}, name: lag}\n"
+                       "  - {at: 3s, clear: lag}\n"
+                       "  - {at: 3s, delay: {link: 'rest->n1', by: 80ms}, name: lag}\n"
+                       "expect: [linearizable]\n",
+         1, &played);
+    assert_proved(&played);
+    assert_says(&played, "latency on n1->rest (lag)");
+    forget(&played);
+}
+
 /* What another fault had touched in its place is no sign of it. */
 static void a_fault_on_a_silent_link_is_no_proof(void **state)
 {
@@ -388,6 +405,7 @@ int main(void)
         cmocka_unit_test(a_paused_node_answers_when_it_goes_on),
         cmocka_unit_test(a_minority_of_raftkv_stops_and_a_new_leader_is_noted),
         cmocka_unit_test(a_cut_one_way_and_faults_on_links),
+        cmocka_unit_test(a_fault_to_the_rest_is_on_each_link),
         cmocka_unit_test(a_fault_on_a_silent_link_is_no_proof),
         cmocka_unit_test(a_clock_that_never_moved_is_unproved),
         cmocka_unit_test(a_step_without_a_sign_is_unproved),
