@@ -1,174 +1,274 @@
-/* Money that is only moved: whoever reads all accounts at once finds the same sum. */
+/* Checks a bank. Transfers only move money, so each read of all accounts must find the same total.
+ *
+ * Some systems create an account with its first transfer and delete it when it is empty. An account
+ * that a read lacks therefore counts as 0, provided that transfers can explain the difference from
+ * the balances that other reads found. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/check/collections.h"
 #include "chaos/check/judge.h"
 #include "chaos/history/txn.h"
 #include "proxy/base/text.h"
 
-struct tally {
-    size_t reads, transfers;
-    size_t wrong, below; /* reads: of another sum; of the right one, with an account below 0 */
-    int64_t least, most; /* sums */
-    int64_t debt;        /* the accounts below 0 together, of the read that found most */
-    size_t least_read, most_read;
-    size_t debt_read; /* where none is below 0: one that lacks an account */
+struct account {
+    bool named;               /* by a transfer, whatever its outcome */
+    __int128 credits, debits; /* of the transfers that did not fail */
+    __int128 largest;         /* absolute balance that a read found */
+    size_t reads;             /* of the whole bank that have it */
+    size_t last_txn;          /* that read it, counted from 1 */
+    size_t largest_read;
 };
 
-/* What is too much stays the greatest number. */
-static int64_t add(int64_t sum, int64_t value)
+struct bank {
+    const struct txn_history *txns;
+    const struct check_bank_rules *rules;
+    struct account *accounts;
+    __int128 total;
+    size_t transfers;           /* that were acknowledged */
+    uint64_t first_transfer;    /* when the first of them began */
+    size_t reads, tested;       /* of the whole bank; those that could have seen a transfer */
+    size_t partial, unbalanced; /* reads and transfers that prevent a pass */
+    size_t wrong, invalid;      /* reads with another total; with a negative or nil balance */
+    __int128 least, most, debt; /* totals; the negative balances of the worst read, summed up */
+    size_t least_read, most_read, invalid_read;
+};
+
+static const struct txn_operation *steps_of(const struct bank *bank, size_t index)
 {
-    int64_t result;
-    if (!__builtin_add_overflow(sum, value, &result))
-        return result;
-    return value < 0 ? INT64_MIN : INT64_MAX;
+    return bank->txns->operations + bank->txns->txns[index].operation;
 }
 
-/* Whether it changes nothing and has every account, each once. seen: for each account the last
- * transaction that had it, from 1. */
-static bool reads_all(const struct txn_history *txns, size_t index, size_t *seen)
+static bool is_transfer(const struct bank *bank, size_t index)
 {
-    const struct txn *txn = &txns->txns[index];
-    for (uint32_t i = 0; i < txn->count; i++) {
-        const struct txn_operation *step = &txns->operations[txn->operation + i];
-        if (step->length == TXN_WRITES || seen[step->key] == index + 1)
-            return false;
-        seen[step->key] = index + 1;
-    }
-    return txn->count == txns->key_count;
-}
-
-static bool transfers(const struct txn_history *txns, const struct txn *txn)
-{
-    for (uint32_t i = 0; i < txn->count; i++)
-        if (txns->operations[txn->operation + i].length == TXN_WRITES)
+    for (uint32_t i = 0; i < bank->txns->txns[index].count; i++)
+        if (steps_of(bank, index)[i].length == TXN_WRITES)
             return true;
     return false;
 }
 
-static void look_at(const struct txn_history *txns, size_t index, int64_t wanted,
-                    struct tally *tally)
+static void note_transfer(struct bank *bank, size_t index)
 {
-    const struct txn *txn = &txns->txns[index];
-    int64_t sum = 0, debt = 0;
-    bool below = false;
+    const struct txn *txn = &bank->txns->txns[index];
+    __int128 sum = 0;
     for (uint32_t i = 0; i < txn->count; i++) {
-        const struct txn_operation *read = &txns->operations[txn->operation + i];
-        below |= read->length != 1 || read->value < 0;
-        debt = add(debt, read->length == 1 && read->value < 0 ? read->value : 0);
-        sum = add(sum, read->length == 1 ? read->value : 0);
+        const struct txn_operation *step = &steps_of(bank, index)[i];
+        struct account *account = &bank->accounts[step->key];
+        bool writes = step->length == TXN_WRITES;
+        int64_t amount = writes && txn->outcome != HISTORY_FAIL ? step->value : 0;
+        account->named |= writes;
+        account->credits += amount > 0 ? amount : 0;
+        account->debits -= amount < 0 ? amount : 0;
+        sum += amount;
     }
-    tally->reads++;
-    tally->least_read = sum <= tally->least ? index : tally->least_read;
-    tally->most_read = sum >= tally->most ? index : tally->most_read;
-    tally->least = sum < tally->least ? sum : tally->least;
-    tally->most = sum > tally->most ? sum : tally->most;
-    if (debt < tally->debt || (below && tally->debt == 0)) {
-        tally->debt = debt;
-        tally->debt_read = index;
-    }
-    tally->wrong += sum != wanted;
-    tally->below += below && sum == wanted;
+    bank->unbalanced += sum != 0;
+    if (txn->outcome == HISTORY_OK &&
+        (bank->transfers++ == 0 || txn->invoke < bank->first_transfer))
+        bank->first_transfer = txn->invoke;
 }
 
-/* "k1 95, k2 100, k3 -3" */
-static void append_accounts(const struct txn_history *txns, const struct txn *txn, struct text *out)
+/* Looks for negative and nil balances, which are wrong in any transaction. */
+static void check_each_balance(struct bank *bank, size_t index)
 {
+    __int128 debt = 0;
+    bool nil = false;
+    for (uint32_t i = 0; i < bank->txns->txns[index].count; i++) {
+        const struct txn_operation *step = &steps_of(bank, index)[i];
+        nil |= step->length != 1 && step->length != TXN_WRITES;
+        if (step->length == 1 && step->value < 0 && !bank->rules->negative_allowed)
+            debt += step->value;
+    }
+    if ((nil || debt < 0) && (bank->invalid++ == 0 || debt < bank->debt)) {
+        bank->debt = debt;
+        bank->invalid_read = index;
+    }
+}
+
+static bool reads_whole_bank(struct bank *bank, size_t index)
+{
+    uint32_t count = bank->txns->txns[index].count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct account *account = &bank->accounts[steps_of(bank, index)[i].key];
+        if (account->last_txn == index + 1)
+            return false;
+        account->last_txn = index + 1;
+    }
+    return !bank->rules->named_reads || count == bank->txns->key_count;
+}
+
+static void check_total(struct bank *bank, size_t index)
+{
+    const struct txn *txn = &bank->txns->txns[index];
+    __int128 sum = 0;
     for (uint32_t i = 0; i < txn->count; i++) {
-        const struct txn_operation *read = &txns->operations[txn->operation + i];
-        text_append(out, "%s%s ", i ? ", " : "", txn_key_name(txns, read->key));
-        text_append(out, read->length == 1 ? "%" PRId64 : "nothing", read->value);
+        const struct txn_operation *read = &steps_of(bank, index)[i];
+        struct account *account = &bank->accounts[read->key];
+        __int128 balance = read->length == 1 ? read->value : 0;
+        __int128 size = balance < 0 ? -balance : balance;
+        sum += balance;
+        if (account->reads++ == 0 || size > account->largest) {
+            account->largest = size;
+            account->largest_read = index;
+        }
     }
+    bool first = bank->reads++ == 0;
+    if (first && !bank->rules->balance_known)
+        bank->total = sum;
+    if (first || sum <= bank->least) {
+        bank->least = sum;
+        bank->least_read = index;
+    }
+    if (first || sum >= bank->most) {
+        bank->most = sum;
+        bank->most_read = index;
+    }
+    bank->wrong += sum != bank->total;
+    bank->tested += bank->transfers > 0 && txn->end >= bank->first_transfer;
 }
 
-/* The read whose sum is furthest off, or else the one with the greatest debt. */
-static size_t find_worst(const struct tally *tally, int64_t wanted)
+/* Returns an account that some reads lack although no transfers explain it, or NULL. */
+static const struct account *find_unexplained(const struct bank *bank)
 {
-    if (tally->wrong == 0)
-        return tally->debt_read;
-    bool too_much = (__int128)tally->most - wanted > (__int128)wanted - tally->least;
-    return too_much ? tally->most_read : tally->least_read;
+    for (size_t i = 0; i < bank->txns->key_count; i++) {
+        const struct account *account = &bank->accounts[i];
+        bool explained = account->named && (account->largest <= account->credits ||
+                                            account->largest <= account->debits);
+        if (account->reads > 0 && account->reads < bank->reads && !explained)
+            return account;
+    }
+    return NULL;
 }
 
-/* The reads behind the numbers of the summary. */
-static void add_extremes(struct judge *judge, const struct tally *tally, int64_t wanted)
+/* Limits a sum to what a message can show. */
+static int64_t shown(__int128 sum)
 {
-    if (tally->least < wanted)
-        judge_add_evidence(judge, tally->least_read);
-    if (tally->most > wanted)
-        judge_add_evidence(judge, tally->most_read);
-    if (tally->debt < 0 || tally->below > 0)
-        judge_add_evidence(judge, tally->debt_read);
+    return sum > INT64_MAX ? INT64_MAX : sum < -INT64_MAX ? -INT64_MAX : (int64_t)sum;
 }
 
-static void conclude(struct judge *judge, const struct txn_history *txns, int64_t wanted,
-                     const struct tally *tally)
+/* Appends "k1 95, k2 100, k3 -3". */
+static void append_accounts(const struct bank *bank, size_t index, struct text *out)
+{
+    for (uint32_t i = 0; i < bank->txns->txns[index].count; i++) {
+        const struct txn_operation *read = &steps_of(bank, index)[i];
+        if (read->length == TXN_WRITES)
+            continue;
+        text_append(out, "%s%s ", out->length ? ", " : "", txn_key_name(bank->txns, read->key));
+        text_append(out, read->length == 1 ? "%" PRId64 : "nil", read->value);
+    }
+    if (out->length == 0)
+        text_append(out, "no accounts");
+}
+
+static void report_wrong_reads(struct judge *judge, const struct bank *bank, bool totals)
 {
     struct text accounts = {0};
     char debt[80] = "";
-    if (tally->debt < 0)
-        snprintf(debt, sizeof(debt), "accounts were overdrawn by %" PRIu64 " together; ",
-                 -(uint64_t)tally->debt);
-    if (tally->wrong + tally->below > 0)
-        append_accounts(txns, &txns->txns[find_worst(tally, wanted)], &accounts);
-    if (tally->wrong > 0)
+    bool too_much = bank->most - bank->total > bank->total - bank->least;
+    size_t furthest = too_much ? bank->most_read : bank->least_read;
+    append_accounts(bank, totals ? furthest : bank->invalid_read, &accounts);
+    if (totals && bank->least < bank->total)
+        judge_add_evidence(judge, bank->least_read);
+    if (totals && bank->most > bank->total)
+        judge_add_evidence(judge, bank->most_read);
+    if (bank->invalid > 0)
+        judge_add_evidence(judge, bank->invalid_read);
+    if (bank->debt < 0)
+        snprintf(debt, sizeof(debt), "accounts were overdrawn by %" PRId64 " in total; ",
+                 shown(-bank->debt));
+    if (totals)
         judge_conclude(judge, CHECK_FAIL,
-                       "%s%zu of %zu reads did not find %" PRId64 " in all, but %" PRId64
-                       " to %" PRId64 "; the worst: %.100s",
-                       debt, tally->wrong, tally->reads, wanted, tally->least, tally->most,
-                       text_get(&accounts));
-    else if (tally->below > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%s%zu of %zu reads found an account below 0 or missing; the worst: %.100s",
-                       debt, tally->below, tally->reads, text_get(&accounts));
-    else if (tally->reads == 0 || tally->transfers == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s",
-                       tally->transfers ? "nobody read the accounts" : "nothing was transferred");
+                       "%s%zu of %zu reads did not find %" PRId64
+                       " in all; the totals range from %" PRId64 " to %" PRId64
+                       ", and the worst read found %.100s",
+                       debt, bank->wrong, bank->reads, shown(bank->total), shown(bank->least),
+                       shown(bank->most), text_get(&accounts));
     else
-        judge_conclude(judge, CHECK_PASS, "%zu reads found %" PRId64 " in all, after %zu transfers",
-                       tally->reads, wanted, tally->transfers);
+        judge_conclude(judge, CHECK_FAIL,
+                       "%s%zu reads found an account below 0 or nil; the worst read found %.100s",
+                       debt, bank->invalid, text_get(&accounts));
     text_free(&accounts);
 }
 
-static void check_sum(const struct txn_history *txns, int64_t wanted, struct check_result *result)
+static const char *why_untested(const struct bank *bank)
 {
-    struct judge judge = {.result = result};
-    struct tally tally = {.least = INT64_MAX, .most = INT64_MIN};
-    size_t *seen = memory_allocate_zeroed(txns->key_count + 1, sizeof(*seen));
-    for (size_t i = 0; i < txns->count; i++) {
-        const struct txn *txn = &txns->txns[i];
-        if (txn->outcome != HISTORY_OK)
-            continue;
-        tally.transfers += transfers(txns, txn);
-        if (reads_all(txns, i, seen))
-            look_at(txns, i, wanted, &tally);
+    if (bank->transfers == 0)
+        return "no transfer was acknowledged";
+    if (bank->tested == 0)
+        return "no client read the accounts after a transfer had begun";
+    if (bank->reads == 1 && !bank->rules->balance_known)
+        return "there is only one read, and no initial balance to compare it with";
+    return NULL;
+}
+
+static void conclude(struct judge *judge, const struct bank *bank)
+{
+    const struct account *account = find_unexplained(bank);
+    bool totals = bank->wrong > 0 && bank->unbalanced == 0;
+    if (totals || bank->invalid > 0) {
+        report_wrong_reads(judge, bank, totals);
+    } else if (account) {
+        judge_add_evidence(judge, account->largest_read);
+        judge_conclude(judge, CHECK_FAIL,
+                       "only %zu of %zu reads found account %.64s, and no transfers explain that",
+                       account->reads, bank->reads,
+                       txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
+    } else if (bank->unbalanced > 0) {
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not checked: the amounts of %zu transfers do not add up to 0",
+                       bank->unbalanced);
+    } else if (bank->partial > 0) {
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not checked: %zu reads did not ask for each account exactly once",
+                       bank->partial);
+    } else if (why_untested(bank)) {
+        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
+    } else {
+        judge_conclude(judge, CHECK_PASS, "%zu reads found %" PRId64 " in all during %zu transfers",
+                       bank->reads, shown(bank->total), bank->transfers);
     }
-    free(seen);
-    add_extremes(&judge, &tally, wanted);
-    conclude(&judge, txns, wanted, &tally);
+}
+
+void check_bank(const struct txn_history *txns, const struct check_bank_rules *rules,
+                struct check_result *result)
+{
+    struct bank bank = {.txns = txns,
+                        .rules = rules,
+                        .accounts =
+                            memory_allocate_zeroed(txns->key_count + 1, sizeof(*bank.accounts)),
+                        .total = (__int128)rules->balance * (__int128)txns->key_count};
+    for (size_t i = 0; i < txns->count; i++)
+        if (is_transfer(&bank, i))
+            note_transfer(&bank, i);
+    for (size_t i = 0; i < txns->count; i++) {
+        if (txns->txns[i].outcome != HISTORY_OK)
+            continue; /* It returned no balances. */
+        check_each_balance(&bank, i);
+        if (is_transfer(&bank, i))
+            continue;
+        if (reads_whole_bank(&bank, i))
+            check_total(&bank, i);
+        else
+            bank.partial++;
+    }
+    conclude(&(struct judge){.result = result}, &bank);
+    free(bank.accounts);
 }
 
 void check_balances(const struct txn_history *txns, int64_t balance, struct check_result *result)
 {
-    int64_t wanted;
-    if (__builtin_mul_overflow(balance, (int64_t)txns->key_count, &wanted))
-        wanted = balance < 0 ? INT64_MIN : INT64_MAX;
-    check_sum(txns, wanted, result);
+    struct check_bank_rules rules = {
+        .balance_known = true, .balance = balance, .named_reads = txns->balances};
+    check_bank(txns, &rules, result);
 }
 
 void check_balances_stay(const struct txn_history *txns, struct check_result *result)
 {
-    struct tally first = {.least = INT64_MAX};
-    size_t *seen = memory_allocate_zeroed(txns->key_count + 1, sizeof(*seen));
-    for (size_t i = 0; i < txns->count && first.reads == 0; i++)
-        if (txns->txns[i].outcome == HISTORY_OK && reads_all(txns, i, seen))
-            look_at(txns, i, 0, &first);
-    free(seen);
-    check_sum(txns, first.least, result);
+    check_bank(txns, &(struct check_bank_rules){0}, result);
 }
 
 void judge_balances(struct judge *judge)
 {
-    check_balances(judge->history->txns, TXN_BALANCE, judge->result);
+    struct check_bank_rules rules = {.balance_known = true, .balance = TXN_BALANCE};
+    check_bank(judge->history->txns, &rules, judge->result);
 }

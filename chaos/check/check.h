@@ -111,36 +111,43 @@ struct check_timeline {
 };
 
 /* ---- sets, queues ------------------------------------------------------------------------------
- * Each element is added once. Of those read at the end, an acknowledged one that is absent is lost,
- * one that was refused or that nobody added is unexpected; an unknown one may be there or not. One
- * whose removal was acknowledged is lost when it is there again; an unknown removal leaves it open.
- * What a queue has handed out counts as read at the end. */
+ * These are the counts behind check_set_history and check_queue_history (collections.h). A set
+ * counts distinct elements, and only if it was read at the end. A queue counts enqueues. */
 struct check_set {
-    bool read; /* the elements were, at the end, or else at some time; or all but `twice` is 0 */
-    size_t acknowledged, refused, unknown;
-    size_t lost;         /* of the acknowledged */
-    size_t back;         /* of the lost: removed, and there again */
-    size_t recovered;    /* of the unknown: they are there */
-    size_t unexpected;   /* elements there */
-    size_t there;        /* different ones */
-    size_t twice;        /* there more than once, or handed out again */
-    size_t excused;      /* not lost: each unknown "dequeue" may have taken one */
-    size_t evidence[16]; /* the first that were lost, or refused and are there */
+    bool read;           /* The set was read at the end, or the queue was drained. */
+    size_t acknowledged; /* must be present, or must be absent after a removal */
+    size_t refused;
+    size_t unknown;   /* may be present or absent */
+    size_t lost;      /* of the acknowledged */
+    size_t back;      /* of the lost: removed, but present */
+    size_t recovered; /* of the unknown: present or delivered */
+    size_t vanished;  /* of the unknown: read earlier, never removed, but absent */
+    size_t
+        unexpected;  /* present or delivered although nobody added it; in a set, also duplicates */
+    size_t there;    /* distinct elements that are present or were delivered */
+    size_t twice;    /* deliveries beyond the number of enqueues of a message */
+    size_t repeated; /* deliveries after the first of a message */
+    size_t excused;  /* missing, but an unanswered dequeue or the undrained queue may have it */
+    bool impossible; /* A read had an element twice, or one that nobody had added. */
+    size_t impossible_read;
+    size_t evidence[16]; /* operations that show the first losses and unexpected elements */
     size_t evidence_count;
 };
+/* Takes the history of a set or of a queue. */
 void check_set(const struct history *history, struct check_set *result);
 
 /* ---- counters ----------------------------------------------------------------------------------
- * To which one only adds. Reads that were begun in this time: each must be at least what had been
- * acknowledged so long (within) before it began, at most what had been begun when it ended. */
+ * Checks the reads that began in the given time, as check_counter_history (collections.h) does. An
+ * addition is due within_ns after its acknowledgement. */
 struct check_counter {
     size_t added; /* additions that were acknowledged */
     size_t reads, wrong;
-    size_t first; /* of those that are wrong, and between what it should have been */
+    size_t tested; /* reads that could have missed an acknowledged addition */
+    size_t first;  /* is the first wrong read, which should have been between these: */
     int64_t least, most;
-    size_t furthest; /* the read that lacked most, and how much */
+    size_t furthest; /* is the read that was furthest below its range, by this much: */
     int64_t lacked;
-    uint64_t late_ns; /* the longest that an addition was missing, from from_ns at the earliest */
+    uint64_t late_ns; /* the longest time that an addition was missing, counted from from_ns */
 };
 void check_counter(const struct history *history, uint64_t from_ns, uint64_t until_ns,
                    uint64_t within_ns, struct check_counter *result);

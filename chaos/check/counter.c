@@ -1,22 +1,32 @@
-/* Theory of operation. A counter to which one only adds can't read less than what was acknowledged
- * before the read began, nor more than what was begun before it ended and didn't fail. Both are
- * sums over additions in order of time, so each read is two searches. */
+/* Checks a counter. A read must include the additions that were acknowledged before it began, and
+ * may include any others that began before it ended and did not fail. Its lower bound therefore has
+ * the acknowledged increments and all decrements that had begun; its upper bound has the reverse.
+ * These are four running sums in order of time, so a read costs four binary searches. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
+#include "chaos/check/collections.h"
 #include "chaos/check/judge.h"
 #include "proxy/base/text.h"
 
-struct sum { /* of all additions up to a time */
+struct sum { /* of the additions up to a time */
     uint64_t time_ns;
-    int64_t total;
+    __int128 total;
 };
 
 struct sums {
     struct sum *items;
     size_t count;
+};
+
+enum { UP, DOWN };
+
+struct counter {
+    int64_t initial;
+    struct sums done[2], begun[2]; /* absolute amounts of the increments and of the decrements */
+    size_t added;                  /* acknowledged additions */
+    uint64_t first_begun_ns, first_done_ns; /* of those */
 };
 
 static int compare_sums(const void *left, const void *right)
@@ -25,16 +35,55 @@ static int compare_sums(const void *left, const void *right)
     return (a->time_ns > b->time_ns) - (a->time_ns < b->time_ns);
 }
 
-static void add_up(struct sums *sums)
+static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
 {
-    if (sums->count)
-        qsort(sums->items, sums->count, sizeof(*sums->items), compare_sums);
-    for (size_t i = 1; i < sums->count; i++)
-        sums->items[i].total += sums->items[i - 1].total;
+    return a_ns < b_ns ? a_ns : b_ns;
 }
 
-/* What was added before this time. */
-static int64_t total_before(const struct sums *sums, uint64_t time_ns)
+static struct sums add_up(const struct history *history, int direction, bool acknowledged)
+{
+    struct sums sums = {memory_allocate_zeroed(history->count + 1, sizeof(struct sum)), 0};
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *add = &history->operations[i];
+        __int128 amount = direction == UP ? add->value : -(__int128)add->value;
+        bool counts = acknowledged ? add->outcome == HISTORY_OK : add->outcome != HISTORY_FAIL;
+        if (add->function == HISTORY_ADD && counts && amount > 0)
+            sums.items[sums.count++] =
+                (struct sum){acknowledged ? add->return_ns : add->invoke_ns, amount};
+    }
+    qsort(sums.items, sums.count, sizeof(*sums.items), compare_sums);
+    for (size_t i = 1; i < sums.count; i++)
+        sums.items[i].total += sums.items[i - 1].total;
+    return sums;
+}
+
+static void counter_open(struct counter *counter, const struct history *history, int64_t initial)
+{
+    *counter = (struct counter){
+        .initial = initial, .first_begun_ns = HISTORY_NEVER, .first_done_ns = HISTORY_NEVER};
+    for (int direction = UP; direction <= DOWN; direction++) {
+        counter->done[direction] = add_up(history, direction, true);
+        counter->begun[direction] = add_up(history, direction, false);
+    }
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *add = &history->operations[i];
+        if (add->function != HISTORY_ADD || add->outcome != HISTORY_OK)
+            continue;
+        counter->added++;
+        counter->first_begun_ns = earlier(counter->first_begun_ns, add->invoke_ns);
+        counter->first_done_ns = earlier(counter->first_done_ns, add->return_ns);
+    }
+}
+
+static void counter_close(struct counter *counter)
+{
+    for (int direction = UP; direction <= DOWN; direction++) {
+        free(counter->done[direction].items);
+        free(counter->begun[direction].items);
+    }
+}
+
+static __int128 total_before(const struct sums *sums, uint64_t time_ns)
 {
     size_t low = 0, high = sums->count;
     while (low < high) {
@@ -47,10 +96,10 @@ static int64_t total_before(const struct sums *sums, uint64_t time_ns)
     return low ? sums->items[low - 1].total : 0;
 }
 
-/* When the total first was more than this; it was at some time. */
-static uint64_t time_beyond(const struct sums *sums, int64_t total)
+/* Returns when the sum first exceeded `total`, or HISTORY_NEVER. */
+static uint64_t time_beyond(const struct sums *sums, __int128 total)
 {
-    size_t low = 0, high = sums->count - 1;
+    size_t low = 0, high = sums->count;
     while (low < high) {
         size_t middle = (low + high) / 2;
         if (sums->items[middle].total <= total)
@@ -58,90 +107,132 @@ static uint64_t time_beyond(const struct sums *sums, int64_t total)
         else
             high = middle;
     }
-    return sums->items[low].time_ns;
+    return low < sums->count ? sums->items[low].time_ns : HISTORY_NEVER;
 }
 
-/* For how long, from from_ns on, there had been more than a read found. */
-static uint64_t find_late(const struct sums *done, const struct history_operation *read,
-                          int64_t value, uint64_t from_ns)
+static int64_t value_of(const struct history_operation *read)
 {
-    if (done->count == 0 || value >= total_before(done, read->invoke_ns))
-        return 0;
-    uint64_t since_ns = time_beyond(done, value);
-    since_ns = since_ns > from_ns ? since_ns : from_ns;
-    return read->invoke_ns > since_ns ? read->invoke_ns - since_ns : 0;
+    return read->value == HISTORY_NIL ? 0 : read->value;
+}
+
+/* Limits a sum to what a message can show. */
+static int64_t shown(__int128 sum)
+{
+    return sum > INT64_MAX ? INT64_MAX : sum < -INT64_MAX ? -INT64_MAX : (int64_t)sum;
+}
+
+static void check_read(const struct counter *counter, const struct history_operation *read,
+                       size_t index, uint64_t from_ns, uint64_t within_ns,
+                       struct check_counter *result)
+{
+    uint64_t due_ns = read->invoke_ns > within_ns ? read->invoke_ns - within_ns : 0;
+    __int128 value = value_of(read);
+    __int128 floor = counter->initial - total_before(&counter->begun[DOWN], read->return_ns + 1);
+    __int128 ceiling = counter->initial + total_before(&counter->begun[UP], read->return_ns + 1);
+    __int128 least = floor + total_before(&counter->done[UP], due_ns);
+    __int128 most = ceiling - total_before(&counter->done[DOWN], due_ns);
+    uint64_t stale_ns = earlier(time_beyond(&counter->done[UP], value - floor),
+                                time_beyond(&counter->done[DOWN], ceiling - value));
+    stale_ns = stale_ns > from_ns ? stale_ns : from_ns;
+    if (stale_ns < read->invoke_ns && read->invoke_ns - stale_ns > result->late_ns)
+        result->late_ns = read->invoke_ns - stale_ns;
+    result->reads++;
+    result->tested +=
+        within_ns ? counter->first_done_ns < due_ns : counter->first_begun_ns <= read->return_ns;
+    if (least - value > result->lacked) {
+        result->lacked = shown(least - value);
+        result->furthest = index;
+    }
+    if ((value < least || value > most) && result->wrong++ == 0) {
+        result->first = index;
+        result->least = shown(least);
+        result->most = shown(most);
+    }
+}
+
+static void check_reads(const struct history *history, int64_t initial, uint64_t from_ns,
+                        uint64_t until_ns, uint64_t within_ns, struct check_counter *result)
+{
+    struct counter counter;
+    counter_open(&counter, history, initial);
+    *result = (struct check_counter){.added = counter.added};
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *read = &history->operations[i];
+        if (read->function == HISTORY_READ && read->outcome == HISTORY_OK &&
+            read->invoke_ns >= from_ns && read->invoke_ns < until_ns)
+            check_read(&counter, read, i, from_ns, within_ns, result);
+    }
+    counter_close(&counter);
 }
 
 void check_counter(const struct history *history, uint64_t from_ns, uint64_t until_ns,
                    uint64_t within_ns, struct check_counter *result)
 {
-    struct sums done = {memory_allocate_zeroed(history->count + 1, sizeof(struct sum)), 0};
-    struct sums begun = {memory_allocate_zeroed(history->count + 1, sizeof(struct sum)), 0};
-    *result = (struct check_counter){0};
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *operation = &history->operations[i];
-        if (operation->function != HISTORY_ADD || operation->outcome == HISTORY_FAIL)
-            continue;
-        begun.items[begun.count++] = (struct sum){operation->invoke_ns, operation->value};
-        if (operation->outcome == HISTORY_OK)
-            done.items[done.count++] = (struct sum){operation->return_ns, operation->value};
-    }
-    add_up(&done);
-    add_up(&begun);
-    result->added = done.count;
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *read = &history->operations[i];
-        if (read->function != HISTORY_READ || read->outcome != HISTORY_OK ||
-            read->invoke_ns < from_ns || read->invoke_ns >= until_ns)
-            continue;
-        uint64_t seen_ns = read->invoke_ns > within_ns ? read->invoke_ns - within_ns : 0;
-        int64_t least = total_before(&done, seen_ns);
-        int64_t most = total_before(&begun, read->return_ns);
-        int64_t value = read->value == HISTORY_NIL ? 0 : read->value;
-        uint64_t late_ns = find_late(&done, read, value, from_ns);
-        result->late_ns = late_ns > result->late_ns ? late_ns : result->late_ns;
-        result->reads++;
-        if (value >= least && value <= most)
-            continue;
-        if (least > value && least - value > result->lacked) {
-            result->lacked = least - value;
-            result->furthest = i;
-        }
-        if (result->wrong++ == 0) {
-            result->first = i;
-            result->least = least;
-            result->most = most;
-        }
-    }
-    free(done.items);
-    free(begun.items);
+    check_reads(history, 0, from_ns, until_ns, within_ns, result);
 }
 
-/* Of the read that was furthest behind. */
-static void tell_apart(const struct history *history, const struct check_counter *apart, char *out,
-                       size_t size)
+static bool is_counter(const struct history *history, struct check_result *result)
 {
-    const struct history_operation *read = &history->operations[apart->furthest];
-    int64_t value = read->value == HISTORY_NIL ? 0 : read->value;
-    snprintf(out, size, "; before, %s told %" PRId64 " when it was %" PRId64, read->node, value,
-             value + apart->lacked);
+    return check_understands(history, CHECK_FUNCTION(HISTORY_ADD) | CHECK_FUNCTION(HISTORY_READ),
+                             true, "a counter", result);
 }
 
-/* How soon the replicas agreed again. */
-static void tell_late(const struct judge *judge, char *out, size_t size)
+/* `remarks` are appended to the summary of a pass. */
+static void conclude(struct judge *judge, const struct check_counter *counter, const char *remarks)
 {
-    struct check_counter after;
-    check_counter(judge->history, judge->end_ns, UINT64_MAX, 0, &after);
-    snprintf(out, size, "; after the faults additions were missing for %.3g s at most",
-             judge_seconds(after.late_ns));
+    if (counter->wrong > 0) {
+        const struct history_operation *read = &judge->history->operations[counter->first];
+        judge_add_evidence(judge, counter->first);
+        judge_conclude(judge, CHECK_FAIL,
+                       "%zu of %zu reads were wrong; the first returned %" PRId64
+                       "%s%s when the counter was between %" PRId64 " and %" PRId64,
+                       counter->wrong, counter->reads, value_of(read), read->node[0] ? " on " : "",
+                       read->node, counter->least, counter->most);
+    } else if (counter->tested == 0) {
+        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s",
+                       counter->added ? "no client read the counter when an addition was due"
+                                      : "no addition was acknowledged");
+    } else {
+        judge_conclude(judge, CHECK_PASS, "%zu reads agreed with %zu acknowledged additions%s",
+                       counter->reads, counter->added, remarks);
+    }
+}
+
+void check_counter_history(const struct history *history, int64_t initial,
+                           struct check_result *result)
+{
+    struct check_counter counter;
+    if (!is_counter(history, result))
+        return;
+    check_reads(history, initial, 0, UINT64_MAX, 0, &counter);
+    conclude(&(struct judge){.history = history, .result = result}, &counter, "");
+}
+
+/* Describes the stalest read before from_ns, and how soon the replicas agreed after the faults. */
+static void append_remarks(const struct judge *judge, uint64_t from_ns, struct text *out)
+{
+    struct check_counter other;
+    check_counter(judge->history, 0, from_ns, 0, &other);
+    if (other.lacked > 0) {
+        const struct history_operation *read = &judge->history->operations[other.furthest];
+        text_append(out, "; earlier, %s returned %" PRId64 " instead of %" PRId64, read->node,
+                    value_of(read), shown((__int128)value_of(read) + other.lacked));
+    }
+    if (judge->expectation->phase != EXPERIMENT_PHASE_AFTER || !judge->faults)
+        return;
+    check_counter(judge->history, judge->end_ns, UINT64_MAX, 0, &other);
+    text_append(out, "; after the faults, additions were missing for at most %.3g s",
+                judge_seconds(other.late_ns));
 }
 
 void judge_adds_up(struct judge *judge)
 {
     const struct experiment_expectation *expectation = judge->expectation;
-    struct check_counter counter, apart;
-    char before[96] = "", late[96] = "";
+    struct check_counter counter;
+    struct text remarks = {0};
     uint64_t from_ns = 0, until_ns = UINT64_MAX;
+    if (!is_counter(judge->history, judge->result))
+        return;
     if (expectation->phase == EXPERIMENT_PHASE_AFTER)
         from_ns = judge->faults ? judge->end_ns + expectation->within_ns : UINT64_MAX;
     else if (expectation->phase == EXPERIMENT_PHASE_BEFORE)
@@ -149,24 +240,7 @@ void judge_adds_up(struct judge *judge)
     else if (expectation->phase == EXPERIMENT_PHASE_DURING)
         from_ns = judge->faults ? judge->begin_ns : UINT64_MAX, until_ns = judge->end_ns;
     check_counter(judge->history, from_ns, until_ns, expectation->within_ns, &counter);
-    check_counter(judge->history, 0, from_ns, 0, &apart);
-    if (apart.lacked > 0)
-        tell_apart(judge->history, &apart, before, sizeof(before));
-    if (expectation->phase == EXPERIMENT_PHASE_AFTER && judge->faults)
-        tell_late(judge, late, sizeof(late));
-    if (counter.wrong > 0) {
-        const struct history_operation *read = &judge->history->operations[counter.first];
-        judge_add_evidence(judge, counter.first);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads were wrong; the first at %s: %" PRId64 ", where %" PRId64
-                       " to %" PRId64 " had been added",
-                       counter.wrong, counter.reads, read->node,
-                       read->value == HISTORY_NIL ? 0 : read->value, counter.least, counter.most);
-    } else if (counter.reads == 0 || counter.added == 0) {
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s",
-                       counter.added ? "nobody read the counter then" : "nothing was added");
-    } else {
-        judge_conclude(judge, CHECK_PASS, "%zu reads, each of what had been added by then%s%s",
-                       counter.reads, before, late);
-    }
+    append_remarks(judge, from_ns, &remarks);
+    conclude(judge, &counter, text_get(&remarks));
+    text_free(&remarks);
 }

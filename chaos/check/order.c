@@ -1,14 +1,17 @@
-/* Theory of operation. The set is taken for a ledger: what was read at the end is in the order in
- * which the server told it. Whoever adds an element answers all that he had added or read before,
- * so it must stand behind each of these. Of them the last one in the ledger is enough, and is kept
- * while a client is followed through its operations. Only what a client saw itself counts: of two
- * that knew nothing of each other either may be the first. What nobody acknowledged may come later
- * than what its client adds next. */
+/* Checks causal order in a set that is used as a ledger. The final read gives the order of the
+ * ledger. An addition is a reply to everything that its client had added or read before, so it must
+ * come after all of those elements. It is enough to remember the last of them in the ledger while
+ * following a client through its operations.
+ *
+ * Only what a client saw itself counts, so concurrent additions may be in either order. An addition
+ * that was not acknowledged may come after the next one of its client. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/check/collections.h"
 #include "chaos/check/judge.h"
+#include "chaos/history/reads.h"
 #include "proxy/base/text.h"
 
 struct place { /* of an element in the ledger */
@@ -97,19 +100,26 @@ static void learn(const struct place *place, size_t operation, struct knowledge 
     known->told = operation;
 }
 
-static void read_elements(const struct ledger *ledger, size_t index, struct knowledge *known)
+/* Returns, for each operation, what a read showed its client. Elements that the client had read on
+ * the same node before may be left out, since it knows them already. */
+static struct knowledge *collect_reads(const struct ledger *ledger)
 {
     const struct history_operation *operations = ledger->history->operations;
-    size_t count;
-    const int64_t *list = history_list(ledger->history, &operations[index], &count);
-    for (size_t i = 0; i < count; i++) {
-        const struct place *place = find_place(ledger, list[i]);
-        if (!place)
-            continue;
-        known->answers |=
-            place->added == SIZE_MAX || operations[place->added].client != operations[index].client;
-        learn(place, index, known);
+    struct knowledge *shown = memory_allocate_zeroed(ledger->history->count + 1, sizeof(*shown));
+    struct reads_walk walk;
+    for (reads_walk_open(&walk, ledger->history); reads_walk_next(&walk);) {
+        for (size_t i = 0; i < walk.entered.count; i++) {
+            const struct place *place = find_place(ledger, walk.entered.items[i]);
+            if (!place)
+                continue; /* It was lost or removed, so it has no position to compare. */
+            shown[walk.index].answers |=
+                place->added == SIZE_MAX ||
+                operations[place->added].client != operations[walk.index].client;
+            learn(place, walk.index, &shown[walk.index]);
+        }
     }
+    reads_walk_close(&walk);
+    return shown;
 }
 
 static void add_element(const struct ledger *ledger, size_t index, struct knowledge *known,
@@ -147,7 +157,7 @@ static void follow_clients(const struct ledger *ledger, struct reversal *found)
 {
     const struct history *history = ledger->history;
     struct step *steps = memory_allocate_zeroed(history->count + 1, sizeof(*steps));
-    struct knowledge known = {0};
+    struct knowledge known = {0}, *shown = collect_reads(ledger);
     for (size_t i = 0; i < history->count; i++)
         steps[i] = (struct step){history->operations[i].client, i};
     qsort(steps, history->count, sizeof(*steps), compare_steps);
@@ -155,11 +165,14 @@ static void follow_clients(const struct ledger *ledger, struct reversal *found)
         const struct history_operation *operation = &history->operations[steps[i].operation];
         if (i > 0 && steps[i].client != steps[i - 1].client)
             known = (struct knowledge){0};
+        const struct knowledge *read = &shown[steps[i].operation];
         if (operation->function == HISTORY_ADD)
             add_element(ledger, steps[i].operation, &known, found);
-        else if (operation->function == HISTORY_LIST && operation->outcome == HISTORY_OK)
-            read_elements(ledger, steps[i].operation, &known);
+        if (read->last)
+            learn(read->last, read->told, &known);
+        known.answers |= read->answers;
     }
+    free(shown);
     free(steps);
 }
 
@@ -186,6 +199,8 @@ void judge_order(struct judge *judge)
 {
     struct ledger ledger;
     struct reversal found = {0};
+    if (!check_understands(judge->history, CHECK_SET_FUNCTIONS, true, "a set", judge->result))
+        return;
     open_ledger(judge->history, &ledger);
     follow_clients(&ledger, &found);
     if (found.reversed > 0)

@@ -1,184 +1,243 @@
-/* Theory of operation. A read of a set must have each element that was acknowledged so long before
- * it began. Additions are in order of when they were known, so that those that a read must have are
- * the first ones; which of them it has is marked with its number. The first one without that mark
- * has been missing for longest, and all behind it make no difference. What somebody has begun to
- * remove by then may be missing, and is passed over for good when a later read has begun; and it
- * has to be missing, so long after its removal was acknowledged. */
+/* Checks that each read of a set reflects the additions and removals that were acknowledged a given
+ * time before it began. elements.h has the rules for elements that are added or removed repeatedly.
+ *
+ * The work for a read is proportional to its difference from the read before it (reads.h). Within a
+ * run of reads, a cursor moves through the additions in the order of their acknowledgement and
+ * stops at the first one that is missing. An addition behind the cursor can only be missing if its
+ * element has left the set since, so those are kept in a heap. A second heap has the elements of
+ * the set that were removed, with the earliest removal on top. Entries that no longer apply are
+ * dropped when they reach the top. */
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/check/collections.h"
+#include "chaos/check/elements.h"
 #include "chaos/check/judge.h"
+#include "chaos/history/reads.h"
 #include "proxy/base/text.h"
 
-struct element {
-    int64_t value;
-    uint64_t known_ns; /* HISTORY_NEVER: it was not acknowledged */
-    bool refused;
-    size_t seen_by;                /* the last read that had it, from 1 */
-    uint64_t removing_ns, gone_ns; /* since when it may be missing, and has to; HISTORY_NEVER */
-    struct element *next;          /* by known_ns, of those that a read to come must have */
+struct heap {
+    struct entry {
+        uint64_t time_ns;
+        const struct addition *addition;
+    } * entries;
+    size_t count, capacity;
 };
 
-struct set {
-    struct element *elements; /* by value */
-    struct element *known;    /* the first */
-    uint64_t gone_ns;         /* the earliest of those that are passed over */
-    size_t count;
-};
-
-struct lack {
-    size_t reads, tested, lacking, unexpected, twice;
-    uint64_t longest_ns; /* after its acknowledgement one was missing */
-    size_t first;        /* read that lacks one, and which */
-    int64_t value;
-    size_t left; /* reads that had what had been removed, the first one, and what */
-    size_t first_left;
-    int64_t value_left;
-};
-
-static int by_value(const void *left, const void *right)
+static void heap_push(struct heap *heap, uint64_t time_ns, const struct addition *addition)
 {
-    const struct element *a = left, *b = right;
-    return (a->value > b->value) - (a->value < b->value);
-}
-
-static int by_time(const void *left, const void *right)
-{
-    const struct element *a = *(struct element *const *)left, *b = *(struct element *const *)right;
-    return (a->known_ns > b->known_ns) - (a->known_ns < b->known_ns);
-}
-
-static struct element *find(const struct set *set, int64_t value)
-{
-    struct element wanted = {.value = value};
-    return bsearch(&wanted, set->elements, set->count, sizeof(*set->elements), by_value);
-}
-
-static void collect_removals(const struct history *history, uint64_t from_ns, struct set *set)
-{
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *remove = &history->operations[i];
-        bool known = remove->outcome == HISTORY_OK, open = remove->outcome == HISTORY_UNKNOWN;
-        struct element *element =
-            remove->function == HISTORY_REMOVE && (known || open) ? find(set, remove->value) : NULL;
-        if (!element)
-            continue;
-        uint64_t gone_ns = remove->return_ns > from_ns ? remove->return_ns : from_ns;
-        if (remove->invoke_ns < element->removing_ns)
-            element->removing_ns = remove->invoke_ns;
-        if (known && gone_ns < element->gone_ns)
-            element->gone_ns = gone_ns;
+    if (heap->count == heap->capacity) {
+        heap->capacity = heap->capacity ? 2 * heap->capacity : 16;
+        heap->entries = memory_resize(heap->entries, heap->capacity, sizeof(*heap->entries));
     }
+    size_t at = heap->count++;
+    for (; at > 0 && heap->entries[(at - 1) / 2].time_ns > time_ns; at = (at - 1) / 2)
+        heap->entries[at] = heap->entries[(at - 1) / 2];
+    heap->entries[at] = (struct entry){time_ns, addition};
 }
 
-static void line_up(struct set *set)
+static void heap_pop(struct heap *heap)
 {
-    struct element **known = memory_allocate_zeroed(set->count + 1, sizeof(*known));
-    for (size_t i = 0; i < set->count; i++)
-        known[i] = &set->elements[i];
-    qsort(known, set->count, sizeof(*known), by_time);
-    for (size_t i = 0; i < set->count; i++)
-        known[i]->next = known[i + 1];
-    set->known = known[0];
-    set->gone_ns = HISTORY_NEVER;
-    free(known);
-}
-
-/* from_ns: nothing counts as known before. */
-static void collect(const struct history *history, uint64_t from_ns, struct set *set)
-{
-    set->elements = memory_allocate_zeroed(history->count + 1, sizeof(*set->elements));
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *add = &history->operations[i];
-        if (add->function != HISTORY_ADD)
-            continue;
-        uint64_t known_ns = add->return_ns > from_ns ? add->return_ns : from_ns;
-        set->elements[set->count++] =
-            (struct element){.value = add->value,
-                             .known_ns = add->outcome == HISTORY_OK ? known_ns : HISTORY_NEVER,
-                             .refused = add->outcome == HISTORY_FAIL,
-                             .removing_ns = HISTORY_NEVER,
-                             .gone_ns = HISTORY_NEVER};
-    }
-    qsort(set->elements, set->count, sizeof(*set->elements), by_value);
-    collect_removals(history, from_ns, set);
-    line_up(set);
-}
-
-/* Was it so long before the read? */
-static bool is_due(uint64_t since_ns, const struct history_operation *read, uint64_t within_ns)
-{
-    return since_ns < read->invoke_ns && read->invoke_ns - since_ns >= within_ns;
-}
-
-/* Marks what the read has. */
-static void look_at_list(const struct history *history, size_t index, struct set *set,
-                         uint64_t within_ns, struct lack *lack)
-{
-    const struct history_operation *read = &history->operations[index];
-    const struct element *left = NULL;
-    size_t count;
-    const int64_t *list = history_list(history, read, &count);
-    for (size_t i = 0; i < count; i++) {
-        struct element *found = find(set, list[i]);
-        lack->twice += found && found->seen_by == lack->reads;
-        lack->unexpected += !found || found->refused;
-        if (!found)
-            continue;
-        found->seen_by = lack->reads;
-        if (is_due(found->gone_ns, read, within_ns))
-            left = found;
-    }
-    if (left && lack->left++ == 0) {
-        lack->first_left = index;
-        lack->value_left = left->value;
-    }
-}
-
-/* The first that it must have and hasn't; NULL: it has all. *tested: something could be wrong. */
-static const struct element *find_missing(struct set *set, const struct history_operation *read,
-                                          uint64_t within_ns, size_t number, bool *tested)
-{
-    struct element **at = &set->known, *element;
-    while ((element = *at) != NULL) {
-        if (element->removing_ns <= read->invoke_ns) {
-            set->gone_ns = element->gone_ns < set->gone_ns ? element->gone_ns : set->gone_ns;
-            *at = element->next;
-            continue;
-        }
-        bool may_lack = element->removing_ns <= read->return_ns;
-        *tested |= !may_lack && is_due(element->known_ns, read, within_ns);
-        if (element->seen_by != number && !may_lack)
+    struct entry last = heap->entries[--heap->count];
+    size_t at = 0;
+    for (size_t child = 1; child < heap->count; at = child, child = 2 * at + 1) {
+        child += child + 1 < heap->count &&
+                 heap->entries[child + 1].time_ns < heap->entries[child].time_ns;
+        if (heap->entries[child].time_ns >= last.time_ns)
             break;
-        at = &element->next;
+        heap->entries[at] = heap->entries[child];
     }
-    *tested |= is_due(set->gone_ns, read, within_ns);
-    return element;
+    heap->entries[at] = last;
 }
 
-static void look_at(const struct history *history, size_t index, struct set *set,
-                    uint64_t within_ns, struct lack *lack)
+struct violations {
+    size_t count;                          /* of reads */
+    size_t read;                           /* is the first of them, */
+    const struct history_operation *cause; /* and this is what it contradicts. */
+};
+
+struct checking {
+    const struct history *history;
+    uint64_t within_ns;
+    uint64_t known_ns; /* Nothing counts as acknowledged before this time. */
+    struct elements elements;
+    const struct addition **acknowledged; /* in the order of their acknowledgement */
+    size_t acknowledged_count;
+    uint64_t first_removed_ns; /* when an element was first certainly removed */
+
+    struct reads_walk walk;
+    const struct history_operation *read;
+    size_t cursor, binding; /* into `acknowledged`; no removal may have undone the latter */
+    struct heap left, removed;
+
+    size_t reads, tested;
+    struct violations unexpected, twice, lacking, lingering;
+    uint64_t longest_ns; /* that an addition was missing after its acknowledgement */
+};
+
+static int by_acknowledgement(const void *left, const void *right)
 {
-    const struct history_operation *read = &history->operations[index];
-    bool tested = false;
-    lack->reads++;
-    look_at_list(history, index, set, within_ns, lack);
-    const struct element *missing = find_missing(set, read, within_ns, lack->reads, &tested);
-    lack->tested += tested;
-    if (!missing || missing->known_ns >= read->invoke_ns)
-        return;
-    uint64_t since_ns = read->invoke_ns - missing->known_ns;
-    lack->longest_ns = since_ns > lack->longest_ns ? since_ns : lack->longest_ns;
-    if (since_ns < within_ns)
-        return;
-    if (lack->lacking++ == 0) {
-        lack->first = index;
-        lack->value = missing->value;
+    const struct history_operation *a = (*(const struct addition *const *)left)->operation;
+    const struct history_operation *b = (*(const struct addition *const *)right)->operation;
+    if (a->return_ns != b->return_ns)
+        return a->return_ns < b->return_ns ? -1 : 1;
+    return (a > b) - (a < b);
+}
+
+static void collect(struct checking *self)
+{
+    elements_collect(&self->elements, self->history);
+    self->acknowledged =
+        memory_allocate_zeroed(self->elements.addition_count + 1, sizeof(*self->acknowledged));
+    self->first_removed_ns = HISTORY_NEVER;
+    for (size_t i = 0; i < self->elements.addition_count; i++) {
+        const struct addition *addition = &self->elements.additions[i];
+        if (addition->operation->outcome == HISTORY_OK)
+            self->acknowledged[self->acknowledged_count++] = addition;
+    }
+    for (size_t i = 0; i < self->elements.count; i++) {
+        const struct element *element = &self->elements.items[i];
+        const struct addition *last = elements_last_addition(element, HISTORY_NEVER);
+        if (last && last->undone_by && last->undone_by->return_ns < self->first_removed_ns)
+            self->first_removed_ns = last->undone_by->return_ns;
+    }
+    qsort(self->acknowledged, self->acknowledged_count, sizeof(*self->acknowledged),
+          by_acknowledgement);
+}
+
+/* Returns how long before the read something was acknowledged; 0 if it was not before the read. */
+static uint64_t age_of(const struct checking *self, uint64_t return_ns)
+{
+    uint64_t since_ns = return_ns > self->known_ns ? return_ns : self->known_ns;
+    return since_ns < self->read->invoke_ns ? self->read->invoke_ns - since_ns : 0;
+}
+
+static bool is_due(const struct checking *self, uint64_t return_ns)
+{
+    return age_of(self, return_ns) > 0 && age_of(self, return_ns) >= self->within_ns;
+}
+
+static void push_if_removed(struct checking *self, const struct addition *addition)
+{
+    if (addition && addition->undone_by)
+        heap_push(&self->removed, addition->undone_by->return_ns, addition);
+}
+
+static void follow_changes(struct checking *self)
+{
+    const struct reads_walk *walk = &self->walk;
+    if (walk->starts_run)
+        self->cursor = self->binding = self->left.count = self->removed.count = 0;
+    for (size_t i = 0; i < walk->entered.count; i++) {
+        const struct element *element = elements_find(&self->elements, walk->entered.items[i]);
+        const struct addition *last = elements_last_addition(element, self->read->return_ns);
+        if (element && element->count > 0)
+            push_if_removed(self, last ? last : element->additions);
+    }
+    for (size_t i = 0; i < walk->left.count; i++) {
+        const struct element *element = elements_find(&self->elements, walk->left.items[i]);
+        const struct addition *last = elements_last_addition(element, self->read->return_ns);
+        /* Earlier additions become removable first, so the search can stop at the first one. */
+        for (size_t k = last ? (size_t)(last - element->additions) + 1 : 0;
+             k-- > 0 && element->additions[k].removable_ns > self->read->return_ns;)
+            heap_push(&self->left, element->additions[k].operation->return_ns,
+                      &element->additions[k]);
     }
 }
 
-/* When reads count that were begun, and from when what they must have. */
-struct span {
+static bool is_missing(const struct checking *self, const struct addition *addition)
+{
+    return addition->removable_ns > self->read->return_ns &&
+           !reads_walk_has(&self->walk, addition->operation->value);
+}
+
+/* Returns the addition that has been missing for the longest time, or NULL. The cursor never passes
+ * one that was acknowledged after the read began. */
+static const struct history_operation *find_missing(struct checking *self)
+{
+    while (self->left.count > 0 && !is_missing(self, self->left.entries[0].addition))
+        heap_pop(&self->left);
+    const struct history_operation *oldest =
+        self->left.count > 0 ? self->left.entries[0].addition->operation : NULL;
+    for (; self->cursor < self->acknowledged_count; self->cursor++) {
+        const struct addition *next = self->acknowledged[self->cursor];
+        if (next->operation->return_ns >= self->read->invoke_ns)
+            break;
+        if (is_missing(self, next))
+            return oldest && oldest->return_ns < next->operation->return_ns ? oldest
+                                                                            : next->operation;
+    }
+    return oldest;
+}
+
+/* Returns a removal that is due although the read has the element, or NULL. */
+static const struct history_operation *find_lingering(struct checking *self)
+{
+    while (self->removed.count > 0 && is_due(self, self->removed.entries[0].time_ns)) {
+        const struct addition *top = self->removed.entries[0].addition;
+        int64_t value = top->operation->value;
+        const struct addition *last =
+            elements_last_addition(elements_find(&self->elements, value), self->read->return_ns);
+        bool there = reads_walk_has(&self->walk, value);
+        if (there && last == top)
+            return top->undone_by;
+        heap_pop(&self->removed);
+        push_if_removed(self, there ? last : NULL); /* It was added again. */
+    }
+    return NULL;
+}
+
+/* Returns whether the read had to have some element, or had to lack one that it might have had. */
+static bool is_tested(struct checking *self)
+{
+    while (self->binding < self->acknowledged_count &&
+           self->acknowledged[self->binding]->removable_ns <= self->read->return_ns)
+        self->binding++;
+    return is_due(self, self->first_removed_ns) ||
+           (self->binding < self->acknowledged_count &&
+            is_due(self, self->acknowledged[self->binding]->operation->return_ns));
+}
+
+static void note(struct checking *self, struct violations *violations,
+                 const struct history_operation *cause)
+{
+    if (violations->count++ == 0 || self->walk.index < violations->read) {
+        violations->read = self->walk.index;
+        violations->cause = cause;
+    }
+}
+
+/* `all` asks for a look at every element, where otherwise those that just entered are enough. */
+static bool has_unexpected(const struct checking *self, bool all)
+{
+    const struct reads_walk *walk = &self->walk;
+    for (size_t i = 0; i < (all ? walk->elements.count : walk->entered.count); i++) {
+        int64_t value = all ? walk->elements.entries[i].value : walk->entered.items[i];
+        if (reads_walk_has(walk, value) &&
+            !elements_last_addition(elements_find(&self->elements, value), self->read->return_ns))
+            return true;
+    }
+    return false;
+}
+
+static void check_read(struct checking *self, bool first)
+{
+    const struct history_operation *missing = find_missing(self), *removal = find_lingering(self);
+    uint64_t missing_ns = missing ? age_of(self, missing->return_ns) : 0;
+    self->reads++;
+    self->tested += is_tested(self);
+    self->longest_ns = missing_ns > self->longest_ns ? missing_ns : self->longest_ns;
+    if (has_unexpected(self, first))
+        note(self, &self->unexpected, NULL);
+    if (self->walk.duplicates > 0)
+        note(self, &self->twice, NULL);
+    if (missing && is_due(self, missing->return_ns))
+        note(self, &self->lacking, missing);
+    if (removal)
+        note(self, &self->lingering, removal);
+}
+
+struct span { /* in which the reads begin that are checked */
     uint64_t from_ns, until_ns;
 };
 
@@ -198,63 +257,77 @@ static struct span span_of(const struct judge *judge)
     return (struct span){0, UINT64_MAX};
 }
 
-/* A read is wrong only beside what it should have known of. */
-static void add_read_and_cause(struct judge *judge, size_t read, enum history_function function,
-                               int64_t value)
+static void check_reads(struct checking *self, struct span span)
 {
-    for (size_t i = 0; i < read; i++) {
-        const struct history_operation *cause = &judge->history->operations[i];
-        if (cause->function == function && cause->value == value &&
-            cause->outcome != HISTORY_FAIL) {
-            judge_add_evidence(judge, i);
-            break;
+    bool first = true; /* of its run to be checked */
+    for (reads_walk_open(&self->walk, self->history); reads_walk_next(&self->walk);) {
+        self->read = &self->history->operations[self->walk.index];
+        first |= self->walk.starts_run;
+        follow_changes(self);
+        if (self->read->invoke_ns >= span.from_ns && self->read->invoke_ns < span.until_ns) {
+            check_read(self, first);
+            first = false;
         }
     }
-    judge_add_evidence(judge, read);
+    reads_walk_close(&self->walk);
+}
+
+/* Adds the first violation as evidence, and returns the node that was read. */
+static const char *show(struct judge *judge, const struct violations *violations)
+{
+    if (violations->cause)
+        judge_add_evidence(judge, (size_t)(violations->cause - judge->history->operations));
+    judge_add_evidence(judge, violations->read);
+    return judge->history->operations[violations->read].node;
+}
+
+static void conclude(struct judge *judge, const struct checking *self)
+{
+    if (self->unexpected.count > 0)
+        judge_conclude(judge, CHECK_FAIL,
+                       "a read on %s returned an element that was refused or never added",
+                       show(judge, &self->unexpected));
+    else if (self->twice.count > 0)
+        judge_conclude(judge, CHECK_FAIL,
+                       "%zu of %zu reads returned an element twice, the first on %s",
+                       self->twice.count, self->reads, show(judge, &self->twice));
+    else if (self->lacking.count > 0)
+        judge_conclude(judge, CHECK_FAIL,
+                       "%zu of %zu reads lacked an element that was due, such as %" PRId64
+                       " on %s; one was missing for %.3g s",
+                       self->lacking.count, self->reads, self->lacking.cause->value,
+                       show(judge, &self->lacking), judge_seconds(self->longest_ns));
+    else if (self->lingering.count > 0)
+        judge_conclude(judge, CHECK_FAIL,
+                       "%zu of %zu reads still returned a removed element, such as %" PRId64
+                       " on %s",
+                       self->lingering.count, self->reads, self->lingering.cause->value,
+                       show(judge, &self->lingering));
+    else if (self->tested == 0)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: no read began %.3g s after an addition was acknowledged",
+                       judge_seconds(self->within_ns));
+    else
+        judge_conclude(
+            judge, CHECK_PASS, "%sin %zu reads, elements were missing for at most %.3g s",
+            judge->expectation->phase == EXPERIMENT_PHASE_AFTER ? "after the faults, " : "",
+            self->reads, judge_seconds(self->longest_ns));
 }
 
 void judge_seen(struct judge *judge)
 {
-    const struct history *history = judge->history;
-    uint64_t within_ns = judge->expectation->within_ns;
+    if (!check_understands(judge->history, CHECK_SET_FUNCTIONS, true, "a set", judge->result))
+        return;
     struct span span = span_of(judge);
     bool after = judge->expectation->phase == EXPERIMENT_PHASE_AFTER;
-    struct set set = {0};
-    struct lack lack = {0};
-    collect(history, after ? span.from_ns : 0, &set);
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *read = &history->operations[i];
-        if (read->function == HISTORY_LIST && read->outcome == HISTORY_OK &&
-            read->invoke_ns >= span.from_ns && read->invoke_ns < span.until_ns)
-            look_at(history, i, &set, within_ns, &lack);
-    }
-    free(set.elements);
-    if (lack.unexpected > 0) {
-        judge_conclude(judge, CHECK_FAIL,
-                       "reads found %zu elements that were refused, or never added",
-                       lack.unexpected);
-    } else if (lack.twice > 0) {
-        judge_conclude(judge, CHECK_FAIL, "reads found %zu elements more than once", lack.twice);
-    } else if (lack.lacking > 0) {
-        add_read_and_cause(judge, lack.first, HISTORY_ADD, lack.value);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads lacked what was to be seen by then, such as %" PRId64
-                       " on %s; one was missing for %.3g s",
-                       lack.lacking, lack.reads, lack.value, history->operations[lack.first].node,
-                       judge_seconds(lack.longest_ns));
-    } else if (lack.left > 0) {
-        add_read_and_cause(judge, lack.first_left, HISTORY_REMOVE, lack.value_left);
-        judge_conclude(
-            judge, CHECK_FAIL,
-            "%zu of %zu reads had what had been removed by then, such as %" PRId64 " on %s",
-            lack.left, lack.reads, lack.value_left, history->operations[lack.first_left].node);
-    } else if (lack.tested == 0) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no read began %.3g s after something was added",
-                       judge_seconds(within_ns));
-    } else {
-        judge_conclude(judge, CHECK_PASS, "%zu reads; %selements were missing for %.3g s at most",
-                       lack.reads, after ? "after the faults " : "",
-                       judge_seconds(lack.longest_ns));
-    }
+    struct checking self = {.history = judge->history,
+                            .within_ns = judge->expectation->within_ns,
+                            .known_ns = after ? span.from_ns : 0};
+    collect(&self);
+    check_reads(&self, span);
+    conclude(judge, &self);
+    elements_free(&self.elements);
+    free(self.acknowledged);
+    free(self.left.entries);
+    free(self.removed.entries);
 }

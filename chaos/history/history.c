@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/history/reads.h"
 #include "chaos/history/txn.h"
 
 const char *history_function_name(enum history_function function)
@@ -41,6 +42,7 @@ void history_free(struct history *history)
         free(history->operations[i].string);
     free(history->operations);
     free(history->elements);
+    reads_forget(history);
     free(history->missed);
     free(history->final.values);
     if (history->txns)
@@ -95,6 +97,7 @@ const int64_t *history_list(const struct history *history,
 {
     assert(has_list(operation) && (size_t)operation->expected < history->element_count);
     const int64_t *list = history->elements + operation->expected;
+    assert(list[0] >= 0);
     *count = (size_t)list[0];
     return list + 1;
 }
@@ -102,7 +105,10 @@ const int64_t *history_list(const struct history *history,
 void history_copy(struct history *history, const struct history *from, size_t index)
 {
     struct history_operation operation = from->operations[index];
-    if (has_list(&operation)) {
+    if (has_list(&operation) && operation.function == HISTORY_LIST) {
+        struct reads_answer answer = reads_answer_of(from, &operation);
+        operation.expected = reads_store(history, &answer);
+    } else if (has_list(&operation)) {
         size_t count;
         const int64_t *list = history_list(from, &operation, &count);
         operation.expected = history_add_list(history, list, count);
@@ -218,11 +224,9 @@ static void append_pair(struct text *out, int64_t first, int64_t second)
     text_append_bytes(out, "]", 1);
 }
 
-static void append_list(const struct history *history, const struct history_operation *operation,
-                        struct text *out)
+/* With a step of 2 the items are pairs. */
+static void append_items(const int64_t *list, size_t count, size_t step, struct text *out)
 {
-    size_t count, step = operation->function == HISTORY_POLL ? 2 : 1;
-    const int64_t *list = history_list(history, operation, &count);
     text_append_bytes(out, "[", 1);
     for (size_t i = 0; i + step <= count; i += step) {
         if (i)
@@ -233,6 +237,31 @@ static void append_list(const struct history *history, const struct history_oper
             append_number(out, list[i]);
     }
     text_append_bytes(out, "]", 1);
+}
+
+static void append_list(const struct history *history, const struct history_operation *operation,
+                        struct text *out)
+{
+    size_t count;
+    const int64_t *list = history_list(history, operation, &count);
+    append_items(list, count, operation->function == HISTORY_POLL ? 2 : 1, out);
+}
+
+/* Returns false, and appends nothing, unless the operation is a read stored as a difference. */
+static bool append_difference(const struct history *history,
+                              const struct history_operation *operation, struct text *out)
+{
+    if (operation->function != HISTORY_LIST || operation->outcome != HISTORY_OK)
+        return false;
+    struct reads_answer answer = reads_answer_of(history, operation);
+    if (answer.whole)
+        return false;
+    text_append(out, ",\"difference\":{\"size\":%zu,\"added\":", answer.size);
+    append_items(answer.added, answer.added_count, 1, out);
+    text_append(out, ",\"removed\":");
+    append_items(answer.removed, answer.removed_count, 1, out);
+    text_append_bytes(out, "}", 1);
+    return true;
 }
 
 static void append_value(const struct history *history, const struct history_operation *operation,
@@ -300,8 +329,10 @@ static void append_line(const struct history *history, const struct history_oper
         text_append(out, ",\"key\":");
         append_string(out, operation->key);
     }
-    text_append(out, ",\"value\":");
-    append_value(history, operation, invoke, out);
+    if (invoke || !append_difference(history, operation, out)) {
+        text_append(out, ",\"value\":");
+        append_value(history, operation, invoke, out);
+    }
     text_append(out, ",\"node\":");
     append_string(out, operation->node);
     if (invoke && operation->client != operation->process)

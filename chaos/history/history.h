@@ -15,7 +15,8 @@
  *
  * A transaction has "f":"txn" and what it did as value, as txn.h tells, and no key.
  *
- * A set has "f":"add" with the element as value; an ok "read" of it has the list of all elements. A
+ * A set has "f":"add" with the element as value; an ok "read" of it has the list of all elements,
+ * or a "difference" from an earlier read (reads.h). A
  * "remove" fails without an "error" where the element wasn't there.
  * Where they were read once all was over, one last line says what they were, and where:
  *   {"time_ns":999,"type":"final","key":"set","value":[4,7,9],"node":"n2"}
@@ -126,10 +127,11 @@ struct history {
     struct history_final final;
     int64_t *elements; /* of lists that were read */
     size_t element_count, element_capacity;
-    struct txn_history *txns; /* of every HISTORY_TXN (txn.h); NULL: there are none */
-    bool begun;               /* see history_begin_with */
-    int64_t initial;          /* likewise */
-    const char *counted;      /* "line", say, where times are its numbers; NULL: they are ns */
+    struct reads_latest *latest; /* belongs to reads_record (reads.h) */
+    struct txn_history *txns;    /* of every HISTORY_TXN (txn.h); NULL: there are none */
+    bool begun;                  /* see history_begin_with */
+    int64_t initial;             /* likewise */
+    const char *counted;         /* "line", say, where times are its numbers; NULL: they are ns */
 };
 
 void history_free(struct history *history);
@@ -137,7 +139,8 @@ void history_free(struct history *history);
 void history_add(struct history *history, const struct history_operation *operation);
 void history_add_missed(struct history *history, const struct history_missed *missed);
 /* What an ok list or poll was answered: its `expected` is what this returns. A poll has two numbers
- * for each message, offset and message. */
+ * for each message, offset and message. A read of a set may be stored as a difference, which
+ * history_list refuses; reads.h has the functions for those. */
 int64_t history_add_list(struct history *history, const int64_t *elements, size_t count);
 const int64_t *history_list(const struct history *history,
                             const struct history_operation *operation, size_t *count);

@@ -31,7 +31,7 @@ static void right_ones_pass_and_wrong_ones_fail(void **state)
         const char *kind, *more, *expect, *why;
     } kinds[] = {
         {"set", ", mix: {add: 50, read: 50}", "elements seen within 0s", "lacked what was"},
-        {"queue", "", "messages arrive once", "were handed out again"},
+        {"queue", "", "messages arrive once", "were delivered again"},
         {"log", ", keys: 2", "offsets agree", "passed over"},
         {"unique-ids", "", "ids are unique", "had been given before, such as \"id "},
         {"echo", "", "echoes match", "were not what was said"},

@@ -107,9 +107,10 @@ static void it_is_told_how_soon_replicas_agreed(void **state)
                                                        .within_ns = 20,
                                                        .phase = EXPERIMENT_PHASE_AFTER},
                       &history, &(struct check_timeline){.periods = &fault, .count = 1}, &result);
-    assert_string_equal(result.summary,
-                        "1 reads, each of what had been added by then; before, n1 told 3 when it "
-                        "was 5; after the faults additions were missing for 1.5e-08 s at most");
+    assert_string_equal(
+        result.summary,
+        "1 reads agreed with 2 acknowledged additions; earlier, n1 returned 3 instead of 5; after "
+        "the faults, additions were missing for at most 1.5e-08 s");
     history_free(&history);
 }
 

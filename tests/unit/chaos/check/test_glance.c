@@ -158,29 +158,31 @@ static void money_is_only_moved(void **state)
         const char *summary;
     } cases[] = {
         {TRANSFER DONE("[[\"r\",\"k1\",95],[\"r\",\"k2\",105]]"), CHECK_PASS,
-         "1 reads found 200 in all, after 1 transfers"},
+         "1 reads found 200 in all during 1 transfers"},
         {TRANSFER DONE("[[\"r\",\"k1\",95],[\"r\",\"k2\",100]]"), CHECK_FAIL,
-         "1 of 1 reads did not find 200 in all, but 195 to 195; the worst: k1 95, k2 100"},
+         "1 of 1 reads did not find 200 in all; the totals range from 195 to 195, and the worst "
+         "read found k1 95, k2 100"},
         {TRANSFER DONE("[[\"r\",\"k1\",-5],[\"r\",\"k2\",200]]"), CHECK_FAIL,
-         "accounts were overdrawn by 5 together; 1 of 1 reads did not find 200 in all, but 195 to "
-         "195; the worst: k1 -5, k2 200"},
+         "accounts were overdrawn by 5 in total; 1 of 1 reads did not find 200 in all; the totals "
+         "range from 195 to 195, and the worst read found k1 -5, k2 200"},
         {TRANSFER DONE("[[\"r\",\"k1\",-9],[\"r\",\"k2\",209]]")
              DONE("[[\"r\",\"k1\",-5],[\"r\",\"k2\",-7]]"),
          CHECK_FAIL,
-         "accounts were overdrawn by 12 together; 1 of 2 reads did not find 200 in all, but -12 to "
-         "200; the worst: k1 -5, k2 -7"},
+         "accounts were overdrawn by 12 in total; 1 of 2 reads did not find 200 in all; the totals "
+         "range from -12 to 200, and the worst read found k1 -5, k2 -7"},
         {TRANSFER DONE("[[\"r\",\"k1\",-5],[\"r\",\"k2\",205]]"), CHECK_FAIL,
-         "accounts were overdrawn by 5 together; 1 of 1 reads found an account below 0 or missing; "
-         "the worst: k1 -5, k2 205"},
+         "accounts were overdrawn by 5 in total; 1 reads found an account below 0 or nil; the "
+         "worst read found k1 -5, k2 205"},
         {TRANSFER DONE("[[\"r\",\"k1\",9223372036854775807],[\"r\",\"k2\",209]]"), CHECK_FAIL,
-         "1 of 1 reads did not find 200 in all, but 9223372036854775807 to 9223372036854775807; "
-         "the worst: k1 9223372036854775807, k2 209"},
-        {TRANSFER DONE("[[\"r\",\"k1\",95]]"), CHECK_UNKNOWN, /* not all */
-         "not tested: nobody read the accounts"},
+         "1 of 1 reads did not find 200 in all; the totals range from 9223372036854775807 to "
+         "9223372036854775807, and the worst read found k1 9223372036854775807, k2 209"},
+        {TRANSFER DONE("[[\"r\",\"k1\",95]]"), CHECK_UNKNOWN,
+         "not checked: 1 reads did not ask for each account exactly once"},
         {DONE("[[\"r\",\"k1\",100],[\"add\",\"k1\",-5],[\"add\",\"k2\",5]]")
              DONE("[[\"r\",\"k1\",95],[\"r\",\"k2\",105]]"),
-         CHECK_PASS, "1 reads found 200 in all, after 1 transfers"},
-        {TRANSFER, CHECK_UNKNOWN, "not tested: nobody read the accounts"},
+         CHECK_PASS, "1 reads found 200 in all during 1 transfers"},
+        {TRANSFER, CHECK_UNKNOWN,
+         "not tested: no client read the accounts after a transfer had begun"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct txn_history txns;
@@ -206,7 +208,7 @@ static void the_worst_balances_are_shown(void **state)
     struct error error = {0};
     assert_int_equal(txn_parse(text, strlen(text), "bank", &txns, &error), 0);
     check_balances(&txns, TXN_BALANCE, &result);
-    assert_non_null(strstr(result.summary, "the worst: k1 99, k2 200"));
+    assert_non_null(strstr(result.summary, "the worst read found k1 99, k2 200"));
     const size_t shown[] = {2, 3, 4};
     assert_int_equal(result.evidence_count, 3);
     assert_memory_equal(result.evidence, shown, sizeof(shown));

@@ -46,33 +46,33 @@ static void a_read_has_what_was_there_for_long_enough(void **state)
         {{ADDED, "1 > read set null", "1 < read set [6,5]"},
          0,
          CHECK_PASS,
-         "1 reads; elements were missing for 0 s at most"},
+         "in 1 reads, elements were missing for at most 0 s"},
         {{ADDED, "1 > read set null", "1 < read set [5]"}, /* 6 was there 1 ns before */
          0,
          CHECK_FAIL,
-         "1 of 1 reads lacked what was to be seen by then, such as 6 on n1; one was missing for "
-         "1e-09 s"},
+         "1 of 1 reads lacked an element that was due, such as 6 on n1; one was missing for 1e-09 "
+         "s"},
         {{ADDED, "1 > read set null", "1 < read set [5]"},
          2,
          CHECK_PASS,
-         "1 reads; elements were missing for 1e-09 s at most"},
+         "in 1 reads, elements were missing for at most 1e-09 s"},
         {{ADDED, "1 > read set null", "1 < read set [6]"},
          2,
          CHECK_FAIL,
-         "1 of 1 reads lacked what was to be seen by then, such as 5 on n1; one was missing for "
-         "3e-09 s"},
+         "1 of 1 reads lacked an element that was due, such as 5 on n1; one was missing for 3e-09 "
+         "s"},
         {{ADDED, "1 > read set null", "1 < read set [5,6,7]"},
          0,
          CHECK_FAIL,
-         "reads found 1 elements that were refused, or never added"},
+         "a read on n1 returned an element that was refused or never added"},
         {{ADDED, "1 > read set null", "1 < read set [5,6,5]"},
          0,
          CHECK_FAIL,
-         "reads found 1 elements more than once"},
+         "1 of 1 reads returned an element twice, the first on n1"},
         {{"1 > read set null", "1 < read set []"},
          0,
          CHECK_UNKNOWN,
-         "not tested: no read began 0 s after something was added"},
+         "not tested: no read began 0 s after an addition was acknowledged"},
     };
     expect_seen(cases, sizeof(cases) / sizeof(cases[0]));
 }
@@ -96,9 +96,8 @@ static void reads_that_have_nothing(void **state)
                                                 .invoke_ns = 2 * ADDITIONS});
     check_expectation(&(struct experiment_expectation){.kind = EXPECT_SEEN}, &history,
                       &(struct check_timeline){0}, &result);
-    assert_string_equal(result.summary,
-                        "200000 of 200000 reads lacked what was to be seen by then, "
-                        "such as 0 on ; one was missing for 0.0004 s");
+    assert_string_equal(result.summary, "200000 of 200000 reads lacked an element that was due, "
+                                        "such as 0 on ; one was missing for 0.0004 s");
     history_free(&history);
 }
 
@@ -124,7 +123,7 @@ static void reads_after_many_removals(void **state)
                                                 .return_ns = 2 * ELEMENTS + i});
     check_expectation(&(struct experiment_expectation){.kind = EXPECT_SEEN}, &history,
                       &(struct check_timeline){0}, &result);
-    assert_string_equal(result.summary, "200000 reads; elements were missing for 0 s at most");
+    assert_string_equal(result.summary, "in 200000 reads, elements were missing for at most 0 s");
     history_free(&history);
 }
 
@@ -142,7 +141,7 @@ static void after_faults_all_begins_anew(void **state)
     judge(lines, &expectation, &fault, &result);
     assert_int_equal(result.verdict, CHECK_PASS);
     assert_string_equal(result.summary,
-                        "2 reads; after the faults elements were missing for 0 s at most");
+                        "after the faults, in 2 reads, elements were missing for at most 0 s");
     expectation.phase = EXPERIMENT_PHASE_ALL;
     judge(lines, &expectation, &fault, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
@@ -209,10 +208,10 @@ static void a_queue_that_hands_out_nothing_proves_nothing(void **state)
                                          "2 > dequeue queue null",
                                          "2 ? dequeue queue null",
                                          NULL};
-    expect_of_queue(silent, EXPECT_ONCE, CHECK_UNKNOWN, "not tested: nothing was handed out");
-    expect_of_queue(silent, EXPECT_LOST, CHECK_UNKNOWN,
-                    "2 of 2 acknowledged are missing, which as many unanswered dequeues may have "
-                    "taken out");
+    expect_of_queue(silent, EXPECT_ONCE, CHECK_UNKNOWN, "not tested: no message was delivered");
+    expect_of_queue(
+        silent, EXPECT_LOST, CHECK_UNKNOWN,
+        "2 of 2 acknowledged messages are missing, but unanswered dequeues may have removed them");
 }
 
 /* In the file, too. */
@@ -266,21 +265,11 @@ static void a_message_that_comes_again_is_seen(void **state)
     static const char *const twice[] = {TAKEN, "1 > dequeue queue null", "1 < dequeue queue 5",
                                         NULL};
     int64_t left[] = {6, 7};
-    expect_once(once, left, 1, CHECK_PASS, "none of 2 was handed out twice");
-    expect_once(once, left, 2, CHECK_FAIL, "1 messages were refused, or never put in");
-    expect_once(once, NULL, 0, CHECK_UNKNOWN, "not tested: the queue was not emptied at the end");
-    expect_once(twice, NULL, 0, CHECK_FAIL, "1 messages were handed out again");
-}
-
-/* What was added after its last read began is not lost. */
-static void a_set_that_is_not_read_at_the_end_is_judged_by_its_last_read(void **state)
-{
-    (void)state;
-    static const char *const lines[] = {ADDED,           "1 > read set null", "0 > add set 7",
-                                        "0 < add set 7", "1 < read set [5]",  NULL};
-    struct check_set set = set_of(lines, NULL, 0);
-    assert_true(set.read);
-    assert_int_equal(set.lost, 1);
+    expect_once(once, left, 1, CHECK_PASS, "none of 2 messages was delivered twice");
+    expect_once(once, left, 2, CHECK_FAIL,
+                "1 delivered messages had been refused or were never enqueued");
+    expect_once(once, NULL, 0, CHECK_UNKNOWN, "not tested: the queue was not drained at the end");
+    expect_once(twice, NULL, 0, CHECK_FAIL, "1 messages were delivered again");
 }
 
 /* A replica that lagged when it was asked tells nothing of what will be there. */
@@ -336,34 +325,34 @@ static void a_read_may_lack_what_is_removed_and_has_to_in_the_end(void **state)
         {{ADDED, REMOVED, "1 > read set null", "1 < read set [6]"},
          0,
          CHECK_PASS,
-         "1 reads; elements were missing for 0 s at most"},
+         "in 1 reads, elements were missing for at most 0 s"},
         {{ADDED, "2 > remove set 5", "1 > read set null", "1 < read set [6]", "2 < remove set 5"},
          0,
          CHECK_PASS,
-         "1 reads; elements were missing for 0 s at most"},
+         "in 1 reads, elements were missing for at most 0 s"},
         {{ADDED, "1 > read set null", "1 < read set [6]", REMOVED},
          0,
          CHECK_FAIL,
-         "1 of 1 reads lacked what was to be seen by then, such as 5 on n1; one was missing for "
-         "3e-09 s"},
+         "1 of 1 reads lacked an element that was due, such as 5 on n1; one was missing for 3e-09 "
+         "s"},
         {{ADDED, REMOVED, "1 > read set null", "1 < read set [5,6]"},
          1,
          CHECK_FAIL,
-         "1 of 1 reads had what had been removed by then, such as 5 on n1"},
+         "1 of 1 reads still returned a removed element, such as 5 on n1"},
         {{ADDED, REMOVED, "1 > read set null", "1 < read set [5,6]"},
          2,
          CHECK_PASS,
-         "1 reads; elements were missing for 0 s at most"},
+         "in 1 reads, elements were missing for at most 0 s"},
         {{ADDED, PERHAPS_REMOVED, "1 > read set null", "1 < read set [5,6]"},
          0,
          CHECK_PASS,
-         "1 reads; elements were missing for 0 s at most"},
+         "in 1 reads, elements were missing for at most 0 s"},
         /* the only one may be there or not */
         {{"0 > add set 5", "0 < add set 5", PERHAPS_REMOVED, "1 > read set null",
           "1 < read set []"},
          0,
          CHECK_UNKNOWN,
-         "not tested: no read began 0 s after something was added"},
+         "not tested: no read began 0 s after an addition was acknowledged"},
     };
     expect_seen(cases, sizeof(cases) / sizeof(cases[0]));
 }
@@ -396,7 +385,6 @@ int main(void)
         cmocka_unit_test(a_queue_that_hands_out_nothing_proves_nothing),
         cmocka_unit_test(an_unanswered_question_at_the_end_may_have_taken_one),
         cmocka_unit_test(a_message_that_comes_again_is_seen),
-        cmocka_unit_test(a_set_that_is_not_read_at_the_end_is_judged_by_its_last_read),
         cmocka_unit_test(a_run_whose_set_is_not_read_at_the_end_tells_no_loss),
         cmocka_unit_test(what_was_removed_is_lost_when_it_is_there),
         cmocka_unit_test(a_removed_one_that_is_there_again_is_told),

@@ -1,0 +1,68 @@
+/* Checks the expectation that writes wait while a link is cut. */
+#include "chaos/check/judge.h"
+
+struct stretch { /* of time with some link cut */
+    uint64_t begin_ns, end_ns;
+};
+
+struct waits {
+    size_t begun;  /* writes begun while something was cut */
+    size_t early;  /* acknowledged late enough after the cut, and before the heal */
+    size_t waited; /* begun before the heal, perhaps before the cut, and acknowledged after it */
+};
+
+static void look_at_stretch(struct judge *judge, const struct stretch *stretch, struct waits *waits)
+{
+    uint64_t from_ns = stretch->begin_ns + judge->expectation->within_ns;
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (judge_reads(judge, operation) || operation->invoke_ns >= stretch->end_ns)
+            continue;
+        waits->begun += operation->invoke_ns >= stretch->begin_ns;
+        if (operation->outcome != HISTORY_OK || operation->return_ns <= from_ns)
+            continue;
+        if (operation->return_ns < stretch->end_ns) {
+            waits->early++;
+            judge_add_evidence(judge, i);
+        } else {
+            waits->waited++;
+        }
+    }
+}
+
+void judge_writes_wait(struct judge *judge)
+{
+    const struct check_timeline *timeline = judge->timeline;
+    struct waits waits = {0};
+    size_t stretches = 0;
+    for (size_t i = 0; i < timeline->count;) {
+        if (!timeline->periods[i].partitioned) {
+            i++;
+            continue;
+        }
+        struct stretch stretch = {.begin_ns = timeline->periods[i].begin_ns};
+        for (; i < timeline->count && timeline->periods[i].partitioned; i++)
+            stretch.end_ns = timeline->periods[i].end_ns;
+        look_at_stretch(judge, &stretch, &waits);
+        stretches++;
+    }
+    double allowed = judge_seconds(judge->expectation->within_ns);
+    if (stretches == 0)
+        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no link was ever cut");
+    else if (waits.early > 0)
+        judge_conclude(judge, CHECK_FAIL,
+                       "%zu writes were acknowledged later than %.3g s after the cut, before the "
+                       "heal",
+                       waits.early, allowed);
+    else if (waits.waited == 0)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: of %zu writes begun during the cut none was acknowledged after "
+                       "the heal",
+                       waits.begun);
+    else
+        judge_conclude(
+            judge, CHECK_PASS,
+            "none was acknowledged from %.3g s after the cut to the heal; %zu waited for "
+            "that",
+            allowed, waits.waited);
+}

@@ -1,0 +1,265 @@
+/* Stores the answers to reads of a set, and walks through them.
+ *
+ * In history->elements a whole answer is its size followed by its elements (history_add_list). A
+ * difference starts with a negative number, so that the two cannot be confused:
+ *   -1 - size, number of added elements, number of removed ones, added..., removed... */
+#include "chaos/history/reads.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { HEADER = 3 };
+
+struct reads_answer reads_answer_of(const struct history *history,
+                                    const struct history_operation *read)
+{
+    assert(read->function == HISTORY_LIST && (size_t)read->expected < history->element_count);
+    const int64_t *stored = history->elements + read->expected;
+    if (stored[0] >= 0)
+        return (struct reads_answer){.whole = true,
+                                     .size = (size_t)stored[0],
+                                     .added = stored + 1,
+                                     .added_count = (size_t)stored[0]};
+    return (struct reads_answer){.size = (size_t)(-1 - stored[0]),
+                                 .added = stored + HEADER,
+                                 .added_count = (size_t)stored[1],
+                                 .removed = stored + HEADER + stored[1],
+                                 .removed_count = (size_t)stored[2]};
+}
+
+static void push(struct reads_values *values, int64_t value)
+{
+    if (values->count == values->capacity) {
+        values->capacity = values->capacity ? 2 * values->capacity : 16;
+        values->items = memory_resize(values->items, values->capacity, sizeof(*values->items));
+    }
+    values->items[values->count++] = value;
+}
+
+int64_t reads_store(struct history *history, const struct reads_answer *answer)
+{
+    if (answer->whole)
+        return history_add_list(history, answer->added, answer->added_count);
+    struct reads_values rest = {0};
+    push(&rest, (int64_t)answer->added_count);
+    push(&rest, (int64_t)answer->removed_count);
+    for (size_t i = 0; i < answer->added_count; i++)
+        push(&rest, answer->added[i]);
+    for (size_t i = 0; i < answer->removed_count; i++)
+        push(&rest, answer->removed[i]);
+    int64_t at = history_add_list(history, rest.items, rest.count);
+    history->elements[at] = -1 - (int64_t)answer->size;
+    free(rest.items);
+    return at;
+}
+
+/* ---- recording ---- */
+
+struct reads_latest { /* what a client last read on one node */
+    struct reads_latest *next;
+    char node[HISTORY_NODE_MAX];
+    struct reads_values elements;
+};
+
+static struct reads_latest *find_latest(const struct history *history, const char *node)
+{
+    struct reads_latest *latest = history->latest;
+    while (latest && strcmp(latest->node, node) != 0)
+        latest = latest->next;
+    return latest;
+}
+
+const int64_t *reads_latest(const struct history *history, const char *node, size_t *count)
+{
+    const struct reads_latest *latest = find_latest(history, node);
+    *count = latest ? latest->elements.count : 0;
+    return latest ? latest->elements.items : NULL;
+}
+
+void reads_forget(struct history *history)
+{
+    while (history->latest) {
+        struct reads_latest *latest = history->latest;
+        history->latest = latest->next;
+        free(latest->elements.items);
+        free(latest);
+    }
+}
+
+/* Servers mostly keep the order of their elements, so the lists are compared side by side and only
+ * the elements that do not line up are counted. Any alignment gives the same counts. */
+static void count_changes(const struct reads_values *before, const int64_t *now, size_t count,
+                          struct tally *changes)
+{
+    enum { LOOKAHEAD = 8 };
+    size_t old = 0;
+    for (size_t i = 0; i < count; i++) {
+        size_t match = old, end = before->count - old > LOOKAHEAD ? old + LOOKAHEAD : before->count;
+        while (match < end && before->items[match] != now[i])
+            match++;
+        if (match == end) {
+            tally_add(changes, now[i], 1);
+            continue;
+        }
+        while (old < match)
+            tally_add(changes, before->items[old++], -1);
+        old++;
+    }
+    while (old < before->count)
+        tally_add(changes, before->items[old++], -1);
+}
+
+/* Returns where it stored the difference, or -1 if that would save less than half of the space. */
+static int64_t store_difference(struct history *history, const struct reads_values *before,
+                                const int64_t *elements, size_t count)
+{
+    struct tally changes = {0};
+    struct reads_values added = {0}, removed = {0};
+    int64_t at = -1;
+    count_changes(before, elements, count, &changes);
+    for (size_t i = 0; i < changes.count; i++)
+        for (int64_t k = llabs(changes.entries[i].count); k > 0; k--)
+            push(changes.entries[i].count > 0 ? &added : &removed, changes.entries[i].value);
+    if (added.count + removed.count <= count / 2)
+        at = reads_store(history, &(struct reads_answer){.size = count,
+                                                         .added = added.items,
+                                                         .added_count = added.count,
+                                                         .removed = removed.items,
+                                                         .removed_count = removed.count});
+    tally_free(&changes);
+    free(added.items);
+    free(removed.items);
+    return at;
+}
+
+void reads_record(struct history *history, struct history_operation *read, const int64_t *elements,
+                  size_t count)
+{
+    struct reads_latest *latest = find_latest(history, read->node);
+    if (!latest) {
+        latest = memory_allocate_zeroed(1, sizeof(*latest));
+        memcpy(latest->node, read->node, sizeof(latest->node));
+        latest->next = history->latest;
+        history->latest = latest;
+    }
+    struct reads_values *kept = &latest->elements;
+    int64_t at = count > READS_WHOLE_MAX ? store_difference(history, kept, elements, count) : -1;
+    read->expected = at >= 0 ? at : history_add_list(history, elements, count);
+    if (count > kept->capacity) {
+        kept->capacity = 2 * count;
+        kept->items = memory_resize(kept->items, kept->capacity, sizeof(*kept->items));
+    }
+    if (count)
+        memcpy(kept->items, elements, count * sizeof(*elements));
+    kept->count = count;
+}
+
+/* ---- walking ---- */
+
+static int compare_readers(const struct history_operation *a, const struct history_operation *b)
+{
+    if (a->client != b->client)
+        return a->client < b->client ? -1 : 1;
+    int order = strcmp(a->node, b->node);
+    return order ? order : strcmp(a->key, b->key);
+}
+
+static int compare_reads(const void *left, const void *right)
+{
+    const struct history_operation *a = *(const struct history_operation *const *)left;
+    const struct history_operation *b = *(const struct history_operation *const *)right;
+    int order = compare_readers(a, b);
+    return order ? order : (a > b) - (a < b);
+}
+
+void reads_walk_open(struct reads_walk *walk, const struct history *history)
+{
+    *walk = (struct reads_walk){.history = history};
+    walk->reads = memory_allocate_zeroed(history->count + 1, sizeof(*walk->reads));
+    for (size_t i = 0; i < history->count; i++)
+        if (history->operations[i].function == HISTORY_LIST &&
+            history->operations[i].outcome == HISTORY_OK)
+            walk->reads[walk->count++] = &history->operations[i];
+    qsort(walk->reads, walk->count, sizeof(*walk->reads), compare_reads);
+}
+
+/* Appends the elements of `these` that `others` lacks. */
+static void push_missing(const struct tally *these, const struct tally *others,
+                         struct reads_values *out)
+{
+    for (size_t i = 0; i < these->count; i++)
+        if (these->entries[i].count > 0 && tally_get(others, these->entries[i].value) <= 0)
+            push(out, these->entries[i].value);
+}
+
+static void take_whole(struct reads_walk *walk, const struct reads_answer *answer)
+{
+    struct tally now = {0};
+    for (size_t i = 0; i < answer->size; i++)
+        tally_add(&now, answer->added[i], 1);
+    push_missing(&now, &walk->elements, &walk->entered);
+    push_missing(&walk->elements, &now, &walk->left);
+    tally_free(&walk->elements);
+    walk->elements = now;
+    walk->duplicates = answer->size - now.count;
+}
+
+/* Elements are added first, so that none is reported as having left while the read has it. */
+static void take_difference(struct reads_walk *walk, const struct reads_answer *answer)
+{
+    walk->broken |= walk->size + answer->added_count != answer->size + answer->removed_count;
+    for (size_t i = 0; i < answer->removed_count; i++)
+        walk->broken |= !reads_walk_has(walk, answer->removed[i]);
+    for (size_t i = 0; i < answer->added_count; i++) {
+        if (tally_add(&walk->elements, answer->added[i], 1) == 1)
+            push(&walk->entered, answer->added[i]);
+        else
+            walk->duplicates++;
+    }
+    for (size_t i = 0; i < answer->removed_count; i++) {
+        int64_t count = tally_add(&walk->elements, answer->removed[i], -1);
+        if (count == 0)
+            push(&walk->left, answer->removed[i]);
+        walk->duplicates -= count > 0;
+        walk->broken |= count < 0;
+    }
+}
+
+bool reads_walk_next(struct reads_walk *walk)
+{
+    if (walk->next == walk->count)
+        return false;
+    const struct history_operation *before = walk->next ? walk->reads[walk->next - 1] : NULL;
+    const struct history_operation *read = walk->reads[walk->next++];
+    struct reads_answer answer = reads_answer_of(walk->history, read);
+    bool follows = before && compare_readers(before, read) == 0;
+    walk->index = (size_t)(read - walk->history->operations);
+    walk->starts_run =
+        !follows || read->invoke_ns < before->invoke_ns || read->return_ns < before->return_ns;
+    walk->broken = !follows && !answer.whole;
+    walk->entered.count = walk->left.count = 0;
+    if (answer.whole)
+        take_whole(walk, &answer);
+    else
+        take_difference(walk, &answer);
+    walk->size = answer.size;
+    if (walk->starts_run) {
+        walk->entered.count = walk->left.count = 0;
+        push_missing(&walk->elements, &(struct tally){0}, &walk->entered);
+    }
+    return true;
+}
+
+bool reads_walk_has(const struct reads_walk *walk, int64_t element)
+{
+    return tally_get(&walk->elements, element) > 0;
+}
+
+void reads_walk_close(struct reads_walk *walk)
+{
+    free(walk->reads);
+    free(walk->entered.items);
+    free(walk->left.items);
+    tally_free(&walk->elements);
+}
