@@ -4,6 +4,7 @@
 
 EMBED(lesson_three, "split-brain/three.yaml");
 EMBED(lesson_five, "split-brain/five.yaml");
+EMBED(lesson_shutdown, "split-brain/shutdown.yaml");
 EMBED(lesson_split, "apkv/split.yaml");
 EMBED(lesson_counter, "apkv/counter.yaml");
 EMBED(lesson_cart, "apkv/cart.yaml");
@@ -41,6 +42,16 @@ const struct lesson lessons[] = {
      REPORT_PASS,
      "The three. A majority is counted over all five servers, so two are too few, even with the "
      "leader among them."},
+    {"shutdown",
+     "the minority shuts itself down (self-fencing)",
+     "Five servers are partitioned into three and two, and each exits when it loses the majority. "
+     "Which servers exit, and is any acknowledged write lost?",
+     {{"shutdown.yaml", lesson_shutdown, false}},
+     {NULL},
+     REPORT_PASS,
+     "Only the two exit, and nothing is lost. A write is acknowledged only when three servers have "
+     "stored it, so the majority has every write, and the restarted servers copy what they "
+     "missed."},
     {"half",
      "somebody took n/2 for a majority",
      "One server is cut off, and all three have a defect: they take 1 of 3 for a majority. What "

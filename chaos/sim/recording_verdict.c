@@ -19,10 +19,12 @@ static const struct check_linearizable_limits limits = {.memory_bytes = 128 << 2
 static const bool judged_early[EXPERIMENT_EXPECTATIONS] = {
     [EXPECT_LINEARIZABLE] = true, [EXPECT_MINORITY_STOPS] = true, [EXPECT_ADDS_UP] = true,
     [EXPECT_BALANCES] = true,     [EXPECT_SEEN] = true,           [EXPECT_BEHIND] = true,
+    [EXPECT_SHUTS_DOWN] = true,
 };
 
 struct moment {
     const struct recording *recording;
+    uint64_t at_ns;
     bool over;
     struct history history;  /* its operations are its own, all else is the recording's */
     struct txn_history txns; /* likewise */
@@ -103,13 +105,33 @@ static void tell_linearizable(const struct moment *moment, struct text *out)
     check_linearizable_free(&found);
 }
 
+/* Most checks get their evidence from the history, which ends at the moment. A shutdown shows in
+ * the timeline, so that has to end there, too. */
+static void check_so_far(const struct moment *moment,
+                         const struct experiment_expectation *expectation,
+                         struct check_result *found)
+{
+    struct check_timeline timeline = moment->timeline;
+    struct check_period *past = NULL;
+    if (expectation->kind == EXPECT_SHUTS_DOWN && !moment->over) {
+        while (timeline.count && timeline.periods[timeline.count - 1].begin_ns > moment->at_ns)
+            timeline.count--;
+        if (timeline.count && timeline.periods[timeline.count - 1].end_ns > moment->at_ns) {
+            timeline.periods = past = memory_copy(timeline.periods, timeline.count, sizeof(*past));
+            past[timeline.count - 1].end_ns = moment->at_ns;
+        }
+    }
+    check_expectation(expectation, &moment->history, &timeline, found);
+    free(past);
+}
+
 static void tell_by_timeline(const struct moment *moment,
                              const struct experiment_expectation *expectation, struct text *out)
 {
     struct check_result found = {.verdict = CHECK_UNKNOWN, .summary = VERDICT_NOT_THROUGH};
     int code = moment->recording->obstacle.code;
     if ((code == 0 || code == -ECHILD) && (moment->over || judged_early[expectation->kind]))
-        check_expectation(expectation, &moment->history, &moment->timeline, &found);
+        check_so_far(moment, expectation, &found);
     if (!moment->over && found.verdict == CHECK_UNKNOWN)
         tell_finding(moment, (struct finding){.verdict = "open", .summary = ""}, out);
     else
@@ -146,6 +168,7 @@ void recording_tell_verdict(const struct recording *recording, uint64_t at_ns, s
         verdict_roles(&experiment->cluster, result->roles, result->role_count);
     struct moment moment = {
         .recording = recording,
+        .at_ns = at_ns,
         .over = at_ns >= recording->end_ns,
         .history = result->history,
         .timeline =

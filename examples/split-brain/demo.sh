@@ -1,7 +1,7 @@
 #!/bin/bash
-# make demo: split brain with five and with three servers, first with a correct Raft, then with one that
-# takes n/2 for a majority. The first two verdicts must be "pass", the other two "fail".
-#   usage: demo.sh BUILD_FOLDER
+# `make demo` runs three partition experiments on real raftkv processes. Two correct clusters must
+# pass, and a cluster with a planted bug must fail.
+#   usage: demo.sh BUILD_DIRECTORY
 set -u
 build=${1:-build}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -10,38 +10,48 @@ rm -rf "$out"
 mkdir -p "$out"
 problems=0
 
-title() {
-    if [ -t 1 ] && [ -z "${NO_COLOR:-}" ]; then printf '\n\033[1m== %s\033[0m\n\n' "$1"; else printf '\n== %s\n\n' "$1"; fi
+title() { # TITLE [LINE...]
+    if [ -t 1 ] && [ -z "${NO_COLOR:-}" ]; then printf '\n\033[1m== %s\033[0m\n' "$1"; else printf '\n== %s\n' "$1"; fi
+    shift
+    printf '%s\n' "$@" ''
 }
 
-act() { # NAME EXPECTED_EXIT FILE [EXTRA ARGS...]
+act() { # NAME EXPECTED_EXIT_STATUS FILE [ARGUMENT...]
     local name=$1 expected=$2 file=$3 status
     shift 3
     "$build/bin/sever" run "$here/$file" --out "$out/$name" "$@"
     status=$?
     [ "$status" = 130 ] && exit 130
     if [ "$status" != "$expected" ]; then
-        echo "demo: $name ended with exit $status where $expected was expected" >&2
+        echo "demo: $name exited with status $status, but $expected was expected" >&2
         problems=1
     fi
 }
 
-title 'Five servers, the leader cut off with one other. A correct Raft.'
-act five 0 five.yaml
-title 'Three servers, the leader cut off alone. A correct Raft.'
+title 'Act 1 of 3: The minority shuts itself down' \
+    'A network partition splits five Raft servers into three and two. The two have no quorum and exit' \
+    'by themselves, while the three keep serving. After the partition heals, the two are restarted and' \
+    'catch up. No acknowledged write may be lost.'
+act shutdown 0 shutdown.yaml
+
+title 'Act 2 of 3: The leader is isolated' \
+    'A partition separates the leader of three servers from the other two. It keeps running, but it must' \
+    'refuse requests, and the other two must elect a new leader. All responses must be linearizable:' \
+    'a single server could have given them.'
 act three 0 three.yaml
-title 'The same five with --bug half-quorum: two of five is taken for a majority. This must be caught.'
-act five-half-quorum 1 five.yaml -- --bug half-quorum
-title 'The same three with --bug half-quorum: one of three is taken for a majority. This must be caught.'
+
+title 'Act 3 of 3: A split brain is caught' \
+    'The same experiment runs with a planted bug (--bug half-quorum): one of three servers counts as a' \
+    'majority. Both sides now have a leader and accept writes, so this run is expected to fail.'
 act three-half-quorum 1 three.yaml -- --bug half-quorum
 
 if [ "$problems" = 0 ]; then
-    title 'Demo: both correct clusters passed, both split brains were caught.'
+    title 'The demo succeeded' 'Both correct clusters passed, and Sever caught the split brain.'
 else
-    title 'Demo: NOT as told above.'
     read -r load _ < /proc/loadavg
-    echo "On a machine that is busy with other things elections and answers may come too late: its load is"
-    echo "$load now, on $(nproc) processors."
+    title 'The demo failed' 'At least one run did not have the expected verdict. On a busy machine, elections and responses' \
+        "can miss their deadlines. The load average is $load on $(nproc) processors."
 fi
-echo "Reports, histories and logs: $out"
+echo "Reports, histories and logs are in $out. Start with $out/shutdown/report.html."
+echo "To partition a cluster by hand, run: $build/bin/sever wrap examples/split-brain/shutdown.yaml"
 exit $problems

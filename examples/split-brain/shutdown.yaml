@@ -1,16 +1,17 @@
 # The minority shuts itself down.
 #
-# Five servers run with --on-minority exit. At 2 s a network partition separates n4 and n5 from the
-# other three. Two of five are not a quorum, so n4 and n5 exit by themselves: Sever sends them no
+# Five servers run with --on-minority exit, so a server exits when it cannot reach a majority.
+# Clients keep adding numbers to a set. At 2 s a network partition separates n4 and n5 from n1, n2
+# and n3. At 5 s the partition heals, and n4 and n5 are restarted.
+#
+# The lesson: two of five are not a quorum, so n4 and n5 exit by themselves. Sever sends them no
 # signal. A server that has exited cannot return a stale value or accept a conflicting write. This
-# is known as self-fencing. The other three are a quorum and keep serving.
+# is known as self-fencing. The other three are a quorum and keep serving. The price is that
+# somebody, an operator or systemd, must restart the two. They then catch up from the leader's log.
+# The final read is sent to n5, and it must return every acknowledged number.
 #
-# At 5 s the partition heals and the two servers are restarted, as an operator or systemd would do.
-# They catch up from the leader's log. Clients add numbers to a set all the time. The final read goes
-# to n5, which was down for most of the partition, and must return every acknowledged number.
-#
-# To see the expectation fail, let the minority keep running:
-#     sever sim examples/split-brain/shutdown.yaml -- --on-minority refuse
+# To see the first expectation fail, let the minority keep running:
+#     sever sim shutdown.yaml -- --on-minority refuse
 name: minority shutdown
 seed: 1
 duration: 8s
@@ -25,7 +26,7 @@ workload:
   kind: set
   clients: 10               # two for each server
   rate: 200
-  final: n5
+  final: n5                 # the server that reads the whole set at the end
 timeline:
   - {at: 2s, split: "n1,n2,n3 / n4,n5", name: rooms}
   - {at: 5s, heal: rooms}

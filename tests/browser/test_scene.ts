@@ -205,6 +205,20 @@ test('each lesson ends as its reason says, and another run gives another answer'
   await sees(page, '.result', 'did not put that to the test');
 });
 
+test('the minority is seen to exit and to come back', async () => {
+  const page = await openScene('lesson=shutdown&at=2100');
+  await sees(page, '#verdicts', 'Promise not tested yet: “the minority shuts itself down');
+  await goTo(page, 4);
+  for (const name of ['n4', 'n5']) await sees(page, card(name), /exited.*shut itself down/);
+  await sees(page, '#story', 'n4 has no majority and shuts itself down');
+  await sees(page, '#verdicts', 'Promise kept so far');
+  await goTo(page, 8);
+  for (const name of ['n4', 'n5']) await sees(page, card(name), 'Follows');
+  await sees(page, '.pill.pass', 'Every promise was kept');
+  await follow(page, 'lesson=shutdown&steps=2100:kill:n4&at=4000');
+  await sees(page, card('n4'), 'Only its disk is left');
+});
+
 test('each example that can be simulated is a lesson, and plays as in a terminal', async () => {
   const page = await openScene('');
   const examples = JSON.parse(await page.textContent('#sim-examples') ?? '') as object;

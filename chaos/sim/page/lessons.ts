@@ -1,6 +1,6 @@
 // The lessons: each is an experiment of examples/ with a question, and the reason for its answer.
 import type {Experiment} from '../wasm/types';
-import {firstPromise, type Outcome, whichSide, whichStore} from './outcomes';
+import {firstPromise, type Outcome, whichSide, whichSideExits, whichStore} from './outcomes';
 
 export interface Lesson {
   name: string;
@@ -66,6 +66,17 @@ export const LESSONS: Lesson[] = [FREE_PLAY, {
   question: 'Which side answers its clients during the cut?',
   reasons: {1: `A majority is counted over all five servers, not over those in reach. Two look like
     a working cluster, but it takes three. Having had the leader does not help.`},
+}, {
+  name: 'shutdown', title: 'The minority shuts down', examples: ['split-brain/shutdown'],
+  seconds: 8,
+  story: `These five servers exit when they can’t reach a majority. At 2 s a network partition
+    separates n4 and n5 from the others. At 5 s it heals, and n4 and n5 are restarted.`,
+  question: 'Which side shuts itself down?',
+  choices: SIDES.choices, outcome: whichSideExits,
+  reasons: {2: `Two of five are not a majority (a quorum), so n4 and n5 exit. This is called
+    self-fencing: a server that has exited can’t give an outdated answer. The other three keep
+    serving. After the restart, the two copy what they missed from the leader, so no acknowledged
+    write is lost.`},
 }, {
   name: 'half', title: 'Half is not a majority', examples: ['split-brain/three'], ...ONE_STORY,
   bugs: ['half-quorum'],

@@ -2,6 +2,7 @@
 import type {Finding} from '../wasm/types';
 import {fateOf} from './clients';
 import type {Stage} from './stage';
+import {hasExited} from './view';
 
 /** The index of a choice; undefined when the runs can't tell. */
 export type Outcome = (stages: Stage[]) => number | undefined;
@@ -28,16 +29,27 @@ export const firstPromise: Outcome = ([{findings}]) => {
 
 export const whichStore: Outcome = (stages) => which(stages.map(({findings}) => isKept(findings)));
 
-/** Who was answered during the first split: the larger side counts as the first. */
-export const whichSide: Outcome = ([{run, operations, moments}]) => {
-  const split = moments.find(({sides}) => sides.length === 2);
-  if (!split) return undefined;
-  const until = moments.find(({at, sides}) =>
-    at > split.at && sides.join('/') !== split.sides.join('/'))?.at ?? run.summary.duration;
-  const asked =
-    operations.filter(({began, ended}) => began > split.at + SETTLE_MS && ended < until);
-  return which([...split.sides].sort((a, b) => b.length - a.length).map((side) => {
-    const own = asked.filter(({node}) => side.includes(run.summary.nodes[node]));
-    return own.length > 0 ? own.some((operation) => fateOf(operation) === 'ok') : undefined;
-  }));
-};
+type SideTest = (stage: Stage, side: string[], from: number, until: number) => boolean | undefined;
+
+/** Applies a test to both sides of the first partition. The larger side counts as the first. */
+function bySide(test: SideTest): Outcome {
+  return ([stage]) => {
+    const split = stage.moments.find(({sides}) => sides.length === 2);
+    if (!split) return undefined;
+    const until = stage.moments.find(({at, sides}) =>
+      at > split.at && sides.join('/') !== split.sides.join('/'))?.at ?? stage.run.summary.duration;
+    return which([...split.sides].sort((a, b) => b.length - a.length)
+      .map((side) => test(stage, side, split.at, until)));
+  };
+}
+
+/** Which side answered its clients. */
+export const whichSide = bySide(({run, operations}, side, from, until) => {
+  const own = operations.filter(({began, ended, node}) =>
+    began > from + SETTLE_MS && ended < until && side.includes(run.summary.nodes[node]));
+  return own.length > 0 ? own.some((operation) => fateOf(operation) === 'ok') : undefined;
+});
+
+/** On which side a server had exited by the end of the partition. */
+export const whichSideExits = bySide(({run}, side, _, until) => side.some((name) =>
+  hasExited(run, run.state(until - 1), run.summary.nodes.indexOf(name), until - 1)));

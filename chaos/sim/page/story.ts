@@ -4,7 +4,7 @@ import {list, offset} from 'chaos/page/cluster/units';
 import type {Link} from 'chaos/page/cluster/view';
 import type {Run} from '../wasm/engine';
 import type {NodeState, State} from '../wasm/types';
-import {cutsOf, faultsOf} from './view';
+import {cutsOf, faultsOf, hasExited} from './view';
 
 export interface Moment {
   at: number;
@@ -60,7 +60,9 @@ function differences(run: Run, was: State, is: State, at: number): string[] {
     ...onlyIn(was, is).map((words) => `Over: ${words}`),
     ...onlyIn(is, was).map((words) => `Cable ${words}`),
     ...is.nodes.flatMap((node, i) => {
-      const words = describeNode(was.nodes[i], node, at >= 0);
+      const exits = was.nodes[i].state !== 'down' && hasExited(run, is, i, at);
+      const words = exits ? 'has no majority and shuts itself down'
+        : describeNode(was.nodes[i], node, at >= 0);
       return words ? [`${names[i]} ${words}.`] : [];
     }),
     ...is.nodes.flatMap(({clock}, i) => !isStep || Math.abs(clock - was.nodes[i].clock) < 1 ? []

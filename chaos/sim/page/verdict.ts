@@ -17,6 +17,7 @@ const PLAIN: [RegExp, string][] = [
   [/^availability of (?:writes of )?(\w+) during faults (.*)/, 'the $1 answers $2 during the cut'],
   [/^availability after faults (.*)/, '$1 are answered afterwards'],
   [/^minority stops/, 'the minority stops'],
+  [/^minority shuts down/, 'the minority shuts itself down'],
   [/^recovers/, 'all serve again'],
 ];
 

@@ -21,6 +21,8 @@ export interface NamedFault {
   label: string;
 }
 
+const EXITED = {badge: 'exited', words: 'It lost the majority and shut itself down.'};
+
 export function faultsOf({summary: {nodes}, experiment}: Run, state: State): NamedFault[] {
   return state.faults.map(({name, type, links, step}) => {
     const {delay, loss} = experiment.timeline?.[step] as Record<string, {by: string} | undefined>;
@@ -31,6 +33,14 @@ export function faultsOf({summary: {nodes}, experiment}: Run, state: State): Nam
 
 export function cutsOf(run: Run, state: State): Link[] {
   return faultsOf(run, state).flatMap(({type, links}) => type === 'cut' ? links : []);
+}
+
+/** A server that is down has exited by itself, unless the last step that hit it was a kill. */
+export function hasExited({summary: {nodes, steps}}: Run, state: State, node: number, at: number):
+    boolean {
+  const hits = [`kill ${nodes[node]}`, `restart ${nodes[node]}`];
+  const last = steps.filter((step) => (step.at ?? Infinity) <= at && hits.includes(step.became));
+  return state.nodes[node].state === 'down' && last.at(-1)?.became !== hits[0];
 }
 
 export function logLength({log}: NodeState): number {
@@ -54,6 +64,7 @@ export function viewOf(run: Run, at: number): View<SimulatedServer> {
   return {
     servers: state.nodes.map((node, i) => ({
       name: names[i], ...describeRole({names, nodes: state.nodes, cuts}, i),
+      ...hasExited(run, state, i, at) ? EXITED : {},
       node, longest, told: told[i], crowd: names.length === 1 ? told[i]?.waiting : 0,
       caption: node.state === 'down' ? undefined : holdings(run, node),
     })),
