@@ -85,12 +85,14 @@ static const struct command others[] = {
      "back. It reaches the programs that were started under the node's clock (severctl exec), at "
      "their next clock read.",
      "severctl clock n1 +2ms drift 50ppm", 0, 0, 15, run_clock},
-    {"lab", "[up|add|remove|exec|port|status|connections|down] ...",
+    {"lab", "[up|add|remove|restart|exec|port|status|connections|down]",
      "nodes with a network each: any program, every packet",
      "In a lab each node has a network of its own, and every packet between them crosses severd: a "
      "cut is a cut cable, and faults act on packets. lab up 3 makes n1 to n3, lab up a b --clients "
      "c these. lab exec NODE -- COMMAND runs any program in a node, where the others have their "
-     "names. lab add NODE [--client] and lab remove NODE change it while it runs. lab port NODE "
+     "names. lab add NODE [--client] and lab remove NODE change it while it runs. Under sever "
+     "wrap, lab status shows the nodes whose process has exited, and lab restart NODE starts such "
+     "a process again. lab port NODE "
      "PORT [--listen ADDRESS] leads a port of this host to one of a node, lab port remove ADDRESS "
      "no more. lab port --out PORT [ADDRESS] leads gateway:PORT to a service of this host. With "
      "lab up --host or lab add --host, programs of this host reach the nodes at their own "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ctl/table.h"
+#include "proxy/wire/lab_process.h"
 
 static void add_addresses(struct table *table, json_t *node)
 {
@@ -17,6 +18,44 @@ static void add_addresses(struct table *table, json_t *node)
     text_free(&cell);
 }
 
+/* Returns whether `sever wrap` has reported that the node's process is not running. */
+static bool is_process_down(json_t *node, struct wire_process *process)
+{
+    return format_true(node, "running") &&
+           wire_decode_process(json_object_get(node, "process"), process, NULL) == 0 &&
+           process->state != WIRE_PROCESS_RUNNING;
+}
+
+static void add_state(struct table *table, json_t *node)
+{
+    struct wire_process process;
+    struct text cell = {0};
+    bool down = is_process_down(node, &process), running = format_true(node, "running");
+    if (!down)
+        text_append(&cell, running ? "running" : "ended");
+    else if (process.state == WIRE_PROCESS_RESTARTING)
+        text_append(&cell, "restarting");
+    else
+        wire_describe_exit(&process, &cell);
+    table_add(table, running && !down ? TABLE_GREEN : TABLE_RED, "%s", text_get(&cell));
+    text_free(&cell);
+}
+
+static void append_restart_hint(struct text *text, json_t *lab)
+{
+    json_t *node;
+    size_t index;
+    json_array_foreach(json_object_get(lab, "nodes"), index, node)
+    {
+        struct wire_process process;
+        if (is_process_down(node, &process) && process.state == WIRE_PROCESS_EXITED) {
+            text_append(text, "\nTo start a process again, run: severctl lab restart %s\n",
+                        format_string(node, "name"));
+            return;
+        }
+    }
+}
+
 static void append_nodes(struct text *text, json_t *lab, bool colour)
 {
     json_t *node;
@@ -26,11 +65,10 @@ static void append_nodes(struct text *text, json_t *lab, bool colour)
                 (const char *const[]){"NODE", "KIND", "STATE", "ADDRESSES", ">PID", ">LOST", NULL});
     json_array_foreach(json_object_get(lab, "nodes"), index, node)
     {
-        bool running = format_true(node, "running");
         int64_t lost = format_number(node, "lost");
         table_add(&table, TABLE_PLAIN, "%s", format_string(node, "name"));
         table_add(&table, TABLE_PLAIN, "%s", format_string(node, "kind"));
-        table_add(&table, running ? TABLE_GREEN : TABLE_RED, running ? "running" : "ended");
+        add_state(&table, node);
         add_addresses(&table, node);
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(node, "pid"));
         table_add(&table, lost ? TABLE_RED : TABLE_PLAIN, "%" PRId64, lost);
@@ -97,6 +135,7 @@ void format_lab(struct text *text, json_t *answer, bool colour)
     append_nodes(text, answer, colour);
     append_ports(text, json_object_get(answer, "ports"), colour);
     append_gateway(text, answer);
+    append_restart_hint(text, answer);
 }
 
 void format_lab_connections(struct text *text, json_t *answer, bool colour)

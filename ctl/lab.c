@@ -2,6 +2,7 @@
 #include "ctl/command.h"
 #include "ctl/format.h"
 #include "ctl/lab_exec.h"
+#include "ctl/lab_restart.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -420,6 +421,7 @@ int run_lab(struct session *session, const struct arguments *arguments)
          true},
         {"add", lab_add, OPTION_CLIENT | OPTION_HOST, true},
         {"remove", lab_remove, 0, true},
+        {"restart", run_lab_restart, 0, false},
         {"exec", lab_exec, OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_HOST_PORT, false},
         {"port", lab_port, OPTION_LISTEN | OPTION_OUT, true},
         {"status", lab_status, 0, false},
@@ -441,8 +443,9 @@ int run_lab(struct session *session, const struct arguments *arguments)
             wire_client_set_timeout(session->client, CHANGE_TIMEOUT_NS);
         return verbs[i].run(session, arguments);
     }
-    return session_usage(session,
-                         "'lab %s' is nothing: write lab up, add, remove, exec, port, status, "
-                         "connections or down",
-                         verb);
+    return session_usage(
+        session,
+        "'lab %s' is nothing: write lab up, add, remove, restart, exec, port, status, "
+        "connections or down",
+        verb);
 }

@@ -1,15 +1,14 @@
-/* `sever wrap`: any cluster in a lab, without an experiment.
+/* `sever wrap`: runs any cluster in a lab, without an experiment.
  *
- * Theory of operation. It is the beginning of a run and then nothing: severd, the lab, the nodes'
- * commands; and it stays, because everything hangs on this process (chaos/process). What is
- * done to the cluster comes from severctl, to severd's socket in the folder. A first signal asks
- * the nodes to end, a second one doesn't ask. */
+ * Theory of operation. It starts what a run starts: severd, the lab and the nodes' commands. Then
+ * it stays in the foreground and supervises them (wrap_watch.h), because they all end with this
+ * process (chaos/process). The user injects faults with severctl, through severd's socket in the
+ * output directory. The first signal asks the nodes to exit, and a second one kills them. */
 #include <errno.h>
-#include <poll.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "chaos/lab/lab.h"
@@ -19,18 +18,14 @@
 #include "chaos/run/options.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/wrap_options.h"
+#include "chaos/run/wrap_watch.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab.h"
-
-#define END_PATIENCE_NS (10 * NS_PER_S)
-#define PROGRESS_NS (2 * NS_PER_S)
-#define SEVERD_END_NS (20 * NS_PER_S) /* on a busy machine */
-enum { WATCH_PAUSE_MS = 100, END_PAUSE_MS = 20 };
 
 struct wrap {
     struct wrap_options options;
     struct experiment experiment;
-    char *directory; /* as told to people */
+    char *directory; /* as it is printed */
     int folder;      /* the same, open */
     bool kept;       /* it was there before */
     char *absolute;
@@ -50,34 +45,59 @@ static void print_usage(FILE *out)
         "                  [--page PORT] [--out DIR] -- COMMAND...\n"
         "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
         "                  [-- ARGUMENT...]\n\n"
-        "Starts COMMAND once in each node of a lab: a network of its own for each, every packet\n"
-        "through severd. Then severctl cuts, heals, delays; Ctrl-C ends all of it.\n\n"
-        "  --nodes    how many (n1, n2, ...), or names: a,b,c (default: 3)\n"
-        "  --port     one that each node listens on: {port.NAME}, and published on this host;\n"
-        "             may be given several times\n"
-        "  --peers    one entry of {peers}, such as '{name}=http://{address}:2380'\n"
-        "  --file     a configuration file with variables: each node finds its own in {dir}\n"
-        "  --user     whose processes the commands are, when you are root\n"
-        "  --private  a folder that each node has for itself, such as /run; several times\n"
-        "  --privileged  commands keep capabilities that reach beyond their node: mounts, ...\n"
-        "  --one-by-one  each node's ports are open before the next is started\n"
-        "  --once     what the shell runs on the first node when all are started, until it\n"
-        "             succeeds: what makes a cluster of them\n"
-        "  --clients  nodes without a command, for severctl lab exec (default: 1)\n"
-        "  --subnet   of the lab, 10.77.0.0/24,fd77::/64; with none behind the comma: IPv4 only\n"
-        "  --page     a port of 127.0.0.1 for a page on which the mouse cuts the cables\n"
-        "  --out DIR  where logs and data go; a new or empty folder\n"
-        "             (default: a fresh folder ./sever-results/wrap-COMMAND)\n"
-        "  FILE       an experiment; only its cluster is looked at, and ARGUMENTs are appended\n"
-        "             to its command\n\n"
-        "In COMMAND {name} is the node's name, {id} its number, {address} its address,\n"
-        "{address.n1} that of n1, {dir} a folder of its own, {peers} the list of all nodes.\n"
-        "exit: 0 ended by a signal, or every command with 0; 1 they ended otherwise; 2 cannot\n");
+        "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
+        "and all traffic between nodes passes through severd. From another terminal, use\n"
+        "severctl to inject partitions, latency and packet loss. Ctrl-C stops everything.\n"
+        "\n"
+        "Example:\n"
+        "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n"
+        "\n"
+        "Options:\n"
+        "  --nodes N|NAMES     The number of nodes (n1, n2, ...), or names such as a,b,c.\n"
+        "                      The default is 3.\n"
+        "  --port [NAME=]PORT  A port that every node listens on. It is published on this\n"
+        "                      host and is available as {port.NAME}. Can be repeated.\n"
+        "  --peers ENTRY       The format of each entry in {peers}, for example\n"
+        "                      '{name}=http://{address}:2380'.\n"
+        "  --file TEMPLATE     A configuration file with variables. Each node gets its own\n"
+        "                      expanded copy in {dir}. Can be repeated.\n"
+        "  --user NAME         Run the commands as this user. Requires root.\n"
+        "  --private PATH      Give each node its own empty copy of a directory, such as\n"
+        "                      /run. Can be repeated.\n"
+        "  --privileged        Let the commands keep capabilities that reach beyond their\n"
+        "                      node, such as mounting file systems.\n"
+        "  --one-by-one        Wait until a node's ports are open before starting the next.\n"
+        "  --once COMMAND      After all nodes have started, run this shell command on the\n"
+        "                      first node until it succeeds. Use it to form the cluster.\n"
+        "  --clients K         The number of extra nodes without a command, for use with\n"
+        "                      severctl lab exec. The default is 1.\n"
+        "  --subnet NETWORK    The lab's subnets. The default is 10.77.0.0/24,fd77::/64.\n"
+        "                      Write 10.77.0.0/24,none for IPv4 only.\n"
+        "  --page PORT         Serve a web UI for injecting faults on 127.0.0.1:PORT.\n"
+        "  --out DIR           A new or empty directory for logs and data. The default is\n"
+        "                      a new directory, ./sever-results/wrap-COMMAND.\n"
+        "  FILE                An experiment file. Only its cluster section is used. The\n"
+        "                      ARGUMENTs are appended to the cluster's command.\n"
+        "\n"
+        "Variables in COMMAND:\n"
+        "  {name}, {id}        The node's name and number.\n"
+        "  {address}           The node's address. {address.n1} is the address of n1.\n"
+        "  {dir}               The node's own data directory.\n"
+        "  {peers}             The list of all nodes.\n"
+        "\n"
+        "If a node exits, the others keep running. severctl lab status shows its exit\n"
+        "status, and severctl lab restart NODE starts it again. sever wrap ends when the\n"
+        "last node exits, unless a partition is active at that time.\n"
+        "\n"
+        "Exit status:\n"
+        "  0  It was stopped by a signal, or every command exited with status 0.\n"
+        "  1  All commands have ended, and at least one of them failed.\n"
+        "  2  The cluster could not be run.\n");
 }
 
-/* ---- telling --------------------------------------------------------------------------------- */
+/* ---- output ---------------------------------------------------------------------------------- */
 
-/* The number of the node's port only where it is another one. */
+/* Prints the node's own port number only if it differs from the published one. */
 static void print_ports(const struct wire_lab *made, const char *node)
 {
     for (size_t i = 0; i < made->port_count; i++) {
@@ -104,41 +124,59 @@ static void print_nodes(const struct wrap *wrap, const struct wire_lab *made)
         print_ports(made, node->name);
         printf("\n");
     }
-    printf("\nlogs: %s/NODE/log\n", wrap->directory);
+    printf("\nLogs are in %s/NODE/log.\n", wrap->directory);
     const struct wire_lab_node *gateway = wire_lab_find_node(made, WIRE_LAB_GATEWAY);
     if (made->port_count && gateway)
-        printf("on the right, where this host publishes ports (as from gateway); the addresses on\n"
-               "the left %s\n",
-               gateway->host ? "can be reached from here too, for this host is gateway"
-                             : "are for the nodes: from here they may lead to another lab, or "
-                               "anywhere");
+        printf(
+            "The addresses on the right are published on this host. Nodes see those connections\n"
+            "coming from the node 'gateway'. The addresses on the left %s\n",
+            gateway->host ? "also work from this host."
+                          : "work only inside the lab.\n"
+                            "From this host they may lead to another lab or another machine.");
+}
+
+static void print_hint(const char *comment, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+static void print_hint(const char *comment, const char *format, ...)
+{
+    char words[3 * RULESET_NAME_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(words, sizeof(words), format, arguments);
+    va_end(arguments);
+    int width = 29 + (strstr(words, "±") != NULL); /* that sign takes two bytes */
+    printf("  severctl %-*s  # %s\n", width, words, comment);
 }
 
 static void print_hints(const struct wrap *wrap)
 {
-    size_t count = lab_node_count(wrap->lab);
     const char *first = lab_node_name(wrap->lab, 0);
     if (wrap->options.page_port)
-        printf("in a browser:\n  http://127.0.0.1:%u/#token=%s\n", wrap->options.page_port,
-               lab_token(wrap->lab));
-    printf("from another terminal:\n  export SEVER_URL=unix:%s/severd.sock\n", wrap->absolute);
-    if (count > 1) {
+        printf("\nOpen the web UI in a browser:\n  http://127.0.0.1:%u/#token=%s\n",
+               wrap->options.page_port, lab_token(wrap->lab));
+    printf("\nTo inject faults, run these commands in another terminal:\n"
+           "  export SEVER_URL=unix:%s/severd.sock\n",
+           wrap->absolute);
+    if (lab_node_count(wrap->lab) > 1) {
         const char *second = lab_node_name(wrap->lab, 1);
-        printf("  severctl isolate %s    # cut it from the other members\n"
-               "  severctl cut %s %s     # both ways; one: '%s->%s'\n"
-               "  severctl delay %s %s 80ms±20ms\n"
-               "  severctl loss %s %s 5%%\n",
-               first, first, second, first, second, first, second, first, second);
+        print_hint("partition one node from the others", "isolate %s", first);
+        print_hint("cut one link in both directions", "cut %s %s", first, second);
+        print_hint("cut it in one direction", "cut '%s->%s'", first, second);
+        print_hint("add latency and jitter", "delay %s %s 80ms±20ms", first, second);
+        print_hint("add packet loss", "loss %s %s 5%%", first, second);
     }
-    printf("  severctl heal          # every cut; severctl faults clear: every fault\n"
-           "  severctl status\n"
-           "  severctl lab connections   # and which of them a cut holds\n"
-           "  severctl lab exec %s -- COMMAND   # in its network; the others have their names\n\n"
-           "Ctrl-C ends everything.\n",
-           wrap->options.clients ? "client-1" : first);
+    print_hint("remove all partitions", "heal");
+    print_hint("remove all other faults", "faults clear");
+    print_hint("show the active faults", "status");
+    print_hint("show which nodes are running", "lab status");
+    print_hint("start a node that has exited", "lab restart %s", first);
+    print_hint("list TCP connections", "lab connections");
+    print_hint("run a command inside the lab", "lab exec %s -- COMMAND",
+               wrap->options.clients ? "client-1" : first);
+    printf("\nCtrl-C ends everything.\n");
 }
 
-static int tell(struct wrap *wrap, struct error *error)
+static int print_lab(struct wrap *wrap, struct error *error)
 {
     json_t *answer = NULL;
     struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
@@ -157,6 +195,17 @@ static int tell(struct wrap *wrap, struct error *error)
 
 /* ---- starting -------------------------------------------------------------------------------- */
 
+/* A readable file that is not executable is an experiment, whatever its name. */
+static bool is_program(const char *name)
+{
+    if (access(name, R_OK) == 0 && access(name, X_OK) != 0)
+        return false;
+    char *program = process_find_program(name, NULL);
+    bool found = program != NULL;
+    free(program);
+    return found;
+}
+
 static int read_cluster(struct wrap *wrap, struct error *error)
 {
     const struct wrap_options *options = &wrap->options;
@@ -164,22 +213,24 @@ static int read_cluster(struct wrap *wrap, struct error *error)
     size_t length;
     if (!options->file)
         return wrap_make_cluster(options, &wrap->experiment, error);
+    if (!wrap_names_experiment(options->file) && is_program(options->file))
+        return wrap_refuse_missing_dashes(options->file, error);
     int code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &content, &length, error);
     if (code == 0)
         code = experiment_parse_cluster(content, length, options->file, &wrap->experiment, error);
     free(content);
     if (code == 0 && wrap->experiment.cluster.network == EXPERIMENT_ADOPT)
-        return error_set_at(
-            error, -EINVAL, options->file,
-            "its cluster runs already, and there is nothing to start: to cut it by hand, start "
-            "severd and say 'severctl adopt' with what the file adopts");
+        return error_set_at(error, -EINVAL, options->file,
+                            "this experiment adopts a cluster that is already running, so there is "
+                            "nothing to start. To inject faults by hand, start severd and run "
+                            "'severctl adopt' with the same containers");
     if (code == 0)
         code = folder_of_file(options->file, &wrap->file_folder, error);
     wrap->experiment.cluster.network = EXPERIMENT_LAB;
     return code;
 }
 
-/* Before anything is made: most mistakes are in the command. Its name may be a template. */
+/* Most mistakes are in the command, so it is checked first. Its name may be a template. */
 static int check_program(const struct wrap *wrap, struct error *error)
 {
     const char *name = wrap->experiment.cluster.launches[0].command.items[0];
@@ -217,7 +268,7 @@ static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const cha
     return code;
 }
 
-/* Where somebody listens already, another address will do: it is told. */
+/* If the preferred address is in use, any free port will do, because it is printed. */
 static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *error)
 {
     char listen[WIRE_LAB_LISTEN_MAX];
@@ -238,7 +289,7 @@ static int publish_all(struct wrap *wrap, struct error *error)
     return code;
 }
 
-static void tell_making(void *context, const char *what, double seconds)
+static void print_progress(void *context, const char *what, double seconds)
 {
     (void)context;
     printf("%s for %.0f s\n", what, seconds);
@@ -258,12 +309,12 @@ static int bring_up(struct wrap *wrap, struct error *error)
         .file_folder = wrap->file_folder,
         .subnet = wrap->options.subnet,
         .control_port = wrap->options.page_port,
-        .progress = tell_making,
+        .progress = print_progress,
     };
     wrap->experiment.workload.clients = wrap->options.clients;
-    printf("making a lab: %zu node%s, clients: %u, files in %s\n",
+    printf("Starting a lab with %zu node%s and %u client%s. Its files are in %s.\n",
            wrap->experiment.cluster.node_count, wrap->experiment.cluster.node_count == 1 ? "" : "s",
-           wrap->options.clients, wrap->directory);
+           wrap->options.clients, wrap->options.clients == 1 ? "" : "s", wrap->directory);
     fflush(stdout);
     int code = lab_create(&setup, &wrap->lab, error);
     wrap->begun = code == -ECHILD;
@@ -273,103 +324,9 @@ static int bring_up(struct wrap *wrap, struct error *error)
     if (code == 0)
         code = lab_start_nodes(
             wrap->lab, monotonic_now_ns() + wrap->experiment.cluster.ready_within_ns, error);
-    return code == 0 ? tell(wrap, error) : code;
-}
-
-/* ---- staying, and ending --------------------------------------------------------------------- */
-
-static size_t count_running(const struct wrap *wrap)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < lab_node_count(wrap->lab); i++)
-        count += lab_node_state(wrap->lab, i) != LAB_DOWN;
-    return count;
-}
-
-/* Returns how many have ended. */
-static size_t tell_ends(struct wrap *wrap)
-{
-    char what[LAB_EXIT_TEXT_MAX];
-    size_t count = 0;
-    for (int node; (node = lab_poll_exit(wrap->lab, what, sizeof(what))) >= 0; count++)
-        printf("%s %s\n", lab_node_name(wrap->lab, (size_t)node), what);
-    fflush(stdout);
-    return count;
-}
-
-static enum report_outcome judge_ends(const struct wrap *wrap)
-{
-    for (size_t i = 0; i < lab_node_count(wrap->lab); i++) {
-        if (lab_node_status(wrap->lab, i) != 0)
-            return REPORT_FAIL;
-    }
-    return REPORT_PASS;
-}
-
-/* A severd that is killed takes the nodes along well before it has ended itself (its rings are slow
- * to go), so after the end of a node it has to answer. */
-static int ask_severd(struct wrap *wrap, struct error *error)
-{
-    const uint64_t deadline_ns = monotonic_now_ns() + SEVERD_END_NS;
-    struct error silent = {0};
-    int code = wire_client_request(lab_client(wrap->lab), "GET", "/v1/status", NULL, NULL, &silent);
-    while (code < 0 && monotonic_now_ns() < deadline_ns) {
-        if (lab_check_severd(wrap->lab, error) < 0)
-            return code;
-        poll(NULL, 0, END_PAUSE_MS);
-    }
-    if (code < 0)
-        *error = silent;
-    return code;
-}
-
-static enum report_outcome stay(struct wrap *wrap)
-{
-    struct error error = {0};
-    for (;;) {
-        struct pollfd wait = {.fd = wrap->abort_fd, .events = POLLIN};
-        size_t ended = tell_ends(wrap);
-        if ((ended ? ask_severd(wrap, &error) : lab_check_severd(wrap->lab, &error)) < 0) {
-            command_print_error(&error);
-            return REPORT_CANNOT_RUN;
-        }
-        if (count_running(wrap) == 0) {
-            printf("every command has ended\n");
-            return judge_ends(wrap);
-        }
-        if (poll(&wait, 1, WATCH_PAUSE_MS) == 1)
-            return REPORT_PASS;
-    }
-}
-
-static void tell_waiting(const struct wrap *wrap)
-{
-    printf("waiting for");
-    for (size_t i = 0; i < lab_node_count(wrap->lab); i++) {
-        if (lab_node_state(wrap->lab, i) != LAB_DOWN)
-            printf(" %s", lab_node_name(wrap->lab, i));
-    }
-    printf(" to end (Ctrl-C again kills)\n");
-    fflush(stdout);
-}
-
-/* Until the nodes have ended, patience is over, or another signal comes. */
-static void end_nodes(struct wrap *wrap)
-{
-    char what[LAB_EXIT_TEXT_MAX];
-    uint64_t began_ns = monotonic_now_ns(), told_ns = began_ns;
-    unsigned signals = signals_count();
-    lab_ask_to_end(wrap->lab);
-    while (count_running(wrap) > 0 && signals_count() == signals &&
-           monotonic_now_ns() - began_ns < END_PATIENCE_NS) {
-        while (lab_poll_exit(wrap->lab, what, sizeof(what)) >= 0)
-            ;
-        if (monotonic_now_ns() - told_ns >= PROGRESS_NS) {
-            told_ns = monotonic_now_ns();
-            tell_waiting(wrap);
-        }
-        poll(NULL, 0, END_PAUSE_MS);
-    }
+    if (code == 0)
+        code = wrap_report_processes(wrap->lab, error);
+    return code == 0 ? print_lab(wrap, error) : code;
 }
 
 static enum report_outcome perform(struct wrap *wrap)
@@ -379,11 +336,11 @@ static enum report_outcome perform(struct wrap *wrap)
     if (bring_up(wrap, &error) < 0)
         command_print_error(&error);
     else
-        outcome = stay(wrap);
+        outcome = wrap_watch(wrap->lab, wrap->abort_fd);
     if (outcome != REPORT_PASS && wrap->begun)
         folder_tell_if_closed(wrap->absolute, wrap->experiment.cluster.user);
     if (wrap->lab) {
-        end_nodes(wrap);
+        wrap_stop_nodes(wrap->lab);
         lab_destroy(wrap->lab);
     }
     if (!wrap->begun)

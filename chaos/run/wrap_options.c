@@ -29,9 +29,9 @@ static int take_repeated(int argc, char **argv, int *at, struct wrap_options *op
         const char **values;
         size_t *count, most;
     } lists[] = {
-        {"--port", "ports a node", options->ports, &options->port_count, EXPERIMENT_PORTS_MAX},
-        {"--file", "files a node", options->files, &options->file_count, EXPERIMENT_FILES_MAX},
-        {"--private", "private folders", options->private_folders, &options->private_count,
+        {"--port", "ports per node", options->ports, &options->port_count, EXPERIMENT_PORTS_MAX},
+        {"--file", "files per node", options->files, &options->file_count, EXPERIMENT_FILES_MAX},
+        {"--private", "private directories", options->private_folders, &options->private_count,
          WRAP_PRIVATE_MAX}};
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         const char *value = option_value(argc, argv, at, lists[i].name, missing);
@@ -42,7 +42,8 @@ static int take_repeated(int argc, char **argv, int *at, struct wrap_options *op
         if (!*value)
             return error_set(error, -EINVAL, "%s is empty", lists[i].name);
         if (*lists[i].count == lists[i].most)
-            return error_set(error, -EINVAL, "more than %zu %s", lists[i].most, lists[i].what);
+            return error_set(error, -EINVAL, "at most %zu %s are allowed", lists[i].most,
+                             lists[i].what);
         lists[i].values[(*lists[i].count)++] = value;
         return 0;
     }
@@ -95,21 +96,53 @@ static int take_option(int argc, char **argv, int *at, struct wrap_options *opti
     return code;
 }
 
+bool wrap_names_experiment(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot && (!strcmp(dot, ".yaml") || !strcmp(dot, ".yml") || !strcmp(dot, ".json"));
+}
+
+int wrap_refuse_missing_dashes(const char *command, struct error *error)
+{
+    return error_set(error, -EINVAL,
+                     "-- goes before the command: write sever wrap [OPTIONS] -- %.200s ...",
+                     command);
+}
+
 static int check(const struct wrap_options *options, struct error *error)
 {
     if (options->help)
         return 0;
     if (!options->file && options->command_count == 0)
-        return error_set(
-            error, -EINVAL,
-            "which command? write: sever wrap --nodes 3 -- COMMAND, or sever wrap FILE");
-    if (options->file && (options->nodes || options->port_count || options->peers ||
-                          options->file_count || options->private_count || options->user ||
-                          options->privileged || options->once || options->one_by_one))
         return error_set(error, -EINVAL,
-                         "--nodes, --port, --peers, --file, --user, --private, --privileged, "
-                         "--one-by-one and --once are in the file: leave them out");
-    return 0;
+                         "the command is missing: write sever wrap --nodes 3 -- COMMAND, or sever "
+                         "wrap FILE");
+    bool describes_cluster = options->nodes || options->port_count || options->peers ||
+                             options->file_count || options->private_count || options->user ||
+                             options->privileged || options->once || options->one_by_one;
+    if (!options->file || !describes_cluster)
+        return 0;
+    if (!wrap_names_experiment(options->file))
+        return wrap_refuse_missing_dashes(options->file, error);
+    return error_set(error, -EINVAL,
+                     "--nodes, --port, --peers, --file, --user, --private, --privileged, "
+                     "--one-by-one and --once can't be combined with an experiment file: set them "
+                     "in its cluster section");
+}
+
+/* Refuses a word that is neither a known option nor the experiment file. */
+static int refuse_word(const struct wrap_options *options, const char *word, struct error *error)
+{
+    if (options->file && !wrap_names_experiment(options->file))
+        return wrap_refuse_missing_dashes(options->file, error);
+    if (word[0] == '-' && word[1])
+        return error_set(error, -EINVAL,
+                         "unknown option %s: see sever wrap --help, and put the command and its "
+                         "options after --",
+                         word);
+    return error_set(
+        error, -EINVAL,
+        "unexpected '%s' after the experiment file: arguments for the nodes go after --", word);
 }
 
 int wrap_parse_options(int argc, char **argv, struct wrap_options *options, struct error *error)
@@ -138,16 +171,8 @@ int wrap_parse_options(int argc, char **argv, struct wrap_options *options, stru
             return code;
         if (code == 0)
             continue;
-        if (argv[i][0] == '-' && argv[i][1])
-            return error_set(
-                error, -EINVAL,
-                "unknown option %s: --nodes, --clients, --port, --peers, --file, "
-                "--user, --private, --privileged, --one-by-one, --once, --subnet, --out, "
-                "--page, or -- before the command",
-                argv[i]);
-        if (options->file)
-            return error_set(error, -EINVAL, "%s and %s: a command stands behind --", options->file,
-                             argv[i]);
+        if (options->file || (argv[i][0] == '-' && argv[i][1]))
+            return refuse_word(options, argv[i], error);
         options->file = argv[i];
     }
     return check(options, error);
@@ -247,9 +272,8 @@ int wrap_make_cluster(const struct wrap_options *options, struct experiment *exp
         !are_texts(options->private_folders, options->private_count) ||
         (options->user && !are_texts(&options->user, 1)) ||
         (options->once && !are_texts(&options->once, 1)))
-        return error_set(
-            error, -EINVAL,
-            "a name of a file, a folder or the user, or what is run once, is not UTF-8");
+        return error_set(error, -EINVAL,
+                         "the value of --file, --private, --user or --once is not UTF-8");
     json_t *file = json_pack("{s:o}", "cluster", wrap_encode_cluster(options));
     char *text = memory_must(json_dumps(file, 0));
     struct error cause = {0};

@@ -34,6 +34,11 @@ struct wrap_options {                        /* points into argv */
 /* argv[0] is the subcommand. -EINVAL with what to write instead. */
 int wrap_parse_options(int argc, char **argv, struct wrap_options *options, struct error *error);
 
+/* Returns whether the name ends in .yaml, .yml or .json. */
+bool wrap_names_experiment(const char *name);
+/* Returns -EINVAL, with the advice to write -- before `command`. */
+int wrap_refuse_missing_dashes(const char *command, struct error *error);
+
 /* The same as an experiment has it under `cluster`; a new reference. */
 json_t *wrap_encode_cluster(const struct wrap_options *options);
 /* The cluster of a command line without a file; experiment_free. A port without a name has its

@@ -14,6 +14,7 @@
 #include "proxy/api/doctor.h"
 #include "proxy/api/ends.h"
 #include "proxy/api/lab_changes.h"
+#include "proxy/api/lab_processes.h"
 #include "proxy/api/listeners.h"
 #include "proxy/api/rights.h"
 #include "proxy/api/wait.h"
@@ -25,6 +26,7 @@ enum {
     API_TOKEN_MAX = 256,   /* with the NUL */
     API_OK = 200,
     API_CREATED = 201,
+    API_ACCEPTED = 202,
     API_NO_CONTENT = 204,
     API_LATER = 102, /* the handler is called again when the request is resumed */
 };
@@ -61,6 +63,7 @@ struct api {
     struct api_ends ends;
     struct api_listeners listeners;
     struct api_lab_changes lab_changes;
+    struct api_lab_process lab_processes[WIRE_LAB_NODES_MAX];
     struct api_wait *adopting; /* changes of what is adopted; the first is under way */
     struct api_capture_streams captures;
     struct api_doctor doctor;
@@ -208,6 +211,8 @@ int api_put_lab(struct api_call *call, struct error *error);
 int api_remove_lab(struct api_call *call, struct error *error);
 int api_add_lab_node(struct api_call *call, struct error *error);
 int api_remove_lab_node(struct api_call *call, struct error *error);
+int api_put_lab_process(struct api_call *call, struct error *error);
+int api_restart_lab_process(struct api_call *call, struct error *error);
 int api_add_lab_port(struct api_call *call, struct error *error);
 int api_remove_lab_port(struct api_call *call, struct error *error);
 int api_list_lab_connections(struct api_call *call, struct error *error);

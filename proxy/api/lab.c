@@ -87,6 +87,7 @@ static json_t *encode_lab(const struct api_call *call)
     struct wire_lab *lab = memory_allocate_zeroed(1, sizeof(*lab));
     lab_of(call)->get(context_of(call), lab);
     json_t *json = wire_encode_lab(lab);
+    api_lab_processes_add(call->api, lab, json);
     free(lab);
     return json;
 }

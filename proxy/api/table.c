@@ -6,7 +6,7 @@
 #include "proxy/api/internal.h"
 #include "proxy/api/url.h"
 
-enum { SEGMENTS_MAX = 5, COST_MISSING = 2, COST_CLOSE = 4 };
+enum { SEGMENTS_MAX = 6, COST_MISSING = 2, COST_CLOSE = 4 };
 
 static const struct api_query query_link[] = {{"link", "n1->n2"}, {NULL, NULL}},
                               query_node[] = {{"node", "n1"}, {NULL, NULL}},
@@ -59,6 +59,8 @@ const struct api_path api_paths[] = {
     {"DELETE", "/v1/lab", api_remove_lab, NULL, &changing},
     {"POST", "/v1/lab/nodes", api_add_lab_node, NULL, &changing},
     {"DELETE", "/v1/lab/nodes/{name}", api_remove_lab_node, NULL, &changing},
+    {"PUT", "/v1/lab/nodes/{name}/process", api_put_lab_process, NULL, &changing},
+    {"POST", "/v1/lab/nodes/{name}/restart", api_restart_lab_process, NULL, &changing},
     {"POST", "/v1/lab/ports", api_add_lab_port, NULL, &changing},
     {"DELETE", "/v1/lab/ports/{name}", api_remove_lab_port, NULL, &changing},
     {"GET", "/v1/lab/connections", api_list_lab_connections, NULL, &watching},
@@ -158,6 +160,8 @@ static const char *closest_to(const char *path)
         path = with_version;
     }
     struct segments segments = split(path);
+    if (segments.count == SEGMENTS_MAX) /* ignore what is beyond the longest pattern */
+        segments.count--;
     for (size_t i = 0; i < api_path_count; i++) {
         struct segments pattern = split(api_paths[i].pattern);
         unsigned cost = cost_of(&segments, &pattern);

@@ -299,6 +299,56 @@ static void commands_that_end_are_told(void **state)
     text_free(&output);
 }
 
+static void expect_refusal(const struct wrapped *wrapped, const char *words, const char *expected)
+{
+    struct text output = {0};
+    expect_code(severctl(wrapped, words, &output), 1, &output);
+    if (!strstr(text_get(&output), expected))
+        fail_msg("severctl %s said: %s", words, text_get(&output));
+    text_free(&output);
+}
+
+/* Each node waits for a file "stop" in its directory, and runs it. */
+static void stop_node(const char *name, const char *node, const char *script)
+{
+    char file[64], from[256], to[256];
+    snprintf(file, sizeof(file), "%s/%s/data/stop", name, node);
+    write_experiment("stop", script, "\n");
+    assert_int_equal(
+        rename(path_of(from, sizeof(from), "stop", ""), path_of(to, sizeof(to), file, "")), 0);
+}
+
+static void a_node_that_exits_is_shown_and_restarted(void **state)
+{
+    become_as_asked(state);
+    const char *name = as_nobody ? "restart-nobody" : "restart";
+    static const char script[] = "until test -e stop; do sleep 0.05; done; mv stop ran; . ./ran";
+    char out[256];
+    struct wrapped wrapped;
+    wrap(&wrapped,
+         (const char *[]){sever, "wrap", "--nodes", "2", "--out",
+                          path_of(out, sizeof(out), name, ""), "--", "sh", "-c", script, NULL});
+    expect_refusal(&wrapped, "lab restart n1", "n1 is still running (pid ");
+    expect_refusal(&wrapped, "lab restart client-1", "client-1 has no process to restart");
+    expect_refusal(&wrapped, "lab restart n9", "there is no node 'n9' in the lab");
+    stop_node(name, "n1", "exit 3");
+    await_line(&wrapped.child, "severctl lab restart n1");
+    expect_severctl(&wrapped, "lab status | grep ^n1", "exited with status 3");
+    expect_severctl(&wrapped, "lab status --json", "\"exit_status\": 3");
+    /* The last node exits during a partition, and the lab stays up. */
+    expect_severctl(&wrapped, "isolate n1", "isolated n1");
+    stop_node(name, "n2", "kill -9 $$");
+    await_line(&wrapped.child, "The lab stays up");
+    expect_severctl(&wrapped, "lab status | grep ^n2", "killed by signal 9");
+    expect_severctl(&wrapped, "heal", "healed");
+    expect_severctl(&wrapped, "lab restart n1", "restarted n1 (pid ");
+    expect_severctl(&wrapped, "lab restart n2 --json", "\"state\": \"running\"");
+    expect_severctl(&wrapped, "lab status | grep -c running", "3");
+    stop_node(name, "n1", "exit 4"); /* only a new process can do that */
+    await_severctl(&wrapped, "lab status", "exited with status 4");
+    expect_end(&wrapped, SIGINT, 0, name);
+}
+
 /* A configuration file, /dev/shm and /tmp of its own; {dir} is below /tmp, and stays. */
 static void a_node_has_what_it_is_given(void **state)
 {
@@ -359,7 +409,7 @@ static void mistakes_are_refused(void **state)
     static const struct {
         const char *words[8], *told;
     } cases[] = {
-        {{"--nodes", "3"}, "which command?"},
+        {{"--nodes", "3"}, "the command is missing"},
         {{"--nodes", "--", "true"}, "--nodes needs a value"},
         {{"--nodes", "0", "--", "true"}, "number of nodes"},
         {{"--nodes", "a,,b", "--", "true"}, "the node's name is empty"},
@@ -369,7 +419,10 @@ static void mistakes_are_refused(void **state)
         {{"--", "no-such-program"}, "no program no-such-program"},
         {{"--page", "0", "--", "true"}, "write a port"},
         {{"--subnet", "10.0.0.0/33", "--", "true"}, "subnet"},
-        {{"a.yaml", "--nodes", "3"}, "are in the file"},
+        {{"a.yaml", "--nodes", "3"}, "can't be combined with an experiment file"},
+        {{"--nodes", "3", "redis-server"}, "-- goes before the command"},
+        {{"redis-server", "--dir", "x"}, "[OPTIONS] -- redis-server"},
+        {{"sleep"}, "-- goes before the command"},
         {{"--private", "/nowhere", "--", "true"}, "/nowhere: No such file"},
     };
     as_nobody = false;
@@ -419,6 +472,7 @@ int main(void)
         AS_BOTH(two_labs_are_no_trouble_to_each_other),
         AS_BOTH(the_cluster_of_a_file_is_wrapped),
         AS_BOTH(commands_that_end_are_told),
+        AS_BOTH(a_node_that_exits_is_shown_and_restarted),
         AS_BOTH(a_node_has_what_it_is_given),
         cmocka_unit_test(a_folder_that_is_closed_to_the_user_is_named),
         AS_BOTH(a_killed_severd_is_told),

@@ -94,6 +94,47 @@ static void nodes_come_and_go(void **state)
     expect(-ENOENT, "DELETE", "/v1/lab/nodes/m6", NULL);
 }
 
+static void only_a_process_that_has_exited_is_restarted(void **state)
+{
+    (void)state;
+    const char *process = "/v1/lab/nodes/m1/process", *restart = "/v1/lab/nodes/m1/restart";
+    assert_non_null(strstr(expect(-ENOENT, "POST", restart, "{}"), "there is no lab"));
+    up();
+    assert_non_null(strstr(expect(-EINVAL, "POST", restart, "{}"), "m1 has no process"));
+    expect(0, "PUT", process, "{\"state\":\"running\",\"pid\":7}");
+    assert_non_null(strstr(expect(-EEXIST, "POST", restart, "{}"), "still running (pid 7)"));
+    expect(0, "PUT", process, "{\"state\":\"exited\",\"exit_status\":0,\"error\":\"no disk\"}");
+    assert_non_null(strstr(expect(0, "GET", "/v1/lab", NULL),
+                           "\"process\":{\"state\":\"exited\",\"exit_status\":0,\"error\":"));
+    expect(-EINVAL, "POST", restart, "{\"force\":true}");
+    assert_string_equal(expect(0, "POST", restart, "{}"),
+                        "{\"state\":\"restarting\",\"exit_status\":0}");
+    expect(-ENOENT, "POST", "/v1/lab/nodes/m1/restart/now", "{}");
+    expect(0, "DELETE", "/v1/lab/nodes/m1", NULL);
+    expect(-ENOENT, "POST", restart, "{}");
+    assert_null(strstr(expect(0, "GET", "/v1/lab", NULL), "process"));
+}
+
+static void a_report_of_a_process_is_checked(void **state)
+{
+    (void)state;
+    static const char *const bodies[] = {
+        "{}",
+        "{\"state\":\"asleep\"}",
+        "{\"state\":\"running\"}",
+        "{\"state\":\"running\",\"pid\":7,\"signal\":9}",
+        "{\"state\":\"exited\"}",
+        "{\"state\":\"exited\",\"exit_status\":256}",
+        "{\"state\":\"exited\",\"exit_status\":1,\"signal\":9}",
+        "{\"state\":\"exited\",\"signal\":0}",
+        "{\"state\":\"exited\",\"signal\":9,\"command\":\"sh\"}",
+    };
+    up();
+    for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++)
+        expect(-EINVAL, "PUT", "/v1/lab/nodes/m1/process", bodies[i]);
+    assert_null(strstr(expect(0, "GET", "/v1/lab", NULL), "process"));
+}
+
 static void ports_lead_to_nodes(void **state)
 {
     (void)state;
@@ -237,6 +278,8 @@ int main(void)
         TEST(what_is_asked_for_is_checked),
         TEST(a_machine_without_namespaces_is_no_forbidden_request),
         TEST(nodes_come_and_go),
+        TEST(only_a_process_that_has_exited_is_restarted),
+        TEST(a_report_of_a_process_is_checked),
         TEST(ports_lead_to_nodes),
         TEST(connections_are_told_with_what_was_left_out),
         TEST(a_node_that_ends_is_an_event),

@@ -1,0 +1,11 @@
+/* severctl lab restart NODE: asks `sever wrap`, through severd, to start a node's command again. */
+#ifndef SEVER_CTL_LAB_RESTART_H
+#define SEVER_CTL_LAB_RESTART_H
+
+#include "ctl/arguments.h"
+#include "ctl/session.h"
+
+/* Waits until the process has been started. Returns an exit code. */
+int run_lab_restart(struct session *session, const struct arguments *arguments);
+
+#endif
