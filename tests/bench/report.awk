@@ -1,6 +1,6 @@
 # The tables of `make bench` from lines "SECTION<tab>TARGET<tab>METRIC<tab>VALUE", one a round; with
 # -v json=FILE also everything as JSON there. A value is the median over the rounds.
-BEGIN { FS = "\t"; FLOW_BITS = 512 * 1048576 * 8 } # what severd holds of one direction: FAULT-MODEL, Bounds
+BEGIN { FS = "\t"; FLOW_BITS = 512 * 1048576 * 8 } # what severd holds of one direction: FAULT-MODEL, Limits
 $1 == "asked" { asked[$2] = $4; next }
 $1 ~ /^lab-/ { any_lab = 1 }
 {

@@ -205,8 +205,8 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* How far order deforms a jitter (FAULT-MODEL.md has these numbers): an early large draw holds
- * those behind it. */
+/* How far order deforms a jitter (tests/bench/README.md has these numbers): an early large draw
+ * holds those behind it. */
 static void order_under_load_leans_to_the_larger_draws(void **state)
 {
     (void)state;
