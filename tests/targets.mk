@@ -51,7 +51,7 @@ image: ## container images of severd alone, in place of Toxiproxy's, and of all 
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@.ci/image '$(abspath $(BUILD))'
 
-demo: deps-build ## split brain with three and five servers: from nothing to the verdicts
+demo: deps-build ## partitions real Raft clusters: a minority shuts down, and a split brain is caught
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all
 	@examples/split-brain/demo.sh $(BUILD)
 

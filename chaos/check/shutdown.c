@@ -57,8 +57,8 @@ static void check_stay(const struct judge *judge, size_t node, size_t first, siz
     uint8_t how = next ? next->exit[node] : CHECK_EXIT_NONE;
     if (how == CHECK_EXIT_UNEXPECTED) {
         NOTE_FIRST(findings->failure,
-                   "%s did not shut down cleanly: %.2f s after it lost the majority, it ended by a "
-                   "signal or with a status that minority_exit does not list",
+                   "%s did not shut down cleanly: %.2f s after it lost the majority, it was killed "
+                   "by a signal or exited with a status that cluster.minority_exit does not list",
                    name, took);
     } else if (how == CHECK_EXIT_SHUTDOWN && took_ns > within_ns) {
         NOTE_FIRST(findings->failure,

@@ -25,7 +25,7 @@ cluster:
 workload:
   kind: set
   clients: 10               # two for each server
-  rate: 200
+  rate: 50                  # low enough for a slow disk: every operation is a write
   final: n5                 # the server that reads the whole set at the end
 timeline:
   - {at: 2s, split: "n1,n2,n3 / n4,n5", name: rooms}

@@ -195,9 +195,10 @@ static void a_minority_that_exits_has_stopped(void **state)
     text_free(&output);
 }
 
-/* Without a majority, too: raftkv's leader in a shell that ends otherwise than raftkv does. */
-static void expect_of_leaving(const char *name, const char *end, const char *key, int expected,
-                              const char *told)
+/* Without a majority, too: raftkv's leader in a shell that ends otherwise than raftkv does.
+ * more: further expectations, each after a comma. */
+static void expect_of_leaving(const char *name, const char *end, const char *key, const char *more,
+                              int expected, const char *told)
 {
     char file[64];
     const char *command = strstr(head, "[raftkv");
@@ -209,12 +210,14 @@ static void expect_of_leaving(const char *name, const char *end, const char *key
                       (size_t)(ports - command) - strlen("[raftkv, "));
     text_append(&top, "%s%s", key, ports);
     snprintf(file, sizeof(file), "%s.yaml", name);
-    write_experiment(file, text_get(&top),
-                     "duration: " SPLIT_DURATION "\n"
-                     "timeline:\n"
-                     "  - {at: 500ms, split: 'leader / rest', name: brain}\n"
-                     "  - {at: " SPLIT_HEALED ", heal: all}\n"
-                     "expect: [minority stops within " SPLIT_STOPS "]\n");
+    text_append(&top,
+                "duration: " SPLIT_DURATION "\n"
+                "timeline:\n"
+                "  - {at: 500ms, split: 'leader / rest', name: brain}\n"
+                "  - {at: " SPLIT_HEALED ", heal: all}\n"
+                "expect: [minority stops within " SPLIT_STOPS "%s]\n",
+                more);
+    write_experiment(file, text_get(&top), "");
     expect_code(run(file, name, NULL, &output), expected, &output);
     assert_non_null(strstr(text_get(&output), "PASS     minority stops within"));
     if (!strstr(text_get(&output), told))
@@ -226,11 +229,11 @@ static void expect_of_leaving(const char *name, const char *end, const char *key
 static void a_minority_that_crashes_is_no_pass(void **state)
 {
     (void)state;
-    expect_of_leaving("crash", "kill -SEGV $$", "", CANNOT_RUN,
-                      "CANNOT RUN  no step asked for it: n");
-    expect_of_leaving("lost", "echo $(printf \"\\033[2J\")writes are lost; exit 9", "", CANNOT_RUN,
-                      "ended by itself, exit status 9: \\x1b[2Jwrites are lost");
-    expect_of_leaving("named", "exit 9", "  minority_exit: [9]\n", PASS,
+    static const char shuts_down[] = ", minority shuts down within 10s";
+    expect_of_leaving("crash", "kill -SEGV $$", "", shuts_down, FAIL, " did not shut down cleanly");
+    expect_of_leaving("lost", "echo $(printf \"\\033[2J\")writes are lost; exit 9", "", "",
+                      CANNOT_RUN, "ended by itself, exit status 9: \\x1b[2Jwrites are lost");
+    expect_of_leaving("named", "exit 9", "  minority_exit: [9]\n", shuts_down, PASS,
                       "ended by itself, exit status 9");
 }
 

@@ -76,9 +76,10 @@ static void play_example(const char *path, char *const *arguments, size_t count,
 static void examples_have_the_verdicts_of_real_runs(void **state)
 {
     (void)state;
-    static const char *const passing[] = {"examples/apkv/split.yaml", "examples/apkv/counter.yaml",
-                                          "examples/apkv/cart.yaml", "examples/apkv/clocks.yaml",
-                                          "examples/split-brain/three.yaml"};
+    static const char *const passing[] = {
+        "examples/apkv/split.yaml",        "examples/apkv/counter.yaml",
+        "examples/apkv/cart.yaml",         "examples/apkv/clocks.yaml",
+        "examples/split-brain/three.yaml", "examples/split-brain/shutdown.yaml"};
     for (size_t i = 0; i < sizeof(passing) / sizeof(passing[0]); i++)
         play_example(passing[i], NULL, 0, CHECK_PASS);
 }
