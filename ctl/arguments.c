@@ -2,8 +2,11 @@
 
 #include <errno.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "ctl/synonyms.h"
+#include "proxy/base/units.h"
 #include "proxy/fault/ruleset_text.h"
 
 #define AT(field) offsetof(struct arguments, field)
@@ -26,6 +29,7 @@ const struct option_shape option_shapes[] = {
     {OPTION_SPREAD, "--spread", NULL, 0, "every worker listens, for many connections"},
     {OPTION_CLOSE_UNREACHED, "--close-unreached", NULL, 0,
      "who can't reach the upstream gets FIN, not RST"},
+    {OPTION_JITTER, "--jitter", "DURATION", AT(jitter), "vary the time randomly by this much"},
     {OPTION_DISTRIBUTION, "--distribution", "D", AT(distribution),
      "uniform, normal, pareto or paretonormal"},
     {OPTION_TABLE, "--table", "FILE", AT(table), "jitter as in this file, one of netem's (.dist)"},
@@ -104,6 +108,36 @@ static const char *long_form(const char *word)
     return strcmp(word, "-w") == 0 ? "--write" : word;
 }
 
+/* Returns the two words as one, or NULL if there is no room. The caller then leaves them apart, and
+ * the bare number is refused later. */
+static const char *join(struct arguments *arguments, const char *first, const char *second)
+{
+    size_t first_length = strlen(first), size = first_length + strlen(second) + 1;
+    if (size > sizeof(arguments->joined) - arguments->joined_length)
+        return NULL;
+    char *joined = arguments->joined + arguments->joined_length;
+    memmove(joined, first, first_length);
+    memmove(joined + first_length, second, size - first_length);
+    arguments->joined_length += size;
+    return joined;
+}
+
+/* "--for 30 s". A "B" after a size is left alone, because it may be a node and changes nothing. */
+static bool is_unit_of_option(const struct option_shape *shape, const char *value, const char *next)
+{
+    char both[2 * UNITS_TEXT_MAX];
+    uint64_t number;
+    uint32_t ppb;
+    if (!units_belong_together(value, next))
+        return false;
+    snprintf(both, sizeof(both), "%s%s", value, next);
+    if (strcmp(shape->value, "DURATION") == 0)
+        return strcmp(value, "0") != 0 && units_parse_duration(both, &number, NULL) == 0;
+    if (strcmp(shape->value, "SIZE") == 0)
+        return strcmp(next, "B") != 0 && units_parse_size(both, &number, NULL) == 0;
+    return strcmp(shape->value, "PERCENT") == 0 && units_parse_probability(both, &ppb, NULL) == 0;
+}
+
 /* One option at argv[*index]; steps over its value. */
 static int parse_option(char **argv, size_t count, size_t *index, struct arguments *arguments,
                         struct error *error)
@@ -113,7 +147,8 @@ static int parse_option(char **argv, size_t count, size_t *index, struct argumen
     const struct option_shape *shape =
         find_option(word, equals ? (size_t)(equals - word) : strlen(word));
     if (!shape)
-        return error_set(error, -EINVAL, "there is no option %s", word);
+        return error_set(error, -EINVAL, "there is no option %s%s", word,
+                         synonyms_option_advice(word));
     if (!shape->value && equals)
         return error_set(error, -EINVAL, "%s takes no value", shape->name);
     if (arguments->given & shape->bit && shape->value && shape->bit != OPTION_ADDRESS)
@@ -134,7 +169,10 @@ static int parse_option(char **argv, size_t count, size_t *index, struct argumen
     const char **slot = slot_of(arguments, shape);
     if (!slot)
         return error_set(error, -EINVAL, "%s was given too often", shape->name);
-    *slot = value;
+    bool has_unit = *index + 1 < count && is_unit_of_option(shape, value, argv[*index + 1]);
+    const char *joined = has_unit ? join(arguments, value, argv[*index + 1]) : NULL;
+    *index += joined != NULL;
+    *slot = joined ? joined : value;
     return 0;
 }
 
@@ -160,6 +198,36 @@ int arguments_parse(char **argv, size_t count, struct arguments *arguments, stru
         }
     }
     return 0;
+}
+
+static bool is_plus_minus(const char *text)
+{
+    return strncmp(text, "±", 2) == 0 || strncmp(text, "+-", 2) == 0; /* two bytes each */
+}
+
+static bool continues(const char *word, const char *next)
+{
+    size_t length = strlen(word);
+    if (units_belong_together(word, next) || (length >= 2 && is_plus_minus(word + length - 2)))
+        return true;
+    return is_plus_minus(next) && strpbrk(word, "0123456789"); /* but not "strobe ±200ms" */
+}
+
+void arguments_join_units(struct arguments *arguments, size_t first)
+{
+    const char **words = arguments->words;
+    size_t kept = first + 1;
+    if (first >= arguments->word_count)
+        return;
+    for (size_t i = kept; i < arguments->word_count; i++) {
+        const char *last = words[kept - 1];
+        const char *joined = continues(last, words[i]) ? join(arguments, last, words[i]) : NULL;
+        if (joined)
+            words[kept - 1] = joined;
+        else
+            words[kept++] = words[i];
+    }
+    arguments->word_count = kept;
 }
 
 const char *arguments_value(const struct arguments *arguments, enum option_bit bit)

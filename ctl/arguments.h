@@ -1,5 +1,5 @@
 /* The command line in parts: options, which may stand anywhere, and the other words in order.
- * Nothing is copied: the texts are argv's. */
+ * The strings point into argv, except for values that were joined from several words. */
 #ifndef SEVER_CTL_ARGUMENTS_H
 #define SEVER_CTL_ARGUMENTS_H
 
@@ -53,15 +53,16 @@ enum option_bit {
     OPTION_HOST = INT64_C(1) << 39,
     OPTION_HOST_PORT = INT64_C(1) << 40,
     OPTION_OUT = INT64_C(1) << 41,
+    OPTION_JITTER = INT64_C(1) << 42,
     OPTION_COMMON = OPTION_JSON | OPTION_URL | OPTION_HELP | OPTION_VERSION,
 };
 
-enum { ARGUMENTS_WORDS_MAX = 1024, ARGUMENTS_ADDRESSES_MAX = 16 };
+enum { ARGUMENTS_WORDS_MAX = 1024, ARGUMENTS_ADDRESSES_MAX = 16, ARGUMENTS_JOINED_MAX = 1024 };
 
 struct arguments {
     uint64_t given; /* enum option_bit */
     const char *url, *name, *from, *to, *distribution, *burst, *queue, *route, *direction;
-    const char *table, *correlation, *toxicity, *first, *after, *match;
+    const char *jitter, *table, *correlation, *toxicity, *first, *after, *match;
     const char *clients, *subnet, *subnet6, *mtu, *listen, *private_folders, *host_ports;
     const char *write, *count, *duration, *snaplen, *span;
     const char *addresses[ARGUMENTS_ADDRESSES_MAX];
@@ -69,6 +70,8 @@ struct arguments {
     const char *words[ARGUMENTS_WORDS_MAX]; /* the command comes first */
     size_t word_count;
     char **rest; /* what follows "--", NULL when there is none; NULL-terminated as argv is */
+    char joined[ARGUMENTS_JOINED_MAX]; /* holds the values that were given as several words */
+    size_t joined_length;
 };
 
 struct option_shape {
@@ -86,6 +89,11 @@ extern const size_t option_count;
  * missing or one too many, an option given twice, a word (before "--") that is no printable text.
  * "-1s" is a word: an option starts with "--", but for -h and -w. */
 int arguments_parse(char **argv, size_t count, struct arguments *arguments, struct error *error);
+
+/* Joins each number with the unit that follows it as a word of its own ("100" "ms"), and the parts
+ * of "80ms" "±" "20ms". Only the words from index `first` on are joined, because a node may be
+ * named "1" or "s". */
+void arguments_join_units(struct arguments *arguments, size_t first);
 
 /* The value of one option that takes one, but --address; NULL when it wasn't given. */
 const char *arguments_value(const struct arguments *arguments, enum option_bit bit);

@@ -1,5 +1,6 @@
 #include "ctl/command.h"
 #include "ctl/fault_words.h"
+#include "ctl/synonyms.h"
 
 #include "proxy/base/plain.h"
 #include "proxy/base/version.h"
@@ -209,8 +210,37 @@ static int run_without_server(struct session *session, const struct arguments *a
     return session_usage(session, "which command? severctl --help lists them");
 }
 
-static int choose(struct session *session, const struct arguments *arguments)
+static int refuse_command(struct session *session, const char *name)
 {
+    const char *advice = synonyms_command_advice(name), *nearest = command_nearest(name);
+    if (advice)
+        return session_usage(session, "there is no command '%s': %s", name, advice);
+    return session_usage(session, "there is no command '%s'%s%s%s (severctl --help lists them)",
+                         name, nearest ? "; did you mean '" : "", nearest ? nearest : "",
+                         nearest ? "'?" : "");
+}
+
+/* Returns the index of the first word that may be a quantity: the one after the link or node. */
+static size_t first_value(const struct command *command, const struct arguments *arguments)
+{
+    const char *const *words = arguments->words;
+    size_t count = arguments->word_count, link = 1;
+    if (command->run == run_clock)
+        return 2;
+    if (command->run == run_faults && count > 1 && strcmp(words[1], "add") != 0)
+        return 3;
+    if (command->run == run_faults)
+        link = 3;
+    else if (command->run != run_fault)
+        return count;
+    if (arguments->route || link >= count)
+        return link;
+    return link + (strstr(words[link], "->") ? 1 : 2);
+}
+
+static int choose(struct session *session, struct arguments *arguments)
+{
+    synonyms_resolve(arguments);
     const char *name = arguments->word_count ? arguments->words[0] : NULL;
     const struct command *command = name ? command_find(name) : NULL;
     bool help = arguments->given & OPTION_HELP;
@@ -221,14 +251,11 @@ static int choose(struct session *session, const struct arguments *arguments)
         name = arguments->word_count == 2 ? arguments->words[1] : NULL;
         command = name ? command_find(name) : NULL;
     }
-    if (name && !command) {
-        const char *nearest = command_nearest(name);
-        return session_usage(session, "there is no command '%s'%s%s%s (severctl --help lists them)",
-                             name, nearest ? "; did you mean '" : "", nearest ? nearest : "",
-                             nearest ? "'?" : "");
-    }
+    if (name && !command)
+        return refuse_command(session, name);
     if (!command || help || (arguments->given & OPTION_VERSION))
         return run_without_server(session, arguments, command, help);
+    arguments_join_units(arguments, first_value(command, arguments));
     return run_command(session, command, arguments);
 }
 
@@ -242,6 +269,9 @@ int command_main(int argc, char **argv)
         0) {
         session.json = arguments.given & OPTION_JSON;
         code = choose(&session, &arguments);
+    } else if (arguments.word_count && synonyms_command_advice(arguments.words[0])) {
+        /* Another tool's command comes with that tool's options. The command is the real cause. */
+        refuse_command(&session, arguments.words[0]);
     }
     if (session.out.length && code == SESSION_DONE)
         code = session_write(&session);

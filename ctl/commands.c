@@ -62,8 +62,8 @@ static const struct command others[] = {
      "parameter by its name. set changes a fault while it acts; what isn't named stays.",
      "severctl faults set latency-1 delay=120ms toxicity=50%",
      OPTION_NAME | OPTION_FOR | OPTION_ROUTE | OPTION_DIRECTION | OPTION_TOXICITY | OPTION_FIRST |
-         OPTION_AFTER | OPTION_MATCH | OPTION_DISTRIBUTION | OPTION_TABLE | OPTION_CORRELATION |
-         OPTION_REORDER | OPTION_BURST | OPTION_QUEUE | OPTION_SHARED,
+         OPTION_AFTER | OPTION_MATCH | OPTION_JITTER | OPTION_DISTRIBUTION | OPTION_TABLE |
+         OPTION_CORRELATION | OPTION_REORDER | OPTION_BURST | OPTION_QUEUE | OPTION_SHARED,
      0, FAULT_WORDS, run_faults},
     {"tables", "[add NAME FILE | remove NAME]", "list, add or remove tables of numbers",
      "FILE has whole numbers: a distribution of jitter, as netem's .dist files, or a link trace, "

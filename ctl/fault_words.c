@@ -26,6 +26,7 @@ static const struct {
     enum option_bit bit;
     const char *name;
 } option_names[] = {
+    {OPTION_JITTER, "jitter"},
     {OPTION_DISTRIBUTION, "distribution"},
     {OPTION_CORRELATION, "correlation"},
     {OPTION_REORDER, "reorder"},
@@ -215,6 +216,18 @@ static int read_word(struct reading *reading, const char *word)
     }
     if (is_model(reading, word))
         return put_named(reading, "model", strlen("model"), "", word);
+    if (reading->next == reading->value_count && reading->type == RULESET_LATENCY &&
+        units_parse_duration(word, &(uint64_t){0}, NULL) == 0)
+        return error_set(reading->error, -EINVAL,
+                         "the second duration '%.32s' is ambiguous: write --jitter %.32s if it is "
+                         "the jitter, or write one duration without spaces, such as 1m30s",
+                         word, word);
+    if (reading->next == reading->value_count && reading->type == RULESET_LOSS &&
+        reading->next > 0 && strchr(word, '%'))
+        return error_set(reading->error, -EINVAL,
+                         "unexpected percentage '%.32s': write --correlation %.32s if it is the "
+                         "correlation",
+                         word, word);
     if (reading->next == reading->value_count)
         return error_set(reading->error, -EINVAL, "'%.64s' is one word too many: write %s", word,
                          reading->usage);

@@ -150,7 +150,9 @@ int run_faults(struct session *session, const struct arguments *arguments)
         return change_fault(session, arguments);
     if (strcmp(verb, "list") == 0 && arguments->word_count <= 2)
         return session_list(session, "/v1/faults", format_faults);
-    if (strcmp(verb, "clear") == 0 && arguments->word_count == 2)
+    bool all = arguments->word_count == 2 ||
+               (arguments->word_count == 3 && strcmp(arguments->words[2], "all") == 0);
+    if (strcmp(verb, "clear") == 0 && all)
         return session_remove(session, "/v1/faults", "faults", "all faults removed");
     if (strcmp(verb, "remove") != 0 || arguments->word_count != 3)
         return session_usage(session, "write: severctl faults, faults add TYPE LINK ..., faults "

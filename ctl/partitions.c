@@ -102,25 +102,35 @@ int run_isolate(struct session *session, const struct arguments *arguments)
     return code ? code : report(session, partition, "isolated", arguments->words[1], true);
 }
 
-int run_heal(struct session *session, const struct arguments *arguments)
+static int heal_one(struct session *session, const char *name)
 {
     char path[SESSION_PATH_MAX], done[SESSION_PATH_MAX];
-    if (arguments->word_count > 1) {
-        const char *name = arguments->words[1];
-        snprintf(done, sizeof(done), "healed %s", name);
-        return session_remove(session, session_path(path, "partitions", name), name, done);
-    }
+    snprintf(done, sizeof(done), "healed %s", name);
+    return session_remove(session, session_path(path, "partitions", name), name, done);
+}
+
+/* "heal all" heals every partition, unless one of them is named "all". */
+int run_heal(struct session *session, const struct arguments *arguments)
+{
+    const char *name = arguments->word_count > 1 ? arguments->words[1] : NULL;
+    if (name && strcmp(name, "all") != 0)
+        return heal_one(session, name);
     json_t *answer = NULL, *partition;
     int code = session_request(session, "GET", "/v1/partitions", NULL, &answer);
     if (code)
         return code;
     struct text names = {0};
     size_t index;
+    bool named = false;
     json_array_foreach(json_object_get(answer, "partitions"), index, partition)
+    {
         text_append(&names, "%s%s", index ? ", " : "healed ", format_string(partition, "name"));
+        named |= name && strcmp(format_string(partition, "name"), name) == 0;
+    }
     json_decref(answer);
-    code = session_remove(session, "/v1/partitions", "partitions",
-                          names.length ? text_get(&names) : "nothing to heal");
+    code = named ? heal_one(session, name)
+                 : session_remove(session, "/v1/partitions", "partitions",
+                                  names.length ? text_get(&names) : "nothing to heal");
     text_free(&names);
     return code;
 }

@@ -77,12 +77,13 @@ _severctl() {
     nodes) options+=' --address --client' ;;
     routes) options+=' --from --to --udp --spread --close-unreached' ;;
     cut | split | isolate) options+=' --name --for' ;;
-    delay) options+=' --name --for --distribution --table --correlation --reorder --toxicity --first --after --match --route --direction' ;;
+    delay) options+=' --name --for --jitter --distribution --table --correlation --reorder --toxicity --first --after --match --route --direction' ;;
     rate) options+=' --name --for --burst --queue --shared --toxicity --first --after --match --route --direction' ;;
     trace) options+=' --name --for --queue --toxicity --first --after --match --route --direction' ;;
     loss | corrupt | duplicate | reorder) options+=' --name --for --correlation --toxicity --first --after --match --route --direction' ;;
-    flap | truncate | slice | slow-close | timeout | reset | limit | accept-delay | reject | ntp) options+=' --name --for --toxicity --first --after --match --route --direction' ;;
-    faults) options+=' --name --for --distribution --table --correlation --reorder --burst --queue --shared --toxicity --first --after --match --route --direction' ;;
+    flap) options+=' --name --for --jitter --toxicity --first --after --match --route --direction' ;;
+    truncate | slice | slow-close | timeout | reset | limit | accept-delay | reject | ntp) options+=' --name --for --toxicity --first --after --match --route --direction' ;;
+    faults) options+=' --name --for --jitter --distribution --table --correlation --reorder --burst --queue --shared --toxicity --first --after --match --route --direction' ;;
     capture) options+=' --write --count --duration --snaplen' ;;
     lab) options+=' --client --clients --subnet --subnet6 --mtu --listen --host --host-port --out --private --anyway --privileged' ;;
     apply) options+=' --force' ;;

@@ -204,14 +204,15 @@ TRANSCRIPT(lab)
 TRANSCRIPT(completion)
 TRANSCRIPT(tables)
 TRANSCRIPT(regions)
+TRANSCRIPT(typing)
 
 /* Every transcript in the folder is played by a test above. */
 static void test_no_transcript_is_forgotten(void **state)
 {
     (void)state;
-    static const char *const played[] = {"doctor",     "lab",        "nodes",  "routes",
-                                         "partitions", "faults",     "clocks", "rulesets",
-                                         "usage",      "completion", "tables", "regions"};
+    static const char *const played[] = {"doctor", "lab",     "nodes",    "routes", "partitions",
+                                         "faults", "clocks",  "rulesets", "usage",  "completion",
+                                         "tables", "regions", "typing"};
     char path[4096];
     snprintf(path, sizeof(path), "%s/tests/integration/severctl", source_directory());
     DIR *folder = opendir(path);
@@ -337,6 +338,7 @@ int main(void)
         TEST(tables),
         TEST(regions),
         TEST(usage),
+        TEST(typing),
         TEST(lab),
         TEST(completion),
         TEST(man_pages_are_clean),

@@ -1,5 +1,5 @@
-/* The commands, --help, the man page, the completion and the table of faults in API.md say the
- * same. */
+/* The command table must agree with --help, the man page, SEVERCTL.md, the completion and the table
+ * of faults in API.md. */
 #include "tests/lib/test.h"
 
 #include <ctype.h>
@@ -110,32 +110,62 @@ static void test_examples_parse(void **state)
     }
 }
 
-static void test_man_page_has_each_command_and_option_and_no_other(void **state)
+static size_t count_occurrences(const char *haystack, const char *text)
+{
+    size_t count = 0;
+    for (const char *p = haystack; (p = strstr(p, text)) != NULL; p++)
+        count++;
+    return count;
+}
+
+static void test_man_page_has_each_command_and_common_option(void **state)
 {
     (void)state;
     char *page = read_source("ctl/man/severctl.1");
     char wanted[64];
-    for (size_t i = 0; command_at(i); i++) {
-        const struct command *command = command_at(i);
-        snprintf(wanted, sizeof(wanted), "\n.It Ic %s", command->name);
-        expect_word(page, wanted + 1, "severctl.1");
-    }
-    for (size_t i = 0; i < option_count; i++) {
-        snprintf(wanted, sizeof(wanted), ".It Fl %s%s%s", option_shapes[i].name + 1,
-                 option_shapes[i].value ? " Ar " : "",
-                 option_shapes[i].value ? option_shapes[i].value : "");
+    size_t commands = 0, options = 0;
+    for (const struct command *command; (command = command_at(commands)); commands++) {
+        snprintf(wanted, sizeof(wanted), ".It Ic %s", command->name);
         expect_word(page, wanted, "severctl.1");
     }
-    for (const char *p = page; (p = strstr(p, "\n.It Ic ")) != NULL; p++) {
-        char name[32] = "";
-        assert_int_equal(sscanf(p, "\n.It Ic %31[a-z-]", name), 1);
-        if (!command_find(name))
-            fail_msg("severctl.1 has a command '%s' that severctl has not", name);
+    for (size_t i = 0; i < option_count; i++) {
+        if (!(option_shapes[i].bit & OPTION_COMMON))
+            continue;
+        snprintf(wanted, sizeof(wanted), ".It Fl %s", option_shapes[i].name + 1);
+        expect_word(page, wanted, "severctl.1");
+        options++;
     }
-    size_t flags = 0;
-    for (const char *p = page; (p = strstr(p, "\n.It Fl ")) != NULL; p++)
-        flags++;
-    assert_int_equal(flags, option_count);
+    assert_int_equal(count_occurrences(page, "\n.It Ic "), commands);
+    assert_int_equal(count_occurrences(page, "\n.It Fl "), options);
+    free(page);
+}
+
+/* Each command has a heading, and each option has exactly one row in a table. */
+static void test_reference_has_each_command_and_option_and_no_other(void **state)
+{
+    (void)state;
+    char *page = read_source("ctl/doc/SEVERCTL.md");
+    char wanted[64];
+    size_t options = 0;
+    for (size_t i = 0; command_at(i); i++) {
+        snprintf(wanted, sizeof(wanted), "### %s", command_at(i)->name);
+        expect_word(page, wanted, "SEVERCTL.md");
+    }
+    for (const char *p = page; (p = strstr(p, "\n### ")) != NULL; p++) {
+        assert_int_equal(sscanf(p, "\n### %31[a-z-]", wanted), 1);
+        if (!command_find(wanted))
+            fail_msg("SEVERCTL.md describes the command '%s', which does not exist", wanted);
+    }
+    for (size_t i = 0; i < option_count; i++) {
+        const struct option_shape *shape = &option_shapes[i];
+        if (shape->bit & OPTION_COMMON)
+            continue;
+        snprintf(wanted, sizeof(wanted), "| `%s%s%s` |", shape->name, shape->value ? " " : "",
+                 shape->value ? shape->value : "");
+        expect_word(page, wanted, "SEVERCTL.md");
+        options++;
+    }
+    assert_int_equal(count_occurrences(page, "\n| `--"), options);
     free(page);
 }
 
@@ -276,7 +306,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overview_and_help_cover_the_table),
         cmocka_unit_test(test_examples_parse),
-        cmocka_unit_test(test_man_page_has_each_command_and_option_and_no_other),
+        cmocka_unit_test(test_man_page_has_each_command_and_common_option),
+        cmocka_unit_test(test_reference_has_each_command_and_option_and_no_other),
         cmocka_unit_test(test_completion_has_each_command_and_option),
         cmocka_unit_test(test_completion_has_each_verb_and_type),
         cmocka_unit_test(test_api_document_has_each_parameter),
