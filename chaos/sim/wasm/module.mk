@@ -8,7 +8,7 @@ WASM_FOLDERS := $(addprefix chaos/,sim load timeline check experiment) proxy/fau
     examples/apkv/core examples/raftkv/core examples/raftkv/node
 WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/check/kv%,$(wildcard $(WASM_FOLDERS:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c error log plain random text units) \
-    chaos/history/history.c chaos/history/txn.c chaos/sim/wasm/exports.c chaos/sim/wasm/sort.c
+    $(patsubst %,chaos/history/%.c,history reads tally txn) chaos/sim/wasm/exports.c chaos/sim/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
 WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto
 OBJECTS += $(WASM_OBJECTS) $(BUILD)/obj/chaos/sim/wasm/examples.o
