@@ -19,6 +19,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/client/pipeline.h"
+#include "chaos/experiment/shell.h"
 #include "proxy/base/monotonic.h"
 
 extern char **environ;
@@ -211,8 +213,25 @@ static int spawn(char *command, const int output[2], const int errors[2], pid_t 
     return -code;
 }
 
-/* That the shell found no such command (status 127) says nothing: one before may have done it. */
-static void run_shell(char *command, uint64_t deadline_ns, struct answer_result *result)
+/* A command that printed an error has explained its failure better than its status can. */
+static void take_status(int status, const struct pipelines *pipelines, struct answer_result *result)
+{
+    struct text why = {0};
+    bool pipeline_failed = pipelines_failed(pipelines, &why);
+    bool timed_out = result->own.length > 0;
+    result->done = !pipeline_failed && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    if (!timed_out && pipeline_failed && result->all.length == result->output.length)
+        text_append(&result->own, "%s", text_get(&why));
+    else if (!timed_out && !result->done && result->all.length == 0)
+        text_append(&result->own, WIFSIGNALED(status) ? "killed by signal %d" : "exit status %d",
+                    WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+    text_free(&why);
+}
+
+/* Status 127 (command not found) is no definite failure, because an earlier command of the script
+ * may have performed the operation. */
+static void run_shell(const struct pipelines *pipelines, uint64_t deadline_ns,
+                      struct answer_result *result)
 {
     int output[2], errors[2], status = 0;
     pid_t pid;
@@ -221,7 +240,7 @@ static void run_shell(char *command, uint64_t deadline_ns, struct answer_result 
         result->never = true;
         return;
     }
-    int code = spawn(command, output, errors, &pid);
+    int code = spawn(pipelines->script.data, output, errors, &pid);
     close(output[1]);
     close(errors[1]);
     if (code == 0) {
@@ -230,16 +249,32 @@ static void run_shell(char *command, uint64_t deadline_ns, struct answer_result 
         while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
             ;
         running = 0;
+        take_status(status, pipelines, result);
     } else {
         text_append(&result->own, "can't start a shell: %s", strerror(-code));
     }
     close(output[0]);
     close(errors[0]);
-    result->done = code == 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0;
     result->never = code < 0;
-    if (!result->done && result->all.length == 0)
-        text_append(&result->own, WIFSIGNALED(status) ? "killed by signal %d" : "exit status %d",
-                    WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+}
+
+void answer_run_command(const char *template, const struct experiment_pair *variables, size_t count,
+                        uint64_t deadline_ns, struct answer_result *result)
+{
+    struct pipelines pipelines = {0};
+    struct error error = {0};
+    char *script = NULL;
+    int code = experiment_expand_script(template, variables, count, &script, &error);
+    if (code == 0 && (code = pipelines_prepare(script, &pipelines)) < 0)
+        error_set(&error, code, "cannot prepare the command's pipelines: %s", strerror(-code));
+    if (code == 0) {
+        run_shell(&pipelines, deadline_ns, result);
+    } else {
+        text_append(&result->own, "%s", error.message);
+        result->never = true;
+    }
+    pipelines_free(&pipelines);
+    free(script);
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -341,9 +376,8 @@ static json_t *answer(struct answerer *self, const json_t *body, const char *typ
     uint64_t deadline_ns = monotonic_now_ns() +
                            (timeout_ms > 0 ? (uint64_t)timeout_ms * NS_PER_MS : ANSWER_LONGEST_NS);
     if (json_is_string(request)) {
-        char *command = expand(self, count, json_string_value(request));
-        run_shell(command, deadline_ns, &result);
-        free(command);
+        answer_run_command(json_string_value(request), self->variables, count, deadline_ns,
+                           &result);
     } else {
         send_request(self, count, request, deadline_ns, &result);
     }

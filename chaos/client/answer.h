@@ -22,7 +22,7 @@ char *answer_encode(const struct experiment_client *client, json_t *variables, b
 /* Until standard input ends. The exit status. */
 int answer_main(void);
 
-/* ---- pure: what was printed becomes an answer ---------------------------------------------*/
+/* ---- from a command or request to a response ------------------------------------------------- */
 
 struct answer_patterns {
     regex_t *items[EXPERIMENT_PATTERNS]; /* NULL: none */
@@ -37,6 +37,11 @@ struct answer_result {
     struct text all;    /* with the errors that were printed; behind a line "HTTP 200" */
     struct text own;    /* what we say of it instead: "timed out". No pattern is held against it */
 };
+
+/* Expands a command and runs it with /bin/sh. The caller zeroes the result and frees its texts.
+ * The command is killed at the deadline. It is not done if a stage of a pipeline has failed. */
+void answer_run_command(const char *template, const struct experiment_pair *variables, size_t count,
+                        uint64_t deadline_ns, struct answer_result *result);
 
 /* The body of the answer to a question of this kind, a new reference. */
 json_t *answer_judge(enum experiment_question question, const struct answer_patterns *patterns,

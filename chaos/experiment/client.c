@@ -246,6 +246,36 @@ static int read_pattern(const struct reader *reader, const struct document_node 
     return 0;
 }
 
+static bool request_uses(const struct reader *reader, unsigned question, const char *name)
+{
+    const struct experiment_request *request =
+        &reader->experiment->cluster.client.requests[question];
+    const char *const *more = variables[question];
+    if (request->command)
+        return reader_template_uses(reader, request->command, true, more, name);
+    bool uses = reader_template_uses(reader, request->url, false, more, name) ||
+                (request->body && reader_template_uses(reader, request->body, false, more, name));
+    for (size_t i = 0; i < request->header_count; i++)
+        uses |= reader_template_uses(reader, request->headers[i].value, false, more, name);
+    return uses;
+}
+
+/* An operation that ignores one of its variables does something other than what the history
+ * records, and a correct system would be blamed. The need for {key} depends on the workload. */
+static int check_variables(const struct reader *reader, const struct document_node *node,
+                           unsigned question)
+{
+    for (size_t i = 0; i < EXPERIMENT_VARIABLES_MAX && variables[question][i]; i++) {
+        const char *name = variables[question][i];
+        if (strcmp(name, "key") != 0 && !request_uses(reader, question, name))
+            return reader_refuse(reader, node,
+                                 "'%s' does not use {%s}, so its results cannot be checked: add "
+                                 "{%s} (${%s} and {{%s}} are not substituted)",
+                                 questions[question], name, name, name, name);
+    }
+    return 0;
+}
+
 static int read_questions(const struct reader *reader, const struct document_node *node)
 {
     enum { KEYS = EXPERIMENT_QUESTIONS + EXPERIMENT_PATTERNS + 1 };
@@ -257,16 +287,20 @@ static int read_questions(const struct reader *reader, const struct document_nod
     for (unsigned i = 0; i < EXPERIMENT_QUESTIONS && !result; i++) {
         const struct document_node *part = document_get(node, questions[i]);
         struct experiment_request *request = &client->requests[i];
-        client->answers[i] = part != NULL;
-        if (part && i == EXPERIMENT_QUESTION_TXN)
+        if (!part)
+            continue;
+        client->answers[i] = true;
+        if (i == EXPERIMENT_QUESTION_TXN)
             return reader_refuse(reader, part,
                                  "only a program can do transactions: write 'command'");
-        if (part && part->kind == DOCUMENT_MAP)
+        if (part->kind == DOCUMENT_MAP)
             result = read_http(reader, part, variables[i], request);
-        else if (part)
+        else
             result = read_template(reader, part, questions[i], variables[i], &request->command);
-        if (!result && part && request->command)
+        if (!result && request->command)
             result = check_names(reader, part, variables[i]);
+        if (!result)
+            result = check_variables(reader, part, i);
     }
     for (unsigned i = 0; i < EXPERIMENT_PATTERNS && !result; i++) {
         const struct document_node *part = document_get(node, patterns[i]);
@@ -311,6 +345,16 @@ static int refuse_lack(const struct reader *reader, const struct document_node *
     return reader_refuse(reader, workload, "the client has no '%s': a %s needs it", question, kind);
 }
 
+/* A bank's read returns all accounts, so it has no key. */
+static bool lacks_key(const struct reader *reader, unsigned question)
+{
+    const struct experiment *experiment = reader->experiment;
+    const char *first = variables[question][0];
+    return experiment->cluster.client.command.count == 0 && experiment->workload.keys > 1 &&
+           experiment->workload.kind != EXPERIMENT_BANK && first && strcmp(first, "key") == 0 &&
+           !request_uses(reader, question, "key");
+}
+
 /* What clients do is what they are asked for. Without a mix, those of a register do what they can.
  */
 static int check_mix(const struct reader *reader, const struct document_node *workload)
@@ -333,6 +377,12 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
                                  mix[i].name);
         if (here->weights[i] && !can && here->kind != EXPERIMENT_REGISTER)
             return refuse_lack(reader, workload, mix[i].name);
+        if (can && lacks_key(reader, question))
+            return reader_refuse(
+                reader, document_get(workload, "keys") ? document_get(workload, "keys") : workload,
+                "the workload has %u keys, but '%s' does not use {key}: add {key} "
+                "to it, or write keys: 1",
+                here->keys, mix[i].name);
         here->weights[i] = can ? here->weights[i] : 0;
         sum += here->weights[i];
     }

@@ -85,6 +85,9 @@ int reader_check_template(const struct reader *reader, const struct document_nod
 /* The same of a client's, with further variables: their names, up to a NULL, or NULL. */
 int reader_check_template_with(const struct reader *reader, const struct document_node *node,
                                const char *template, const char *const *more);
+/* Whether expansion substitutes this variable of an operation. script: a shell runs the result. */
+bool reader_template_uses(const struct reader *reader, const char *template, bool script,
+                          const char *const *more, const char *name);
 
 /* NODE, `leader` or `follower` -> *selector. */
 int reader_read_selector(const struct reader *reader, const struct document_node *node,

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/shell.h"
 #include "proxy/base/text.h"
 
 static const struct experiment_pair *find(const struct experiment_pair *variables, size_t count,
@@ -86,8 +87,30 @@ struct expansion {
     const struct experiment_pair *variables;
     size_t count;
     unsigned open; /* braces of the text's own */
-    struct text text;
+    bool script;   /* a shell executes the result */
+    struct text text, assignments;
 };
+
+static int append_value(struct expansion *now, const struct experiment_pair *variable,
+                        struct error *error)
+{
+    if (!now->script) {
+        text_append(&now->text, "%s", variable->value);
+        return 0;
+    }
+    const char *blanks = strcmp(variable->key, "peers") == 0 ? " \t" : "";
+    int result = 0;
+    for (const char *at = variable->value; !result && *at;) {
+        struct text word = {0};
+        text_append_bytes(&word, at, strcspn(at, blanks));
+        result = shell_append_value(&now->text, &now->assignments, text_get(&word), error);
+        at += word.length;
+        text_append_bytes(&now->text, at, strspn(at, blanks));
+        at += strspn(at, blanks);
+        text_free(&word);
+    }
+    return result;
+}
 
 /* At a single '{'. */
 static int take_opening(struct expansion *now, struct error *error)
@@ -98,9 +121,8 @@ static int take_opening(struct expansion *now, struct error *error)
     const struct experiment_pair *known =
         is_shell || !length ? NULL : find(now->variables, now->count, name, length);
     if (known && name[length] == '}') {
-        text_append(&now->text, "%s", known->value);
         now->at = name + length + 1;
-        return 0;
+        return append_value(now, known, error);
     }
     if (known && !name[length])
         return refuse_brace('{', now->template, error);
@@ -124,11 +146,24 @@ static int take_closing(struct expansion *now, struct error *error)
     return 0;
 }
 
-int experiment_expand(const char *template, const struct experiment_pair *variables, size_t count,
-                      char **out, struct error *error)
+/* The assignments go first, but after a "#!" line. */
+static char *join_script(const struct expansion *now)
 {
-    struct expansion now = {
-        .template = template, .at = template, .variables = variables, .count = count};
+    struct text all = {0};
+    const char *text = text_get(&now->text), *line_end = strchr(text, '\n');
+    int first = line_end && strncmp(text, "#!", 2) == 0 ? (int)(line_end - text) + 1 : 0;
+    text_append(&all, "%.*s%s%s", first, text, text_get(&now->assignments), text + first);
+    return all.data ? all.data : memory_copy_text("");
+}
+
+static int expand(const char *template, bool script, const struct experiment_pair *variables,
+                  size_t count, char **out, struct error *error)
+{
+    struct expansion now = {.template = template,
+                            .at = template,
+                            .variables = variables,
+                            .count = count,
+                            .script = script};
     int result = 0;
     while (!result && *now.at) {
         size_t plain = strcspn(now.at, "{}");
@@ -141,12 +176,23 @@ int experiment_expand(const char *template, const struct experiment_pair *variab
             result = *now.at == '{' ? take_opening(&now, error) : take_closing(&now, error);
         }
     }
-    if (result) {
-        text_free(&now.text);
-        return result;
-    }
-    *out = now.text.data ? now.text.data : memory_copy_text("");
-    return 0;
+    if (!result)
+        *out = join_script(&now);
+    text_free(&now.text);
+    text_free(&now.assignments);
+    return result;
+}
+
+int experiment_expand(const char *template, const struct experiment_pair *variables, size_t count,
+                      char **out, struct error *error)
+{
+    return expand(template, false, variables, count, out, error);
+}
+
+int experiment_expand_script(const char *template, const struct experiment_pair *variables,
+                             size_t count, char **out, struct error *error)
+{
+    return expand(template, true, variables, count, out, error);
 }
 
 static struct experiment_pair stand_in(const char *name)
@@ -161,9 +207,10 @@ static struct experiment_pair stand_in_of(const char *what, const char *name)
     return (struct experiment_pair){key.data, memory_copy_text("x")};
 }
 
-/* more: NULL, or the names of further variables, up to a NULL. */
-static int check(const struct reader *reader, const char *template, bool peers,
-                 const char *const *more, struct error *error)
+/* Expands the template with placeholder values. `more` is NULL, or the NULL-terminated names of
+ * further variables, whose placeholders are "\1NAME\1". The caller frees *out. */
+static int try_expand(const struct reader *reader, const char *template, bool script, bool peers,
+                      const char *const *more, char **out, struct error *error)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     static const char *const fixed[] = {"name", "id", "address", "dir", "peers"};
@@ -171,8 +218,6 @@ static int check(const struct reader *reader, const char *template, bool peers,
     struct experiment_pair variables[FIXED + 1 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX +
                                      EXPERIMENT_VARIABLES_MAX];
     size_t count = 0;
-    if (reader_awaits_nodes(reader))
-        return 0; /* their addresses are variables */
     if (reader_adopts(reader))
         variables[count++] = stand_in("prefix");
     for (size_t i = 0; i < (peers ? FIXED : FIXED - 1); i++)
@@ -181,16 +226,42 @@ static int check(const struct reader *reader, const char *template, bool peers,
         variables[count++] = stand_in_of("port", cluster->ports[i].name);
     for (size_t i = 0; i < cluster->node_count; i++)
         variables[count++] = stand_in_of("address", cluster->nodes[i]);
-    for (size_t i = 0; more && i < EXPERIMENT_VARIABLES_MAX && more[i]; i++)
-        variables[count++] = stand_in(more[i]);
-    char *expanded = NULL;
-    int result = experiment_expand(template, variables, count, &expanded, error);
-    free(expanded);
+    for (size_t i = 0; more && i < EXPERIMENT_VARIABLES_MAX && more[i]; i++) {
+        struct text value = {0};
+        text_append(&value, "\1%s\1", more[i]);
+        variables[count++] = (struct experiment_pair){memory_copy_text(more[i]), value.data};
+    }
+    int result = expand(template, script, variables, count, out, error);
     for (size_t i = 0; i < count; i++) {
         free(variables[i].key);
         free(variables[i].value);
     }
     return result;
+}
+
+static int check(const struct reader *reader, const char *template, bool peers,
+                 const char *const *more, struct error *error)
+{
+    if (reader_awaits_nodes(reader))
+        return 0; /* their addresses are variables */
+    char *expanded = NULL;
+    int result = try_expand(reader, template, false, peers, more, &expanded, error);
+    free(expanded);
+    return result;
+}
+
+bool reader_template_uses(const struct reader *reader, const char *template, bool script,
+                          const char *const *more, const char *name)
+{
+    struct text placeholder = {0};
+    char *expanded = NULL;
+    text_append(&placeholder, "\1%s\1", name);
+    bool uses = try_expand(reader, template, script, true, more, &expanded, NULL) <
+                    0 || /* it is checked again after the adoption */
+                strstr(expanded, text_get(&placeholder));
+    free(expanded);
+    text_free(&placeholder);
+    return uses;
 }
 
 int reader_check_template_with(const struct reader *reader, const struct document_node *node,

@@ -99,6 +99,17 @@ static void add_login(char ***environment)
         template_add_word(environment, join("SEVER_PASSWORD", "=", driver_password()));
 }
 
+static int check_visible(const struct lab *lab, char *const *words, struct error *error)
+{
+    const struct experiment_request *requests = lab->experiment->cluster.client.requests;
+    int code = lab_check_visible(lab, words[0], error);
+    for (size_t i = 1; code == 0 && words[i]; i++)
+        code = lab_check_words_visible(lab, words[i], error);
+    for (size_t i = 0; code == 0 && i < EXPERIMENT_QUESTIONS; i++)
+        code = requests[i].command ? lab_check_words_visible(lab, requests[i].command, error) : 0;
+    return code;
+}
+
 /* places: where this node is, for who runs there. */
 static int prepare_place(const struct lab *lab, const struct template_place *places, size_t node,
                          const char *log_path, struct programs_place *place, struct error *error)
@@ -112,6 +123,8 @@ static int prepare_place(const struct lab *lab, const struct template_place *pla
         code = cluster->client.command.count
                    ? expand_command(lab, places, node, &words, error)
                    : add_answerer(lab, places, node, &words, &environment, error);
+    if (code == 0)
+        code = check_visible(lab, words, error);
     add_login(&environment);
     environment_inherit(NULL, &environment);
     *place = (struct programs_place){

@@ -151,6 +151,12 @@ int lab_check_severd(struct lab *lab, struct error *error);
  * address, from whatever address, or that dials a route from an address that is not its own.
  * -EREMOTE with who, to whom. It sees what is established now, over TCP. Nothing can in a lab. */
 int lab_check_bypass(struct lab *lab, struct error *error);
+/* Appends a line for each Unix socket or written file that several nodes have open at this moment,
+ * unless `warnings` has that line already. */
+void lab_warn_of_shared_files(const struct lab *lab, struct text *warnings);
+/* Appends a line for each log that has exceeded its size limit. Sets intact_bytes[node] to the
+ * length of the part that has kept its offsets, if that node's own log is one of them. */
+void lab_warn_of_long_logs(const struct lab *lab, struct text *warnings, uint64_t *intact_bytes);
 /* Whether severd has had all packets of adopted nodes since the last call, and only steps have
  * started them. faulty: a cut or fault was in force meanwhile. -EREMOTE, -ECHILD. */
 int lab_check_hold(struct lab *lab, bool faulty, struct error *error);

@@ -113,6 +113,13 @@ uint16_t lab_workload_port(const struct experiment *experiment);
 /* limits.c: -EMFILE when this machine can't have so many clients. */
 int lab_make_room(const struct experiment *experiment, struct error *error);
 
+/* private.c: whether the experiment's directory must be made visible below a private one. */
+bool lab_shows_file_folder(const struct lab *lab);
+/* Refuses a file that `private` hides. A relative name is in the experiment's directory. */
+int lab_check_visible(const struct lab *lab, const char *name, struct error *error);
+/* Checks each word of a client's command that names a program or a file beside the experiment. */
+int lab_check_words_visible(const struct lab *lab, const char *text, struct error *error);
+
 /* clients.c: the programs of system: client. Nothing without one. */
 int lab_clients_prepare(struct lab *lab, struct error *error);
 /* The node has another place, in this network namespace. Nothing before they are prepared. */

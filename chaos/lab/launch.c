@@ -73,8 +73,8 @@ static int make_file(struct lab *lab, size_t i, const char *name, struct error *
     text_append(&to, "%s/%s", node->directory, slash ? slash + 1 : name);
     int code = read_template(text_get(&from), &content, error);
     if (code == 0) {
-        code = template_expand_text(&lab->experiment->cluster, lab->places, i, node->directory,
-                                    text_get(&content), &expanded, error);
+        code = template_expand_file(&lab->experiment->cluster, lab->places, i, node->directory,
+                                    name, text_get(&content), &expanded, error);
         if (code < 0)
             error_prefix_place(error, text_get(&from));
     }
@@ -111,7 +111,7 @@ int lab_launch_prepare_program(struct lab *lab, size_t i, const struct experimen
                 node->directory, log_name);
     *log = memory_copy_text(text_get(&path));
     text_free(&path);
-    return 0;
+    return lab_check_visible(lab, program, error);
 }
 
 int lab_launch_prepare(struct lab *lab, size_t i, struct error *error)
@@ -119,8 +119,9 @@ int lab_launch_prepare(struct lab *lab, size_t i, struct error *error)
     const struct experiment_launch *launch = &lab->experiment->cluster.launches[i];
     struct lab_node *node = &lab->nodes[i];
     char own[PATH_MAX];
-    int code = 0;
-    if (lab->user && lchown(lab_own_path(lab, node->directory, own), lab->user, lab->group) < 0)
+    int code = lab_check_visible(lab, node->arguments[0], error);
+    if (code == 0 && lab->user &&
+        lchown(lab_own_path(lab, node->directory, own), lab->user, lab->group) < 0)
         code = error_set_at(error, -errno, node->directory, "can't be given away: %s",
                             strerror(errno));
     for (size_t k = 0; code == 0 && k < launch->files.count; k++)

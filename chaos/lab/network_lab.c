@@ -64,21 +64,25 @@ static void set_subnets(const char *text, struct wire_lab_wanted *wanted)
     snprintf(wanted->subnet6, sizeof(wanted->subnet6), "%s", strcmp(ipv6, "none") ? ipv6 : "");
 }
 
-/* One a line. What is written for the nodes, and what they write, stays in the run's folder. */
+/* The lists have one path per line. The experiment's and the run's directory stay visible. */
 static int add_folders(const struct lab *lab, struct wire_lab_wanted *wanted, struct error *error)
 {
     const struct experiment_words *folders = &lab->experiment->cluster.private_folders;
-    struct text list = {0};
+    struct text list = {0}, shared = {0};
     for (size_t i = 0; i < folders->count; i++)
         text_append(&list, "%s%s", i ? "\n" : "", folders->items[i]);
-    int code = list.length < sizeof(wanted->private_folders) &&
-                       strlen(lab->directory) < sizeof(wanted->shared_folders)
-                   ? 0
-                   : error_set_at(error, -EINVAL, "cluster.private", "that is too long a list");
-    snprintf(wanted->private_folders, sizeof(wanted->private_folders), "%s", text_get(&list));
+    if (lab_shows_file_folder(lab))
+        text_append(&shared, "%s\n", lab->file_folder);
     if (folders->count)
-        snprintf(wanted->shared_folders, sizeof(wanted->shared_folders), "%s", lab->directory);
+        text_append(&shared, "%s", lab->directory);
+    int code = list.length < sizeof(wanted->private_folders) &&
+                       shared.length < sizeof(wanted->shared_folders)
+                   ? 0
+                   : error_set_at(error, -EINVAL, "cluster.private", "the list is too long");
+    snprintf(wanted->private_folders, sizeof(wanted->private_folders), "%s", text_get(&list));
+    snprintf(wanted->shared_folders, sizeof(wanted->shared_folders), "%s", text_get(&shared));
     text_free(&list);
+    text_free(&shared);
     return code;
 }
 

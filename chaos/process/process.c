@@ -7,7 +7,8 @@
  *
  * The guard is a fork of this process that never execs. It is a subreaper: what loses its parent
  * becomes its child, so everything that the process ever started stays below it in the tree of
- * parents. It only waits for signals:
+ * parents. It copies the output of the process from a pipe to its log, which has a size limit
+ * (log_file.h), and it waits for signals:
  *
  *   SIGTERM  to pass on to the process
  *   SIGUSR1  to kill all that is below: from process_kill, or from the kernel when this process
@@ -45,12 +46,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/process/log_file.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -59,7 +63,10 @@
 #include "proxy/wire/lab_entry.h"
 
 #define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
-enum { POLL_PAUSE_MS = 2, KILL_PAUSE_NS = 20 * 1000 * 1000 };
+enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = 64 * 1024 };
+
+/* The descriptors of a guard. The one after them is kept_fd. */
+enum { GUARD_OUTPUT = 3, GUARD_LOG, GUARD_SIGNALS, GUARD_FILES_END };
 
 struct process_shared {
     pid_t pid;
@@ -80,15 +87,51 @@ int process_init(int keep_fd, struct error *error)
 
 /* ---- the guard ------------------------------------------------------------------------------- */
 
-static void guard_close_files(void)
+/* files: those from GUARD_OUTPUT on. All others are closed. */
+static void guard_arrange_files(int files[4])
 {
+    int count = files[3] >= 0 ? 4 : 3;
+    for (int i = 0; i < count; i++) /* out of the way first */
+        files[i] = fcntl(files[i], F_DUPFD, GUARD_FILES_END + 1);
     int null = open("/dev/null", O_RDWR);
     for (int fd = 0; fd <= 2; fd++)
         dup2(null, fd);
-    int first = 3;
-    if (kept_fd >= 0 && dup2(kept_fd, 3) == 3)
-        first = 4;
-    kernel_close_from(first);
+    for (int i = 0; i < count; i++)
+        dup2(files[i], GUARD_OUTPUT + i);
+    kernel_close_from(GUARD_OUTPUT + count);
+}
+
+/* Waits for output or a signal, and copies the output. *output becomes -1 when the last writer has
+ * closed the pipe. Returns the number of the signal, or 0. */
+static int guard_wait(int *output, int timeout_ms)
+{
+    char bytes[PIPE_BYTES];
+    struct signalfd_siginfo received = {0};
+    struct pollfd wait[] = {{.fd = *output, .events = POLLIN},
+                            {.fd = GUARD_SIGNALS, .events = POLLIN}};
+    if (poll(wait, 2, timeout_ms) <= 0)
+        return 0;
+    ssize_t n = wait[0].revents ? read(*output, bytes, sizeof(bytes)) : -1;
+    if (n > 0)
+        log_file_append(GUARD_LOG, bytes, (size_t)n);
+    if (n == 0)
+        *output = -1;
+    return wait[1].revents && read(GUARD_SIGNALS, &received, sizeof(received)) > 0
+               ? (int)received.ssi_signo
+               : 0;
+}
+
+/* Copies what is still in the pipe. A visitor may have left processes in the node that write to it.
+ * They must not die of SIGPIPE, so a child of the guard goes on copying until they have ended. */
+static void guard_finish_log(int output, bool visits)
+{
+    int unread = 0;
+    ioctl(GUARD_OUTPUT, FIONREAD, &unread);
+    for (int turns = unread / PIPE_BYTES + 2; turns > 0; turns--)
+        guard_wait(&output, 0);
+    if (visits && output >= 0 && fork() == 0)
+        while (output >= 0)
+            guard_wait(&output, -1);
 }
 
 /* The descendants of the roots, home only while home_fd tells that it lives: nobody else's number.
@@ -124,12 +167,11 @@ static bool something_lives(pid_t home, int home_fd)
     return lives;
 }
 
-/* Until nothing is below it. */
-static void guard_watch(struct process_shared *shared, pid_t home, const sigset_t *signals)
+/* Returns when nothing is below the guard. */
+static void guard_watch(struct process_shared *shared, pid_t home, int *output)
 {
     uint64_t killed_ns = 0; /* when that was begun */
     int home_fd = home > 0 ? kernel_open_process(home) : -1;
-    static const struct timespec pause = {.tv_nsec = KILL_PAUSE_NS};
     bool ended = false, killing = false;
     for (;;) {
         int status;
@@ -150,7 +192,9 @@ static void guard_watch(struct process_shared *shared, pid_t home, const sigset_
             killed_ns = monotonic_now_ns();
         if (killing && monotonic_now_ns() - killed_ns >= GIVE_UP_NS)
             return;
-        int number = sigtimedwait(signals, NULL, killing ? &pause : NULL);
+        int number = guard_wait(output, killing ? KILL_PAUSE_MS : -1);
+        while (number == 0 && !killing)
+            number = guard_wait(output, -1);
         if (number == SIGTERM && !ended)
             kill(shared->pid, SIGTERM);
         killing |= number == SIGUSR1;
@@ -260,9 +304,16 @@ static void guard_main(const struct process_setup *setup, pid_t parent, int log_
     prctl(PR_SET_PDEATHSIG, SIGUSR1);
     if (getppid() != parent || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         _exit(127);
-    guard_start(setup, log_fd, report_fd, shared);
-    guard_close_files(); /* our end of the report: from here on the exec alone holds it open */
-    guard_watch(shared, setup->visits ? 0 : setup->home, &all);
+    int ends[2], signals = signalfd(-1, &all, SFD_CLOEXEC), output = GUARD_OUTPUT;
+    if (signals < 0 || pipe2(ends, O_CLOEXEC) < 0) {
+        report_failure(report_fd);
+        _exit(127);
+    }
+    guard_start(setup, ends[1], report_fd, shared);
+    /* This closes our end of the report, so from here on only the exec holds it open. */
+    guard_arrange_files((int[]){ends[0], log_fd, signals, kept_fd});
+    guard_watch(shared, setup->visits ? 0 : setup->home, &output);
+    guard_finish_log(output, setup->visits);
     _exit(0);
 }
 
@@ -280,8 +331,7 @@ static int await_exec(int fd)
 int process_start(const struct process_setup *setup, struct process *process, struct error *error)
 {
     int report[2];
-    int log_fd = open(setup->own_log_path ? setup->own_log_path : setup->log_path,
-                      O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0644);
+    int log_fd = log_file_open(setup->own_log_path ? setup->own_log_path : setup->log_path);
     if (log_fd < 0)
         return error_set_at(error, -errno, setup->log_path, "can't be written: %s",
                             strerror(errno));

@@ -42,7 +42,7 @@ struct process_setup {
     char *const *arguments; /* NULL-terminated; [0] is the file, absolute */
     char *const *environment;
     const char *directory;    /* to run in */
-    const char *log_path;     /* standard output and error, appended; absolute */
+    const char *log_path;     /* standard output and error, appended (log_file.h); absolute */
     const char *own_log_path; /* the same as this process opens it; NULL: log_path */
     uid_t user;               /* whose process it is to be, when we are root; 0: ours */
     gid_t group;

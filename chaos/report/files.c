@@ -9,6 +9,10 @@
 #include "chaos/page/page.h"
 #include "chaos/report/report.h"
 
+static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.json",
+                                            "report.html"};
+enum { VERDICT_FILES = sizeof(verdict_files) / sizeof(verdict_files[0]) };
+
 /* Whole or not at all: what was there stays until all of the new is written. */
 static int write_into(int folder, const char *directory, const char *name,
                       const struct text *content, struct error *error)
@@ -70,8 +74,7 @@ int report_write_history(const struct report *report, struct error *error)
 
 int report_write_files(const struct report *report, const char *story, struct error *error)
 {
-    static const char *const names[] = {"junit.xml", "report.txt", "journal.json"};
-    enum { FILES = sizeof(names) / sizeof(names[0]) };
+    enum { FILES = VERDICT_FILES - 1 }; /* all but the HTML report */
     struct text texts[FILES] = {0};
     int code = 0;
     report_append_junit(report, &texts[0]);
@@ -79,11 +82,17 @@ int report_write_files(const struct report *report, const char *story, struct er
     report_append_verdict(report, &texts[1]);
     append_json(report_journal_json(report), JSON_INDENT(1) | JSON_REAL_PRECISION(9), &texts[2]);
     for (size_t i = 0; i < FILES; i++) {
-        int written = report_write_file(report, names[i], &texts[i], code ? NULL : error);
+        int written = report_write_file(report, verdict_files[i], &texts[i], code ? NULL : error);
         code = code ? code : written;
         text_free(&texts[i]);
     }
     return code;
+}
+
+void report_remove_verdict(const struct report *report)
+{
+    for (size_t i = 0; i < VERDICT_FILES; i++)
+        unlinkat(report->folder, verdict_files[i], 0);
 }
 
 /* ---- the page -------------------------------------------------------------------------------- */

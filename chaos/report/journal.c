@@ -1,5 +1,6 @@
 /* The report as JSON. Times are nanoseconds from the start of the workload. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
@@ -153,12 +154,25 @@ json_t *report_logs_json(const struct report *report)
         json_t *marks = json_array();
         for (size_t k = 0; k < report->logs[i].count; k++) {
             const struct nemesis_log_mark *mark = &report->logs[i].marks[k];
+            if (report->intact_log_bytes[i] && mark->length > report->intact_log_bytes[i])
+                break;
             json_array_append_new(marks, json_pack("[o, I]", since_start(report, mark->at_ns),
                                                    (json_int_t)mark->length));
         }
         json_object_set_new(logs, report->experiment->cluster.nodes[i], marks);
     }
     return logs;
+}
+
+static json_t *encode_lines(const char *text)
+{
+    json_t *list = json_array();
+    for (const char *end; (end = strchr(text, '\n')); text = end + 1) {
+        char *line = memory_must(strndup(text, (size_t)(end - text)));
+        json_array_append_new(list, clean_string(line));
+        free(line);
+    }
+    return list;
 }
 
 /* Only a simulated run has these. */
@@ -197,6 +211,8 @@ json_t *report_verdict_json(const struct report *report)
     json_object_set_new(verdict, "directory",
                         report->directory ? clean_string(report->directory) : json_null());
     json_object_set_new(verdict, "again", clean_string(text_get(&again)));
+    if (report->warnings.length)
+        json_object_set_new(verdict, "warnings", encode_lines(text_get(&report->warnings)));
     if (report->simulated)
         set_simulated(report, verdict);
     text_free(&again);

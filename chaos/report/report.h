@@ -61,7 +61,10 @@ struct report { /* all borrowed but what report_free says */
     struct report_result *results; /* per expectation, owned; NULL: not judged */
     struct text explanation;       /* of a failure, by a check that tells more; owned */
     struct text clients;           /* what programs that are no clients of ours said last; owned */
-    char obstacle[1024];           /* why the run could not be done; "" when it could */
+    struct text warnings;          /* one per line; they don't change the verdict; owned */
+    /* Per node: its log has lost its middle, and only so many bytes kept their offsets; 0: all. */
+    uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
+    char obstacle[1024]; /* why the run could not be done; "" when it could */
 };
 void report_free(struct report *report);
 
@@ -95,6 +98,8 @@ int report_write_file(const struct report *report, const char *name, const struc
 int report_write_files(const struct report *report, const char *story, struct error *error);
 /* Writes what no check changes: history.jsonl and logs.json, where there are any. */
 int report_write_history(const struct report *report, struct error *error);
+/* Removes the files that state a verdict, so that none of them can be left with an outdated one. */
+void report_remove_verdict(const struct report *report);
 /* Writes report.html. */
 int report_write_page(const struct report *report, struct error *error);
 /* The same into an open folder, from what is told of a run there. directory: its name for messages.
@@ -106,7 +111,7 @@ int report_make_page(int folder, const char *directory, const json_t *journal, c
 
 /* Appends text for XML content or an attribute: plain (proxy/base/plain.h), and escaped. */
 void report_append_xml(struct text *out, const char *text);
-/* Appends text as one shell word. */
+/* Appends text as one shell word, on one line and in printable characters. */
 void report_append_shell_word(struct text *out, const char *word);
 
 /* "minority n1,n4: 0 ok, 38 refused (NOQUORUM); majority n2,n3,n5: 120 ok": what each side

@@ -1,8 +1,10 @@
 #include "chaos/run/account.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "chaos/lab/lab.h"
@@ -12,6 +14,8 @@
 #include "chaos/run/signals.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
+
+enum { RESERVED_BYTES = 128 * 1024 };
 
 /* ---- before ---------------------------------------------------------------------------------- */
 
@@ -137,6 +141,22 @@ int account_make_folder(struct account *account, struct error *error)
     return account->folder < 0 ? account->folder : 0;
 }
 
+/* Holds some disk space in a file without a name, so that the verdict fits even if the nodes fill
+ * the disk. A file system that cannot do this gets no reserve. */
+static void reserve_space(struct account *account)
+{
+    account->reserve = openat(account->folder, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (account->reserve > 0)
+        fallocate(account->reserve, 0, 0, RESERVED_BYTES);
+}
+
+static void release_space(struct account *account)
+{
+    if (account->reserve > 0)
+        close(account->reserve);
+    account->reserve = 0;
+}
+
 void account_begin(struct account *account)
 {
     struct report *report = &account->report;
@@ -150,6 +170,8 @@ void account_begin(struct account *account)
     report->extra_count = account->options.extra_count;
     report->seed = account->experiment.seed;
     report->started_wall_ns = wall_now_ns();
+    if (account->directory)
+        reserve_space(account);
 }
 
 /* ---- after ----------------------------------------------------------------------------------- */
@@ -183,14 +205,24 @@ static void write_before_judging(struct account *account)
     (void)small; /* tried again, and told, with the verdict */
 }
 
+static int write_files(struct account *account, struct error *error)
+{
+    report_remove_verdict(&account->report);
+    int code = report_write_files(&account->report, text_get(&account->story.told), error);
+    return code < 0 ? code : report_write_page(&account->report, error);
+}
+
+/* A file that cannot be written can change the verdict, so all files are then written once more.
+ * Afterwards each of them either states the final verdict or does not exist. */
 static void write_verdict(struct account *account)
 {
     struct error error = {0};
-    if (report_write_files(&account->report, text_get(&account->story.told), &error) == 0 &&
-        report_write_page(&account->report, &error) == 0)
+    release_space(account);
+    if (write_files(account, &error) == 0)
         return;
     command_print_error(&error);
     report_set_obstacle(&account->report, &error);
+    write_files(account, &error);
 }
 
 static void print_json(json_t *verdict)
@@ -212,10 +244,23 @@ static void print_verdict(const struct account *account)
     text_free(&text);
 }
 
+/* They are part of the event log. --quiet omits that, so it gets them on standard error. */
+static void print_warnings(struct account *account)
+{
+    const char *line = text_get(&account->report.warnings);
+    for (const char *end; (end = strchr(line, '\n')); line = end + 1) {
+        int length = (int)(end - line);
+        story_say(&account->story, monotonic_now_ns(), STORY_BAD, "warning: %.*s", length, line);
+        if (account->options.quiet && !account->options.json)
+            command_print_line(stderr, "sever: warning: %.*s", length, line);
+    }
+}
+
 enum report_outcome account_close(struct account *account)
 {
     struct report *report = &account->report;
     bool written = account->directory != NULL;
+    print_warnings(account);
     if (report->history)
         judge_clients(report);
     if (report->history && written)
@@ -226,6 +271,14 @@ enum report_outcome account_close(struct account *account)
     if (written)
         write_verdict(account);
     print_verdict(account);
+    if (command_end_output(REPORT_PASS) != REPORT_PASS) {
+        struct error error = {0};
+        error_set(&error, -EIO, "the verdict could not be written to standard output");
+        report_set_obstacle(report, &error);
+        if (written)
+            write_verdict(account);
+        clearerr(stdout); /* it has been reported */
+    }
     return report_decide(report);
 }
 
@@ -243,6 +296,8 @@ void account_refuse(const struct account *account, const struct error *error)
 
 void account_free(struct account *account)
 {
+    release_space(account);
+    text_free(&account->report.warnings);
     report_free(&account->report);
     story_free(&account->story);
     experiment_free(&account->experiment);

@@ -17,7 +17,8 @@ struct account {
     struct report report;
     char *directory; /* as told to people; NULL: nothing is written */
     char *absolute;
-    int folder; /* the same, open; 0: not yet */
+    int folder;  /* the same, open; 0: not yet */
+    int reserve; /* a file that holds disk space for the verdict; 0 or less: none */
 };
 
 /* Takes the command line. False: there is nothing more to do than to end with *code. */

@@ -26,6 +26,7 @@
 #include "proxy/base/monotonic.h"
 
 #define READY_INTERVAL_NS (2 * NS_PER_S)
+#define REMINDER_INTERVAL_NS (30 * NS_PER_S)
 
 struct run {
     struct account account;
@@ -39,7 +40,8 @@ struct run {
     struct workload_setup workload_setup;
     struct address direct[EXPERIMENT_NODES_MAX]; /* of the setup */
     struct nemesis *nemesis;
-    char waiting[ERROR_MESSAGE_MAX]; /* what for, as it was told last */
+    char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
+    uint64_t waiting_ns;             /* when it was printed */
     pthread_mutex_t roles_lock;
 };
 
@@ -108,19 +110,22 @@ static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
-/* Says what it still waits for, without what the log says; every two seconds, but no line twice. */
+/* Prints the reason for a wait, without the log tail, whenever it changes and every 30 seconds. */
 static void tell_waiting(void *context, const struct error *error)
 {
     struct run *run = context;
-    char *told = run->waiting;
-    char now[ERROR_MESSAGE_MAX];
+    char reason[ERROR_MESSAGE_MAX];
+    uint64_t now_ns = monotonic_now_ns();
     const char *log = strstr(error->message, " (its log: ");
     int length = log ? (int)(log - error->message) : (int)strlen(error->message);
-    snprintf(now, sizeof(now), "%.*s", length, error->message);
-    bool same = strcmp(now, told) == 0;
-    story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN, "waiting%s%s", same ? "" : ": ",
-              same ? "" : now);
-    snprintf(told, ERROR_MESSAGE_MAX, "%s", now);
+    snprintf(reason, sizeof(reason), "%.*s", length, error->message);
+    bool same = strcmp(reason, run->waiting) == 0;
+    if (length == 0 || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
+        return;
+    story_say(&run->account.story, now_ns, STORY_PLAIN, "%swaiting: %s", same ? "still " : "",
+              reason);
+    memcpy(run->waiting, reason, strlen(reason) + 1);
+    run->waiting_ns = now_ns;
 }
 
 /* led: also until somebody leads, where that is told. */
@@ -252,6 +257,7 @@ static int bring_up(struct run *run, struct error *error)
     fill_workload_setup(run);
     if (code == 0)
         code = prepare_load(run, deadline_ns, error);
+    lab_warn_of_shared_files(run->lab, &run->account.report.warnings);
     if (code == 0)
         story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN,
                   "ready after %.2f s: every node answers, and %s%s",
@@ -321,6 +327,7 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code = read_final(run, error);
     if (code == 0) {
+        lab_warn_of_shared_files(run->lab, &report->warnings);
         report->periods = nemesis_periods(run->nemesis);
         stop_observing(run); /* of whom are left when the others have ended */
         code = nemesis_judge_exits(run->nemesis, error);
@@ -341,7 +348,9 @@ static void bring_down(struct run *run)
         report_set_obstacle(&run->account.report, &error);
     }
     if (run->lab) {
-        lab_append_client_words(run->lab, &run->account.report.clients);
+        struct report *report = &run->account.report;
+        lab_warn_of_long_logs(run->lab, &report->warnings, report->intact_log_bytes);
+        lab_append_client_words(run->lab, &report->clients);
         lab_destroy(run->lab);
     }
     run->lab = NULL;

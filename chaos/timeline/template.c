@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/experiment/shell.h"
 #include "proxy/base/text.h"
 
 enum { VARIABLES_MAX = 6 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX };
@@ -121,6 +122,14 @@ void template_free_words(char **words)
     free(words);
 }
 
+static int expand(const char *template, bool script, const struct variables *variables, char **out,
+                  struct error *error)
+{
+    return script
+               ? experiment_expand_script(template, variables->pairs, variables->count, out, error)
+               : experiment_expand(template, variables->pairs, variables->count, out, error);
+}
+
 int template_expand_words(const struct experiment_cluster *cluster,
                           const struct template_place *places, size_t node, const char *directory,
                           const struct experiment_words *words, const char *what, char ***out,
@@ -129,9 +138,12 @@ int template_expand_words(const struct experiment_cluster *cluster,
     struct variables variables = {0};
     int code = make_variables(cluster, places, node, directory, &variables, error);
     char **list = NULL;
+    struct shell_command command = {0};
     for (size_t i = 0; code == 0 && i < words->count; i++) {
         char *word = NULL;
-        code = experiment_expand(words->items[i], variables.pairs, variables.count, &word, error);
+        code = expand(words->items[i], shell_command_expects_script(&command), &variables, &word,
+                      error);
+        shell_command_add(&command, words->items[i]);
         if (code == 0)
             template_add_word(&list, word);
         else
@@ -145,14 +157,14 @@ int template_expand_words(const struct experiment_cluster *cluster,
     return code;
 }
 
-int template_expand_text(const struct experiment_cluster *cluster,
+int template_expand_file(const struct experiment_cluster *cluster,
                          const struct template_place *places, size_t node, const char *directory,
-                         const char *text, char **out, struct error *error)
+                         const char *name, const char *text, char **out, struct error *error)
 {
     struct variables variables = {0};
     int code = make_variables(cluster, places, node, directory, &variables, error);
     if (code == 0)
-        code = experiment_expand(text, variables.pairs, variables.count, out, error);
+        code = expand(text, shell_is_script_file(name, text), &variables, out, error);
     free_variables(&variables);
     return code;
 }

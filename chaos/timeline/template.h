@@ -16,15 +16,15 @@ struct template_place {              /* of a node */
 
 /* Expands words of node (from 0) into a NULL-terminated array, program name as written. places: per
  * node. directory: what {dir} is. what: "cluster.command" or the like, the place of an error. The
- * caller frees it with template_free_words. */
+ * caller frees it with template_free_words. Values in the script of `sh -c` are quoted. */
 int template_expand_words(const struct experiment_cluster *cluster,
                           const struct template_place *places, size_t node, const char *directory,
                           const struct experiment_words *words, const char *what, char ***out,
                           struct error *error);
-/* The same of one text of any length. The caller frees it. */
-int template_expand_text(const struct experiment_cluster *cluster,
+/* Expands the text of a file, as a script if it is a shell script. The caller frees it. */
+int template_expand_file(const struct experiment_cluster *cluster,
                          const struct template_place *places, size_t node, const char *directory,
-                         const char *text, char **out, struct error *error);
+                         const char *name, const char *text, char **out, struct error *error);
 /* The values of `environment`, as "KEY=value" in a NULL-terminated array. */
 int template_expand_environment(const struct experiment_cluster *cluster,
                                 const struct template_place *places, size_t node,

@@ -138,9 +138,9 @@ static int ask(struct client *self, const char *question, uint64_t deadline_ns, 
         return code;
     json_int_t number = json_integer_value(json_object_get(*answer, "code"));
     const char *node = programs_node_name(self->place.programs, self->place.node);
-    return text && *text ? error_set(error, -EAGAIN, "'%s' on %s: %s", question, node, text)
-                         : error_set(error, -EAGAIN, "'%s' on %s: error %lld", question, node,
-                                     (long long)number);
+    return text && *text ? error_set(error, -EAGAIN, "'%s' failed on %s: %s", question, node, text)
+                         : error_set(error, -EAGAIN, "'%s' failed on %s with error %lld", question,
+                                     node, (long long)number);
 }
 
 /* 1: nothing is there. */
@@ -318,6 +318,10 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
         json_t *answer = NULL;
         int code = ask(self, "setup", deadline_ns, &answer, error);
         json_decref(answer);
+        if (code < 0 && code != -EAGAIN && code != -ECANCELED) { /* there was no response */
+            struct error cause = *error;
+            error_set(error, code, "'setup' failed on %s: %s", node, cause.message);
+        }
         if (code < 0)
             return code == -ECANCELED ? code : 0;
     }

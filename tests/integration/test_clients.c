@@ -147,7 +147,7 @@ static void who_is_ready_only_after_setup_is_told_the_order(void **state)
     as_nobody = false;
     write_with(
         "order.yaml",
-        "  client: {ready: 'false', setup: 'true', read: 'true', write: 'true', cas: 'true'}\n",
+        "  client: {ready: 'false', setup: 'true', read: ': {key}', write: ': {key} {value}'}\n",
         split);
     static const char *const soon[][2] = {{"within: 30s", "within: 2s"}};
     char *file = read_file("order.yaml", "");
@@ -165,7 +165,7 @@ static void nodes_start_one_by_one_and_then_something_happens_once(void **state)
     static const char client[] = "  start: one by one\n"
                                  "  once: [sh, -c, 'echo tried >>{dir}/once; test $(wc -l "
                                  "<{dir}/once) -ge 3']\n"
-                                 "  client: {read: 'true', write: 'true'}\n";
+                                 "  client: {read: 'true', write: ': {value}'}\n";
     static const char calm[] = "duration: 100ms\n"
                                "workload: {kind: register, clients: 1, rate: 10}\n"
                                "expect: [availability at least 0%]\n";
@@ -221,7 +221,7 @@ static void who_leads_in_the_end_is_asked_then(void **state)
                "    ready: 'true'\n"
                "    role: 'was=$(cat {dir}/../../leader || echo n1); sleep 1;\n"
                "           test $was = {name} && echo leader || echo follower'\n"
-               "    add: 'echo n2 >{dir}/../../leader'\n"
+               "    add: ': {value}; echo n2 >{dir}/../../leader'\n"
                "    final: 'echo'\n"
                "workload: {kind: set, clients: 2, rate: 20}\n";
     struct text story = {0};

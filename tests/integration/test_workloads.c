@@ -242,7 +242,7 @@ static void commands_take_elements_out(void **state)
         "workload: {kind: set, clients: 3, rate: 60, timeout: 20s, mix: {add: 4, read: 2, "
         "remove: 4}}\nexpect: [elements seen within 0s]\n";
     static const char *const removals[] = {"    remove: 'rm {dir}/set/{value}'\n",
-                                           "    remove: 'true'\n"};
+                                           "    remove: ': {value}'\n"};
     for (size_t i = 0; i < 2; i++) {
         struct text more = {0}, story = {0};
         text_append(&more, "%s%s", removals[i], load);

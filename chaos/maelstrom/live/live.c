@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "chaos/maelstrom/live/node_clock.h"
+#include "chaos/process/log_file.h"
 #include "chaos/process/process.h"
 #include "proxy/base/monotonic.h"
 
@@ -131,6 +132,8 @@ static bool show_log(struct live *self, struct node *node)
 {
     char bytes[LOG_BYTES];
     struct text told = {0};
+    if (node->logged > lseek(node->log, 0, SEEK_END))
+        node->logged = LOG_FILE_KEPT_BYTES; /* its middle was dropped: continue at the marker */
     ssize_t length = pread(node->log, bytes, sizeof(bytes), node->logged);
     if (length <= 0)
         return false;
@@ -340,6 +343,16 @@ static void warn_of_unread(struct live *self, const struct node *node)
                        node->name, bytes >> 20);
 }
 
+static void warn_of_long_log(struct live *self, const struct node *node)
+{
+    struct text name = {0}, warning = {0};
+    text_append(&name, "node-logs/%s.log", node->name);
+    if (log_file_describe_loss(node->log, text_get(&name), &warning))
+        maelstrom_warn(self->test, "%s", text_get(&warning));
+    text_free(&name);
+    text_free(&warning);
+}
+
 struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
                                      struct text *last_words)
 {
@@ -361,6 +374,7 @@ struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
     for (size_t i = 0; i < self.count; i++) {
         warn_of_unread(&self, &self.nodes[i]);
         stop(&self, &self.nodes[i]);
+        warn_of_long_log(&self, &self.nodes[i]);
     }
     follow_logs(&self, UINT64_MAX);
     for (size_t i = 0; i < self.count; i++) {

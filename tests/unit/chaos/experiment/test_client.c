@@ -78,7 +78,8 @@ static void the_mix_is_what_the_client_can(void **state)
     (void)state;
     static const char text[] =
         "name: test\nduration: 20s\ncluster:\n  network: lab\n  system: client\n  nodes: 1\n  "
-        "command: [server]\n  client: {read: 'r ${value}', write: w}\nworkload: {kind: register, "
+        "command: [server]\n  client: {read: 'r ${value}', write: 'w {value}'}\nworkload: {kind: "
+        "register, "
         "clients: "
         "1}\nexpect: [linearizable]\n";
     struct experiment experiment;
@@ -96,7 +97,7 @@ static void a_store_of_strings_is_asked_for_all(void **state)
     (void)state;
     static const char text[] =
         "name: test\nduration: 20s\ncluster:\n  network: lab\n  system: client\n  nodes: 1\n  "
-        "command: [server]\n  client: {read: r, write: w, append: 'a {key} {value}'}\n"
+        "command: [server]\n  client: {read: r, write: 'w {value}', append: 'a {key} {value}'}\n"
         "workload: {kind: kv, clients: 1}\nexpect: [linearizable]\n";
     static const struct refusal lack = {", append: 'a {key} {value}'", "",
                                         "9:11: the client has no 'append': a kv needs it"};
@@ -138,6 +139,44 @@ static const struct refusal bad_questions[] = {
     {"one by one", "one", "11:10: unknown start 'one': write together or one by one"},
 };
 
+#define LACKS(operation, name)                                                                     \
+    "'" operation "' does not use {" name "}, so its results cannot be checked: add {" name        \
+    "} (${" name "} and {{" name "}} are not substituted)"
+
+static void an_operation_must_use_its_variables(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "name: test\nduration: 20s\ncluster:\n  network: lab\n  system: client\n  nodes: 1\n"
+        "  command: [server]\n  client:\n"
+        "    read: r {key}\n"
+        "    write: 'w {key} {{{value}}}'\n"
+        "    cas: {put: 'http://h/{key}', body: '{to}', headers: {If-Match: '{from}'}}\n"
+        "workload: {kind: register, clients: 1, keys: 2}\nexpect: [linearizable]\n";
+    static const struct refusal refusals[] = {
+        {"{{{value}}}", "7", "10:12: " LACKS("write", "value")},
+        {"{{{value}}}", "{{value}}", "10:12: " LACKS("write", "value")},
+        {"{{{value}}}", "${value}", "10:12: " LACKS("write", "value")},
+        {"{{{value}}}", "# {value}", "10:12: " LACKS("write", "value")},
+        {"'{to}'", "x", "11:10: " LACKS("cas", "to")},
+        {"'{from}'", "x", "11:10: " LACKS("cas", "from")},
+        {"read: r {key}", "add: a", "9:10: " LACKS("add", "value")},
+        {"read: r {key}", "remove: a", "9:13: " LACKS("remove", "value")},
+        {"read: r {key}", "enqueue: a", "9:14: " LACKS("enqueue", "value")},
+        {"read: r {key}", "poll: p {key}", "9:11: " LACKS("poll", "offset")},
+        {"read: r {key}", "transfer: t {from} {to}", "9:15: " LACKS("transfer", "value")},
+        {"r {key}", "r",
+         "12:46: the workload has 2 keys, but 'read' does not use {key}: add {key} to it, or write "
+         "keys: 1"},
+    };
+    struct experiment experiment;
+    struct error error = {0};
+    assert_int_equal(parse(text, &experiment, &error), 0);
+    experiment_free(&experiment);
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+        assert_refused(text, &refusals[i]);
+}
+
 static void refuses_with_place_and_advice(void **state)
 {
     (void)state;
@@ -154,6 +193,7 @@ int main(void)
         cmocka_unit_test(questions_are_commands_and_requests),
         cmocka_unit_test(the_mix_is_what_the_client_can),
         cmocka_unit_test(a_store_of_strings_is_asked_for_all),
+        cmocka_unit_test(an_operation_must_use_its_variables),
         cmocka_unit_test(refuses_with_place_and_advice),
     };
     return cmocka_run_group_tests_name("client", tests, NULL, NULL);

@@ -102,19 +102,65 @@ static void texts_of_files_are_templates(void **state)
     struct experiment_cluster cluster = cluster_of(NULL);
     struct error error = {0};
     char *text;
-    assert_int_equal(template_expand_text(&cluster, places, 0, "/d",
+    assert_int_equal(template_expand_file(&cluster, places, 0, "/d", "a.conf",
                                           "bind {address}\nport {port.client}\n{{ }}\n", &text,
                                           NULL),
                      0);
     assert_string_equal(text, "bind 127.20.7.1\nport 6379\n{ }\n");
     free(text);
-    assert_int_equal(template_expand_text(&cluster, places, 0, "/d", "{port}", &text, &error),
-                     -EINVAL);
+    assert_int_equal(
+        template_expand_file(&cluster, places, 0, "/d", "a.conf", "{port}", &text, &error),
+        -EINVAL);
+}
+
+/* Only what a shell executes is quoted: its script, and files that are scripts. */
+static void scripts_get_their_values_as_data(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *words[7];
+        size_t script; /* 0: there is none */
+    } cases[] = {
+        {{"sh", "-c", "{dir}", "{dir}"}, 2},
+        {{"env", "A={dir}", "/bin/bash", "-eo", "pipefail", "-c", "{dir}"}, 6},
+        {{"dash", "-ec", "--", "{dir}"}, 3},
+        {{"su", "-", "db", "-c", "{dir}"}, 4},
+        {{"flock", "{dir}", "-c", "{dir}"}, 3},
+        {{"flock", "{dir}", "server", "-c", "{dir}"}, 0},
+        {{"sh", "{dir}", "-c", "{dir}"}, 0},
+        {{"server", "-c", "{dir}"}, 0},
+    };
+    struct experiment_cluster cluster = cluster_of(NULL);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct experiment_words command = {.items = (char **)(uintptr_t)cases[i].words};
+        char **words;
+        while (command.count < 7 && cases[i].words[command.count])
+            command.count++;
+        assert_int_equal(
+            template_expand_words(&cluster, places, 0, "/a b", &command, "x", &words, NULL), 0);
+        for (size_t k = 1; k < command.count; k++)
+            assert_int_equal(strstr(words[k], "='/a b'; \"${") != NULL, k == cases[i].script);
+        template_free_words(words);
+    }
+    static const char *const files[][3] = {
+        {"start.sh", "cd {dir}", "sever_"},
+        {"start", "#!/usr/bin/env bash\ncd {dir}", "#!/usr/bin/env bash\nsever_"},
+        {"start", "#!/usr/bin/perl\n{dir}", "#!/usr/bin/perl\n/a b"},
+        {"db.conf", "dir {dir}", "dir /a b"}};
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        char *text;
+        assert_int_equal(template_expand_file(&cluster, places, 0, "/a b", files[i][0], files[i][1],
+                                              &text, NULL),
+                         0);
+        assert_memory_equal(text, files[i][2], strlen(files[i][2]));
+        free(text);
+    }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(scripts_get_their_values_as_data),
         cmocka_unit_test(each_node_gets_its_own_command),
         cmocka_unit_test(environment_values_are_templates),
         cmocka_unit_test(texts_of_files_are_templates),

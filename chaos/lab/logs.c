@@ -1,0 +1,43 @@
+/* Warnings about logs that have exceeded their size limit. */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "chaos/lab/lab_internal.h"
+#include "chaos/process/log_file.h"
+
+/* name: relative to the run's directory. Returns whether the log has lost its middle. */
+static bool warn_if_long(const struct lab *lab, const char *name, struct text *warnings)
+{
+    int fd = openat(lab->folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool lost = log_file_describe_loss(fd, name, warnings);
+    text_append(warnings, "%s", lost ? "\n" : "");
+    close(fd);
+    return lost;
+}
+
+static bool warn_of_node(const struct lab *lab, size_t node, const char *name, const char *suffix,
+                         struct text *warnings)
+{
+    struct text path = {0};
+    text_append(&path, "%s/%s%s", lab_node_name(lab, node), name, suffix);
+    bool lost = warn_if_long(lab, text_get(&path), warnings);
+    text_free(&path);
+    return lost;
+}
+
+void lab_warn_of_long_logs(const struct lab *lab, struct text *warnings, uint64_t *intact_bytes)
+{
+    static const char *const others[] = {"clients", "init", "once"};
+    for (size_t i = 0; i < lab->node_count; i++) {
+        if (warn_of_node(lab, i, "log", "", warnings))
+            intact_bytes[i] = LOG_FILE_KEPT_BYTES;
+        for (size_t k = 0; k < sizeof(others) / sizeof(others[0]); k++)
+            warn_of_node(lab, i, others[k], ".log", warnings);
+        for (size_t k = 0; k < lab->nodes[i].also_count; k++)
+            warn_of_node(lab, i, lab->experiment->cluster.launches[i].also[k].name, ".log",
+                         warnings);
+    }
+    warn_if_long(lab, "severd.log", warnings);
+}

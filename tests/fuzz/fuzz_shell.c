@@ -1,0 +1,24 @@
+/* Any text as a shell script: the stages of its pipelines lie inside it, and a value that is
+ * substituted into it is either quoted or refused with a reason. */
+#include "tests/fuzz/fuzz.h"
+
+#include "chaos/experiment/shell.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+    struct experiment_pair variable = {(char[]){"dir"}, (char[]){"a '\"$(b)\n"}};
+    struct shell_syntax syntax;
+    char *script = fuzz_copy_text(bytes, size < 2048 ? size : 2048), *expanded = NULL;
+    shell_scan(script, &syntax);
+    for (size_t i = 0; i < syntax.stage_count; i++) {
+        const struct shell_stage *stage = &syntax.stages[i];
+        require(stage->begin <= stage->end && stage->end <= strlen(script));
+        require(stage->number == 1 || syntax.stages[stage->previous].end <= stage->begin);
+    }
+    fuzz_is_read(experiment_expand_script(script, &variable, 1, &expanded, &fuzz_error));
+    shell_is_script_file(script, script);
+    shell_syntax_free(&syntax);
+    free(expanded);
+    free(script);
+    return 0;
+}
