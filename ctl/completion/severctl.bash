@@ -49,7 +49,7 @@ _severctl_words() { # COMMAND
     regions) printf '%s\n' clear; compgen -f -- "$word" ;;
     heal) _severctl_names partitions name ;;
     clock) printf '%s\n' drift freeze strobe every step after slew reset; _severctl_names nodes name ;;
-    lab) printf '%s\n' up add remove exec port status connections down; _severctl_names nodes name ;;
+    lab) printf '%s\n' up add remove restart exec port status connections down; _severctl_names nodes name ;;
     help) printf '%s\n' $commands ;;
     links | release | capture | cut | split | isolate | exec) _severctl_names nodes name ;;
     loss) printf '%s\n' gilbert-elliott markov every; _severctl_names nodes name ;;
