@@ -84,7 +84,8 @@ static bool look_after(struct adopted *node)
     bool gone = node->gone, ended = node->ended;
     tell_state(node);
     if (gone && node->member)
-        adoption_tell(node->adoption, "%s is gone, and with it its cuts and faults",
+        adoption_tell(node->adoption,
+                      "%s no longer exists, so its partitions and faults were removed",
                       node->target.node);
     pthread_mutex_unlock(&node->adoption->lock);
     if (gone && node->member)

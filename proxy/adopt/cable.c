@@ -50,7 +50,8 @@ static int open_sender(struct cable *cable, enum packet_direction direction)
 
 static int no_socket(int result, struct error *error)
 {
-    return error_set(error, result, "no packet socket in its namespace: %s", strerror(-result));
+    return error_set(error, result, "cannot open a packet socket in its namespace: %s",
+                     strerror(-result));
 }
 
 int cable_open(struct cable *cable, const struct gate_way *way, const struct gate_request *request,

@@ -105,7 +105,7 @@ static struct adopted_device *open_device(struct adopted *node, const struct gat
                                           struct error *error)
 {
     if (!request->device->ethernet) {
-        error_set(error, -EINVAL, "its device %s does not carry Ethernet", request->device->name);
+        error_set(error, -EINVAL, "its device %s is not an Ethernet device", request->device->name);
         return NULL;
     }
     struct adopted_device *device = memory_allocate(sizeof(*device));
@@ -132,10 +132,11 @@ static int hand_over(struct adopted_device *device, bool late, struct error *err
     }
     if (late || (device->node->troubled && !device->cable.renewed_ns))
         adoption_lapse(adoption, device->node->target.node,
-                       "it ran before its new device was adopted");
+                       "it was running before its new device was adopted");
     pthread_mutex_unlock(&adoption->lock);
     adoption_wake(adoption);
-    return fits ? 0 : error_set(error, -E2BIG, "at most %d devices are adopted", PACKET_CABLES_MAX);
+    return fits ? 0
+                : error_set(error, -E2BIG, "at most %d devices can be adopted", PACKET_CABLES_MAX);
 }
 
 int adopted_set_devices(struct adopted *node, const struct survey *survey,

@@ -134,7 +134,7 @@ static int tell_refusal(unsigned status, const char *body, struct error *error)
     const char *said = json_string_value(json_object_get(refusal, "message"));
     char *reason = plain_copy(said ? said : "", PLAIN_LINE);
     int result =
-        error_set(error, status == 404 ? -ENOENT : -EIO, "it answers with status %u%s%.200s",
+        error_set(error, status == 404 ? -ENOENT : -EIO, "it responded with status %u%s%.200s",
                   status, reason[0] ? ": " : "", reason);
     free(reason);
     json_decref(refusal);
@@ -146,11 +146,11 @@ int engine_read_http(const struct text *response, json_t **answer, struct error 
     unsigned status;
     const char *body = strstr(text_get(response), "\r\n\r\n");
     if (!body || sscanf(text_get(response), "HTTP/%*s %3u", &status) != 1)
-        return error_set(error, -EIO, "its answer is not HTTP");
+        return error_set(error, -EIO, "its response is not HTTP");
     if (status != 200)
         return tell_refusal(status, body, error);
     *answer = json_loads(body, JSON_DECODE_INT_AS_REAL, NULL); /* limits may have all 64 bits */
-    return *answer ? 0 : error_set(error, -EIO, "its answer is not JSON");
+    return *answer ? 0 : error_set(error, -EIO, "its response is not JSON");
 }
 
 static int read_socket(struct engine_call *call, json_t **answer, struct error *error)
@@ -180,14 +180,14 @@ static int read_command(struct engine_call *call, json_t **answer, struct error 
         return 0;
     const char *said = read_file(call, call->complaint), *reason = strstr(said, "Error: ");
     said = reason ? reason : said;
-    return error_set(error, -EIO, "it says '%.*s'", (int)strcspn(said, "\n"), said);
+    return error_set(error, -EIO, "it reported '%.*s'", (int)strcspn(said, "\n"), said);
 }
 
 int engine_call_continue(struct engine_call *call, json_t **answer, struct error *error)
 {
     int result = call->child ? read_command(call, answer, error) : read_socket(call, answer, error);
     if (result == -EAGAIN && monotonic_now_ns() > call->deadline_ns)
-        result = error_set(error, -EIO, "it has not answered for %d s", ANSWER_S);
+        result = error_set(error, -EIO, "it did not respond within %d s", ANSWER_S);
     if (result != -EAGAIN)
         engine_call_end(call);
     return result;
@@ -204,7 +204,7 @@ int engine_ask(const char *engine, const char *container, int stop, json_t **ans
         struct pollfd fds[] = {{.fd = stop, .events = POLLIN}, {.fd = call.fd, .events = POLLIN}};
         if (poll(fds, 2, LOOK_MS) > 0 && fds[0].revents) {
             engine_call_end(&call);
-            return error_set(error, -ECANCELED, "it was not waited for");
+            return error_set(error, -ECANCELED, "the request was cancelled");
         }
     }
     return result;

@@ -27,14 +27,15 @@ static int move_to(struct follow *follow, const char *path, struct error *error)
         return 0;
     int space = space_open(path);
     if (space == -EINVAL)
-        return error_set(error, space, "%s is no network namespace", path);
+        return error_set(error, space, "%s is not a network namespace", path);
     if (space < 0)
         return error_set(error, space, "%s: %s%s", path, strerror(-space),
                          space == -EACCES ? SPACE_ADVICE : "");
     if (space_is_at(space, SPACE_OWN)) {
         close(space);
         return error_set(error, -EINVAL,
-                         "it has no network of its own, but severd's (as by --network host)");
+                         "it shares severd's network namespace (as with --network host), so it "
+                         "cannot be adopted");
     }
     space_close_fd(&follow->space);
     follow->space = space;
@@ -78,9 +79,10 @@ static int check_network(const struct target *target, const char *mode, struct e
 {
     if (strcmp(mode, "host") == 0)
         return error_set(error, target->implied ? -EXDEV : -EINVAL,
-                         "it has the host's network, none of its own");
+                         "it uses the host's network, so it cannot be adopted");
     if (target->implied && lender_of(mode))
-        return error_set(error, -EXDEV, "it has another container's network, and is cut with that");
+        return error_set(error, -EXDEV,
+                         "it shares another container's network: adopt that container instead");
     return 0;
 }
 
@@ -90,15 +92,16 @@ static int take_state(struct follow *follow, json_t *answer, struct error *error
     pid_t pid;
     int result = target_read_state(answer, follow->target->what, follow->id, &pid);
     if (result || !pid)
-        return error_set(error, result ? result : -ESRCH, "it does not run");
+        return error_set(error, result ? result : -ESRCH, "it is not running");
     const char *mode = target_network_mode(answer);
     if ((result = check_network(follow->target, mode, error)))
         return result;
     if (!is_seen(follow, pid, mode))
-        return error_set(error, -ESRCH,
-                         "its process %d has just ended, or is not to be seen here: severd must "
-                         "run on the engine's machine, in a container with --pid host",
-                         (int)pid);
+        return error_set(
+            error, -ESRCH,
+            "its process %d has just exited or is not visible: run severd on the same machine as "
+            "the container runtime, with --pid host if severd is in a container",
+            (int)pid);
     if ((result = take_process(follow, pid, error)) == 0)
         follow->relayed = target_publishes(answer) && space_owner(follow->space) != 0 &&
                           proc_is_podmans(pid, follow->id);
@@ -130,7 +133,7 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
                            target->implied ? -EXDEV
                            : result        ? result
                                            : -ESRCH,
-                           "it has just ended");
+                           "it has just exited");
     if (result == 0)
         result = take_state(follow, answer, error);
     json_decref(answer);

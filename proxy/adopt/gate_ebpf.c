@@ -322,7 +322,8 @@ static int create(const struct gate_request *request, struct gate **out, struct 
         result = space_run(request->space, attach_all, gate);
     if (result) {
         destroy(&gate->gate);
-        return error_set(error, result, "no eBPF program on %s: %s (severctl doctor)",
+        return error_set(error, result,
+                         "cannot attach an eBPF program to %s: %s (see severctl doctor)",
                          request->device->name, strerror(-result));
     }
     *out = &gate->gate;

@@ -171,11 +171,12 @@ static int open_tables(struct nftables_gate *gate, const char *device, struct er
             gate->gate.places[direction].space == gate->other ? "the other end of " : "";
         int result = open_table(&gate->tables[direction], &gate->gate.places[direction], direction);
         if (result)
-            return error_set(error, result, "no nftables chain on %s%s: %s (severctl doctor)", end,
+            return error_set(error, result,
+                             "cannot add an nftables chain to %s%s: %s (see severctl doctor)", end,
                              device, strerror(-result));
         if (!loopback_is_up(gate->tables[direction].fd))
             return error_set(error, -ENETDOWN,
-                             "lo is down in the namespace of %s%s: say ip link set lo up there",
+                             "lo is down in the namespace of %s%s: run 'ip link set lo up' there",
                              end, device);
     }
     return 0;
@@ -185,15 +186,15 @@ static int create(const struct gate_request *request, struct gate **out, struct 
 {
     const struct survey_device *device = request->device;
     if (strcmp(device->kind, "veth") != 0)
-        return error_set(
-            error, -EINVAL,
-            "%s is no veth: put the container on a bridge network, as by podman "
-            "network create; or name its PID to a severd that has eBPF, as root (severctl doctor)",
-            device->name);
+        return error_set(error, -EINVAL,
+                         "%s is not a veth device: put the container on a bridge network (podman "
+                         "network create), or give its PID to a severd that runs as root and can "
+                         "use eBPF (see severctl doctor)",
+                         device->name);
     int other = other_end_open(request->route, device->peer_space, request->pid);
     if (other < 0)
         return error_set(error, -EACCES,
-                         "the other end of %s is in a namespace that severd can't see",
+                         "the other end of %s is in a namespace that severd cannot see",
                          device->name);
     struct nftables_gate *gate = memory_allocate(sizeof(*gate));
     const struct gate_place near = {request->space, GATE_LOOPBACK, device->index},
@@ -220,7 +221,8 @@ static void tell(struct gate *base, const struct packet_cables *cables)
         nft_element(&nft, gate_known_mac(cables, i), FRAME_MAC);
     int result = nft_commit(&nft, table->fd);
     if (result)
-        log_warn("the addresses in nftables' table %s: %s", table->name, strerror(-result));
+        log_warn("cannot update the addresses in the nftables table %s: %s", table->name,
+                 strerror(-result));
 }
 
 static bool is_orphan(const struct gate_request *request)

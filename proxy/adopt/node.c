@@ -70,9 +70,9 @@ static int enter_space(struct watch *watch, struct error *error)
     leave_space(watch);
     if (result == -EADDRINUSE)
         return error_set(error, -EEXIST,
-                         "its network is adopted already, by another severd or as another node: "
-                         "of containers that share one, name only one");
-    return error_set(error, result, "its namespace can't be entered: %s%s", strerror(-result),
+                         "its network is already adopted, by another severd or as another node: if "
+                         "containers share a network, adopt only one of them");
+    return error_set(error, result, "cannot enter its namespace: %s%s", strerror(-result),
                      result == -EPERM ? SPACE_ADVICE : "");
 }
 
@@ -191,7 +191,7 @@ static void *node_main(void *context)
 int adopted_start(struct adoption *adoption, const struct target *target, struct error *error)
 {
     if (adoption->count == TARGETS_MAX)
-        return error_set(error, -E2BIG, "at most %d nodes are adopted", TARGETS_MAX);
+        return error_set(error, -E2BIG, "at most %d nodes can be adopted", TARGETS_MAX);
     struct adopted *node = memory_allocate(sizeof(*node));
     *node = (struct adopted){.adoption = adoption,
                              .target = *target,
@@ -205,7 +205,7 @@ int adopted_start(struct adoption *adoption, const struct target *target, struct
     }
     space_close_fd(&node->stop);
     free(node);
-    return error_set(error, -EIO, "no thread for it: %s", strerror(result));
+    return error_set(error, -EIO, "cannot start a thread for it: %s", strerror(result));
 }
 
 void adopted_stop(struct adopted *node)

@@ -42,7 +42,8 @@ void adoption_adopt(struct adoption *adoption, json_t *words)
         request->phase = REQUEST_RESOLVING;
         return;
     }
-    error_set(&request->error, -EIO, "no thread to ask the engines: %s", strerror(result));
+    error_set(&request->error, -EIO, "cannot start a thread to query the container runtimes: %s",
+              strerror(result));
     forget_words(request);
     adoption_wake(adoption);
 }
@@ -73,7 +74,8 @@ static bool is_joining(const struct adopted *node)
 
 static int name_is_taken(const struct target *target, const char *by, struct error *error)
 {
-    return error_set_at(error, -EEXIST, target->what, "the node '%s' is %s: write NAME=%s",
+    return error_set_at(error, -EEXIST, target->what,
+                        "the node name '%s' is in use for %s: choose another with NAME=%s",
                         target->node, by, target->what);
 }
 
@@ -102,10 +104,10 @@ static int start(struct adoption *adoption, const struct target *target, struct 
     if (name && (target->implied || target->replica || strcmp(name, target->node) == 0))
         return 0;
     if (name)
-        return error_set_at(error, -EEXIST, target->what, "it is adopted already, as '%s'", name);
+        return error_set_at(error, -EEXIST, target->what, "it is already adopted as '%s'", name);
     for (int i = 0; i < PACKET_BEYOND; i++)
         if (strcmp(target->node, adoption_beyond[i]) == 0)
-            return name_is_taken(target, "for what is not adopted", error);
+            return name_is_taken(target, "traffic to addresses that are not adopted", error);
     for (size_t i = 0; i < adoption->count; i++)
         if (strcmp(adoption->nodes[i]->target.node, target->node) == 0)
             return name_is_taken(target, adoption->nodes[i]->target.what, error);
@@ -119,7 +121,7 @@ static void start_nodes(struct adoption *adoption)
     for (size_t i = 0; i < request->targets->count && !request->error.code; i++)
         start(adoption, &request->targets->list[i], &request->error);
     if (request->targets->idle[0])
-        note(adoption, "left out, for not running: %s", request->targets->idle);
+        note(adoption, "skipped because they are not running: %s", request->targets->idle);
     forget_words(request);
     request->phase = REQUEST_JOINING;
 }
@@ -130,7 +132,7 @@ static void take_failure(struct adopted *node, struct error *error)
         error_set_at(error, node->problem.code, node->target.node, "%s", node->problem.message);
         return;
     }
-    note(node->adoption, "%s is left out: %s", node->target.node, node->problem.message);
+    note(node->adoption, "%s was skipped: %s", node->target.node, node->problem.message);
     adopted_stop(node);
 }
 
@@ -147,10 +149,10 @@ static bool is_decided(struct adoption *adoption, struct error *error)
     }
     for (size_t i = 0; i < adoption->count && all && !error->code; i++)
         if (adoption->nodes[i]->relayed)
-            note(
-                adoption,
-                "nothing acts on the published ports of %s: rootless podman dials them from inside",
-                adoption->nodes[i]->target.node);
+            note(adoption,
+                 "faults do not affect the published ports of %s, because rootless podman connects "
+                 "to them from inside the container",
+                 adoption->nodes[i]->target.node);
     pthread_mutex_unlock(&adoption->lock);
     return all || error->code;
 }
@@ -185,8 +187,8 @@ static void release(struct adoption *adoption, const char *word, struct error *e
         if (adoption->nodes[i]->member && target_is_meant(&adoption->nodes[i]->target, word))
             adoption_dismiss(adoption, one = adoption->nodes[i], error);
     if (!one)
-        error_set(error, -ENOENT, "no node '%s' is adopted: severctl adopt lists those that are",
-                  word);
+        error_set(error, -ENOENT,
+                  "there is no adopted node '%s': severctl adopt lists the adopted nodes", word);
 }
 
 static bool any_is_stopped(const struct adoption *adoption)

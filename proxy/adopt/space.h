@@ -14,8 +14,8 @@
 
 #define SPACE_OWN "/proc/self/ns/net"
 #define SPACE_ADVICE                                                                               \
-    "; start severd as root, or as its owner (in a container: with SYS_ADMIN, NET_ADMIN and "      \
-    "SYS_PTRACE)"
+    "; start severd as root or as the namespace's owner (in a container, add SYS_ADMIN, "          \
+    "NET_ADMIN and SYS_PTRACE)"
 enum { SPACE_PATH_MAX = 256 };
 
 /* A descriptor, or -errno; -EINVAL when that is no network namespace. */

@@ -105,10 +105,10 @@ int survey_take(struct nl_sock *route, struct survey *survey, struct error *erro
     nl_cache_free(addresses);
     nl_cache_free(routes);
     if (result < 0)
-        return error_set(error, -EIO, "its devices can't be listed: %s", nl_geterror(result));
+        return error_set(error, -EIO, "cannot list its devices: %s", nl_geterror(result));
     if (survey->count > SURVEY_DEVICES_MAX)
-        return error_set(error, -E2BIG, "it has %zu devices, and a node at most %d", survey->count,
-                         SURVEY_DEVICES_MAX);
+        return error_set(error, -E2BIG, "it has %zu devices, but a node can have at most %d",
+                         survey->count, SURVEY_DEVICES_MAX);
     return 0;
 }
 

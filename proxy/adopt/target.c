@@ -24,12 +24,12 @@ static int add(struct targets *targets, const char *node, enum target_kind kind,
                const char *engine, struct error *error)
 {
     if (targets->count == TARGETS_MAX)
-        return error_set(error, -E2BIG, "at most %d nodes are adopted", TARGETS_MAX);
+        return error_set(error, -E2BIG, "at most %d nodes can be adopted", TARGETS_MAX);
     if (!ruleset_text_is_node_name(node, strlen(node)))
-        return error_set(
-            error, -EINVAL,
-            "'%s' is no name for a node, which is 1 to 63 of A-Z a-z 0-9 _ . -: write NAME=%s",
-            node, what);
+        return error_set(error, -EINVAL,
+                         "'%s' is not a valid node name (1 to 63 of the characters A-Z a-z 0-9 _ . "
+                         "-): choose one with NAME=%s",
+                         node, what);
     struct target *target = &targets->list[targets->count++];
     *target = (struct target){.kind = kind};
     snprintf(target->node, sizeof(target->node), "%s", node);
@@ -132,11 +132,12 @@ static int check_same(json_t *first, json_t *container, const char *node, struct
 {
     const char *project = label_of(first, "project"), *service = label_of(first, "service");
     if (strcmp(project, label_of(container, "project")) != 0)
-        return error_set(error, -EINVAL, "the projects %s and %s have such a service: write %s/%s",
-                         project, label_of(container, "project"), project, service);
+        return error_set(error, -EINVAL,
+                         "the projects %s and %s both have this service: write %s/%s", project,
+                         label_of(container, "project"), project, service);
     if (node[0] && strcmp(service, label_of(container, "service")) != 0)
-        return error_set(error, -EINVAL, "several services can't be one node: write %s=%s/%s", node,
-                         project, service);
+        return error_set(error, -EINVAL, "several services cannot be one node: write %s=%s/%s",
+                         node, project, service);
     return 0;
 }
 
@@ -270,7 +271,8 @@ static json_t *list_of(struct lookup *lookup, size_t index)
         return *list;
     text_append(&lookup->told, "%s%s", index ? "; " : "", engine);
     if (engine_ask(engine, NULL, lookup->stop, list, &error) == 0) {
-        text_append(&lookup->told, " lists %zu for user %u", json_array_size(*list), geteuid());
+        text_append(&lookup->told, " lists %zu containers for user %u", json_array_size(*list),
+                    geteuid());
     } else {
         text_append(&lookup->told, ": %s", error.message);
         *list = json_null();
@@ -293,14 +295,15 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
     if (!strchr(what, '/') && access(path, F_OK) == 0)
         return add(targets, node[0] ? node : what, TARGET_PATH, path, "", error);
     if (targets->idle[idle])
-        return error_set(error, -ENOENT, "it does not run: start it first");
+        return error_set(error, -ENOENT, "it is not running: start it first");
     return error_set(
         error, -ENOENT,
-        "no running container, compose service or project, or namespace has this name (%s)%s",
+        "no running container, compose service, compose project or namespace has this name (%s)%s",
         lookup->engines.count ? text_get(&lookup->told)
-                              : "severd has found neither Docker's socket nor podman: start it "
-                                "with DOCKER_HOST=unix://PATH",
-        geteuid() ? "" : "; for a rootless engine, start severd as its user or name the PID");
+                              : "severd found neither Docker's socket nor podman: start it with "
+                                "DOCKER_HOST=unix://PATH",
+        geteuid() ? ""
+                  : "; for a rootless container runtime, start severd as its user or give the PID");
 }
 
 static int resolve(struct targets *targets, struct lookup *lookup, const char *word,
@@ -312,8 +315,8 @@ static int resolve(struct targets *targets, struct lookup *lookup, const char *w
     if (!what[0] || word[0] == '=' || strlen(word) >= TARGET_TEXT_MAX ||
         !ruleset_text_is_printable(word, strlen(word)))
         return error_set(error, -EINVAL,
-                         "write a container, a service, a project, a PID or a path, perhaps with "
-                         "NAME= in front; at most %d bytes",
+                         "expected a container, service, project, PID or path of at most %d bytes, "
+                         "optionally preceded by NAME=",
                          TARGET_TEXT_MAX - 1);
     snprintf(node, sizeof(node), "%.*s", what == word ? 0 : (int)in_front, word);
     if (what[0] == '/')

@@ -31,7 +31,7 @@ void adoption_tell(struct adoption *adoption, const char *format, ...)
 void adoption_lapse(struct adoption *adoption, const char *node, const char *why)
 {
     adoption->lapses++;
-    adoption_tell(adoption, "packets of %s may have passed unjudged: %s", node, why);
+    adoption_tell(adoption, "packets of %s may have bypassed severd: %s", node, why);
 }
 
 json_t *adoption_take_news(struct adoption *adoption)

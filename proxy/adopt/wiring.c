@@ -130,7 +130,7 @@ static void look_at_leases(struct adoption *adoption, bool (*has_held)(struct ca
             lapsed = lapsed ? "several nodes" : device->node->target.node;
     }
     if (lapsed)
-        adoption_lapse(adoption, lapsed, "severd has stood still, or a device was down");
+        adoption_lapse(adoption, lapsed, "severd was stalled, or a device was down");
     pthread_mutex_unlock(&adoption->lock);
 }
 

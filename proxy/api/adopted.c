@@ -46,7 +46,7 @@ void api_adopted_run(struct api *api)
 
 void api_adopted_close(struct api *api)
 {
-    static const struct error ends = {.code = -EBUSY, .message = "severd ends"};
+    static const struct error ends = {.code = -EBUSY, .message = "severd is shutting down"};
     while (api->adopting)
         finish_first(api, &ends);
 }

@@ -141,12 +141,12 @@ static int start_server(struct api *api, int listener, struct error *error)
         api_complete_request, server, MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,
         MHD_OPTION_STRICT_FOR_CLIENT, 1, MHD_OPTION_END);
     if (!server->daemon)
-        return error_set(error, -EIO, "libmicrohttpd does not start");
+        return error_set(error, -EIO, "cannot start libmicrohttpd");
     api->server_count++;
     int code = watch(api, MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd);
     if (code == 0)
         code = watch(api, listener);
-    return code ? error_set(error, code, "watching the API's socket: %s", strerror(-code)) : 0;
+    return code ? error_set(error, code, "cannot watch the API's socket: %s", strerror(-code)) : 0;
 }
 
 static int watch_others(struct api *api, struct error *error)
@@ -159,7 +159,8 @@ static int watch_others(struct api *api, struct error *error)
         code = watch(api, api->backend.adoption.poll_fd(context));
     if (code == 0)
         code = watch(api, api->doctor.over_fd);
-    return code ? error_set(error, code, "watching the lab and the doctor: %s", strerror(-code))
+    return code ? error_set(error, code, "cannot watch the lab and doctor threads: %s",
+                            strerror(-code))
                 : 0;
 }
 
@@ -176,8 +177,8 @@ int api_create(const struct api_backend *backend, const int *listeners, size_t l
                struct api **api, struct error *error)
 {
     if (listener_count == 0 || listener_count > API_SERVERS_MAX)
-        return error_set(error, -EINVAL, "the API listens on 1 to %d sockets, not %zu",
-                         API_SERVERS_MAX, listener_count);
+        return error_set(error, -EINVAL, "the API needs 1 to %d sockets, not %zu", API_SERVERS_MAX,
+                         listener_count);
     struct api *made = memory_allocate_zeroed(1, sizeof(*made));
     made->backend = *backend;
     made->now_ns = monotonic_now_ns();
@@ -190,7 +191,7 @@ int api_create(const struct api_backend *backend, const int *listeners, size_t l
     if (code == 0)
         code = api_doctor_open(&made->doctor);
     if (code < 0)
-        error_set(error, code, "the API's descriptors: %s", strerror(-code));
+        error_set(error, code, "cannot set up the API's file descriptors: %s", strerror(-code));
     else
         code = watch_others(made, error);
     for (size_t i = 0; code == 0 && i < listener_count; i++)

@@ -38,7 +38,7 @@ int api_get_query(const struct api_call *call, const char *key, char buffer[API_
     const char *value = MHD_lookup_connection_value(call->connection, MHD_GET_ARGUMENT_KIND, key);
     *there = value != NULL;
     if (value && !api_decode_segment(value, strlen(value), buffer, API_SEGMENT_MAX))
-        return error_set_at(error, -EINVAL, key, "'%.64s' is not well percent-encoded", value);
+        return error_set_at(error, -EINVAL, key, "'%.64s' has invalid percent-encoding", value);
     return 0;
 }
 

@@ -175,11 +175,12 @@ static int parse_link(const char *text, struct api_capture_spec *spec, struct ru
     size_t length = arrow ? (size_t)(arrow - text) - both_ways : 0;
     if (length == 0 || length >= sizeof(link->from) || strlen(arrow + 2) >= sizeof(link->to) ||
         !arrow[2])
-        return error_set_at(error, -EINVAL, "link", "write two nodes, n1->n2 or n1<->n2");
+        return error_set_at(error, -EINVAL, "link",
+                            "expected a link between two nodes, such as n1->n2 or n1<->n2");
     memcpy(link->from, text, length);
     snprintf(link->to, sizeof(link->to), "%s", arrow + 2);
     if (strcmp(link->from, link->to) == 0)
-        return error_set_at(error, -EINVAL, "link", "a link is between two different nodes");
+        return error_set_at(error, -EINVAL, "link", "a link must join two different nodes");
     spec->link = link;
     spec->both_ways = both_ways;
     return 0;
@@ -214,11 +215,12 @@ static int read_query(const struct api_call *call, struct query *query,
     if (code < 0)
         return code;
     if (has_node && has_link)
-        return error_set_at(error, -EINVAL, "link", "a capture has a node or a link, not both");
+        return error_set_at(error, -EINVAL, "link",
+                            "a capture takes either a node or a link, not both");
     if (has_filter && (strlen(query->filter) >= RULESET_MATCH_MAX ||
                        !ruleset_text_is_printable(query->filter, strlen(query->filter))))
         return error_set_at(error, -EINVAL, "filter",
-                            "a filter is at most %d bytes of printable text",
+                            "a filter must be printable text of at most %d bytes",
                             RULESET_MATCH_MAX - 1);
     spec->node = has_node ? query->node : NULL;
     spec->filter = has_filter ? query->filter : "";
@@ -264,7 +266,7 @@ int api_get_capture(struct api_call *call, struct error *error)
     call->response = create_response(call, capture);
     if (!call->response) {
         captures_of(api)->close(api->backend.context, capture);
-        return error_set(error, -EIO, "no memory for an answer");
+        return error_set(error, -EIO, "out of memory for the response");
     }
     MHD_add_response_header(call->response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/x-pcapng");
     api_set_deadline(call->connection, UINT64_MAX);

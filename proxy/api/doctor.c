@@ -46,7 +46,8 @@ static int begin_examination(struct api *api, struct error *error)
     int code = pthread_create(&examination->thread, NULL, examine, examination);
     if (code) {
         free(examination);
-        return error_set(error, -code, "no thread to examine this machine: %s", strerror(code));
+        return error_set(error, -code, "cannot start a thread to examine this machine: %s",
+                         strerror(code));
     }
     api->doctor.being_made = examination;
     return 0;

@@ -42,7 +42,7 @@ static bool take_back(struct api *api)
     if (done)
         api_note_change(api, &before, api->backend.current(api->backend.context), "severd");
     else
-        log_warn("what was set for a time can't be taken back yet: %s",
+        log_warn("cannot remove expired partitions and faults yet: %s",
                  error_text(&error, text, sizeof(text)));
     ruleset_free(&before);
     ruleset_free(&next);

@@ -153,12 +153,12 @@ static int append_faults(struct ruleset *next, json_t *body, struct error *error
 {
     json_t *faults = json_object_get(body, "faults");
     if (!json_is_array(faults) || json_array_size(faults) == 0)
-        return error_set_at(error, -EINVAL, "faults", "an array of faults is wanted here");
+        return error_set_at(error, -EINVAL, "faults", "expected an array of faults");
     if (json_array_size(faults) > RULESET_FAULTS_MAX)
-        return error_set_at(error, -EINVAL, "faults", "at most %d are possible, not %zu",
+        return error_set_at(error, -EINVAL, "faults", "at most %d entries are allowed, not %zu",
                             RULESET_FAULTS_MAX, json_array_size(faults));
     if (json_object_size(body) > 1)
-        return error_set_at(error, -EINVAL, "faults", "beside 'faults' nothing can be here");
+        return error_set_at(error, -EINVAL, "faults", "no other key is allowed beside 'faults'");
     return append_each(next, faults, error);
 }
 

@@ -159,7 +159,7 @@ int api_remove_lab_port(struct api_call *call, struct error *error)
     struct api_lab_change *wanted = ask_for(call, API_LAB_REMOVE_PORT);
     int code = 0;
     if (wanted && strlen(call->name) >= sizeof(wanted->port.listen))
-        code = error_set(error, -ENOENT, "nothing of the lab listens on '%.128s'", call->name);
+        code = error_set(error, -ENOENT, "the lab has no forwarded port '%.128s'", call->name);
     else if (wanted)
         memcpy(wanted->port.listen, call->name, strlen(call->name) + 1);
     code = change_lab(call, code, -ENOENT, error);

@@ -127,7 +127,7 @@ void api_lab_changes_close(struct api *api)
 {
     while (api->lab_changes.first) {
         struct api_lab_change *change = &api->lab_changes.first->change;
-        change->result = error_set(&change->error, -EBUSY, "severd ends");
+        change->result = error_set(&change->error, -EBUSY, "severd is shutting down");
         finish(api);
     }
 }

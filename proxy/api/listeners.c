@@ -94,7 +94,7 @@ static void push(struct api_listener *listener, struct api_event *event)
     if (listener->closing)
         return;
     if (listener->count == API_LISTENER_EVENTS_MAX) {
-        log_warn("a listener of events does not read: it is dropped after %d unsent events",
+        log_warn("disconnected an event subscriber that was not reading and had %d unsent events",
                  API_LISTENER_EVENTS_MAX);
         drop(listener);
         return;

@@ -49,22 +49,23 @@ static void tell_program(struct text *page, const struct ruleset *ruleset,
 {
     head(page, "sever_build_info", "gauge", "Always 1; the version is a label.");
     text_append(page, "sever_build_info{version=\"%s\"} 1\n", SEVER_VERSION);
-    head(page, "sever_uptime_seconds", "gauge", "Since severd started.");
+    head(page, "sever_uptime_seconds", "gauge", "Time since severd started.");
     text_append(page, "sever_uptime_seconds %.3f\n", (double)status->uptime_ns / PER_S);
-    single(page, "sever_workers", "gauge", "Threads that relay.", status->workers);
-    single(page, "sever_ruleset_version", "gauge", "Version of the ruleset in force.",
+    single(page, "sever_workers", "gauge", "Number of worker threads.", status->workers);
+    single(page, "sever_ruleset_version", "gauge", "Version of the active ruleset.",
            ruleset->version);
-    single(page, "sever_partitions", "gauge", "Partitions in force.", ruleset->partition_count);
-    single(page, "sever_faults", "gauge", "Faults in force.", ruleset->fault_count);
-    single(page, "sever_buffer_bytes", "gauge", "Buffers in use for what is on its way.",
+    single(page, "sever_partitions", "gauge", "Number of active partitions.",
+           ruleset->partition_count);
+    single(page, "sever_faults", "gauge", "Number of active faults.", ruleset->fault_count);
+    single(page, "sever_buffer_bytes", "gauge", "Buffer memory in use for data in flight.",
            status->buffer_bytes);
-    single(page, "sever_connections_open", "gauge", "Connections that are open.",
+    single(page, "sever_connections_open", "gauge", "Number of open connections.",
            status->connections_open);
-    single(page, "sever_connections_total", "counter", "Connections ever accepted.",
+    single(page, "sever_connections_total", "counter", "Total number of accepted connections.",
            status->connections_total);
-    single(page, "sever_sessions_open", "gauge", "Datagram sessions that are open.",
+    single(page, "sever_sessions_open", "gauge", "Number of open UDP sessions.",
            status->sessions_open);
-    single(page, "sever_sessions_total", "counter", "Datagram sessions ever begun.",
+    single(page, "sever_sessions_total", "counter", "Total number of UDP sessions.",
            status->sessions_total);
 }
 
@@ -73,7 +74,7 @@ static void tell_lateness(struct text *page, const struct api_status *status)
 {
     static const char name[] = "sever_timer_lateness_seconds";
     uint64_t below = 0;
-    head(page, name, "histogram", "How long after its time each timer ran.");
+    head(page, name, "histogram", "How late each timer fired.");
     for (unsigned i = 0; i < API_LATENESS_BUCKETS; i++) {
         below += status->lateness_buckets[i];
         text_append(page, "%s_bucket{le=\"%.9g\"} %" PRIu64 "\n", name,
@@ -95,21 +96,23 @@ static const struct link_metric {
     size_t offset;                   /* in struct api_link_state */
 } link_metrics[] = {
 #define FIELD(field) offsetof(struct api_link_state, field)
-    {"sever_link_units_total", "Chunks and datagrams delivered.", NULL, FIELD(units)},
+    {"sever_link_units_total", "Packets, datagrams and stream chunks delivered.", NULL,
+     FIELD(units)},
     {"sever_link_bytes_total", "Bytes delivered.", NULL, FIELD(bytes)},
-    {"sever_link_dropped_total", "Chunks and datagrams not delivered, by cause.", "cause=\"cut\"",
-     FIELD(dropped_cut)},
+    {"sever_link_dropped_total", "Packets, datagrams and stream chunks dropped, by cause.",
+     "cause=\"cut\"", FIELD(dropped_cut)},
     {"sever_link_dropped_total", NULL, "cause=\"loss\"", FIELD(dropped_loss)},
     {"sever_link_dropped_total", NULL, "cause=\"queue\"", FIELD(dropped_queue)},
     {"sever_link_dropped_total", NULL, "cause=\"reject\"", FIELD(dropped_reject)},
     {"sever_link_dropped_total", NULL, "cause=\"discard\"", FIELD(dropped_discard)},
-    {"sever_link_held_bytes_total", "Bytes held back by a cut.", NULL, FIELD(held_bytes)},
-    {"sever_link_held_connections_total", "Connections held back by a cut.", NULL,
+    {"sever_link_held_bytes_total", "Bytes held back by a partition.", NULL, FIELD(held_bytes)},
+    {"sever_link_held_connections_total", "Connections held back by a partition.", NULL,
      FIELD(held_connections)},
     {"sever_link_connections_total", "Connections opened.", NULL, FIELD(connections)},
-    {"sever_link_refused_total", "Upstream dials that failed.", NULL, FIELD(refused)},
+    {"sever_link_refused_total", "Failed attempts to connect to an upstream.", NULL,
+     FIELD(refused)},
     {"sever_link_untold_total",
-     "Rejected packets of a lab whose senders were not told, for there were too many.",
+     "Rejected lab packets that got no RST or ICMP reply because of the rate limit.",
      "answer=\"reset\"", FIELD(untold_reset)},
     {"sever_link_untold_total", NULL, "answer=\"unreachable\"", FIELD(untold_unreachable)},
 #undef FIELD
@@ -186,10 +189,11 @@ static const struct byte_metric {
     size_t offset; /* in struct api_route_state, two directions */
     bool streams;  /* is not counted of datagrams */
 } byte_metrics[] = {
-    {"received", "Bytes that peers sent.", offsetof(struct api_route_state, received_bytes), false},
-    {"sent", "Bytes that the other side was given.", offsetof(struct api_route_state, sent_bytes),
+    {"received", "Bytes received from peers.", offsetof(struct api_route_state, received_bytes),
      false},
-    {"dropped", "Bytes of streams that the other side will never be given.",
+    {"sent", "Bytes delivered to the other side.", offsetof(struct api_route_state, sent_bytes),
+     false},
+    {"dropped", "Stream bytes that were discarded.",
      offsetof(struct api_route_state, dropped_bytes), true},
 };
 
@@ -223,13 +227,14 @@ static void tell_bytes(struct text *page, const struct told_route *routes, size_
 
 static void tell_route_connections(struct text *page, const struct told_route *routes, size_t count)
 {
-    head(page, "sever_route_connections_total", "counter", "Connections or sessions ever.");
+    head(page, "sever_route_connections_total", "counter",
+         "Total number of connections or sessions.");
     for (size_t i = 0; i < count; i++) {
         text_append(page, "sever_route_connections_total{");
         label(page, "route", routes[i].route->name);
         text_append(page, "} %" PRIu64 "\n", routes[i].state.connections);
     }
-    head(page, "sever_route_connections_open", "gauge", "Connections or sessions that are open.");
+    head(page, "sever_route_connections_open", "gauge", "Number of open connections or sessions.");
     for (size_t i = 0; i < count; i++) {
         const struct api_route_state *state = &routes[i].state;
         text_append(page, "sever_route_connections_open{");
@@ -243,7 +248,7 @@ static void tell_untold(struct text *page, const struct told_route *routes, size
 {
     static const char name[] = "sever_route_untold_total";
     head(page, name, "counter",
-         "Rejected datagrams whose senders were not told, for there were too many.");
+         "Rejected datagrams that got no ICMP reply because of the rate limit.");
     for (size_t i = 0; i < count; i++) {
         if (routes[i].route->protocol != RULESET_UDP)
             continue;
@@ -257,7 +262,8 @@ static void tell_faults(struct text *page, const struct api_backend *backend,
                         const struct ruleset *ruleset)
 {
     static const char name[] = "sever_fault_touched_total";
-    head(page, name, "counter", "Units or connections that the fault acted on.");
+    head(page, name, "counter",
+         "Packets, datagrams, stream chunks or connections that the fault affected.");
     for (size_t i = 0; i < ruleset->fault_count; i++) {
         const struct ruleset_fault *fault = &ruleset->faults[i];
         text_append(page, "%s{", name);

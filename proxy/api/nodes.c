@@ -49,7 +49,7 @@ static int refuse_named(const char *node, const char *array, size_t index, const
 {
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "%s[%zu].%s", array, index, field);
-    return error_set_at(error, -EINVAL, place, "%s '%s' names node '%s': remove that first", kind,
+    return error_set_at(error, -EINVAL, place, "%s '%s' refers to node '%s': remove it first", kind,
                         name, node);
 }
 
@@ -96,8 +96,8 @@ int api_remove_node(struct api_call *call, struct error *error)
         return api_no_such(call, "node", error);
     if (call->api->backend.lab.has_node(call->api->backend.context, call->name))
         return error_set(error, -EINVAL,
-                         "node '%s' is in the lab: severctl lab remove %s takes it out, severctl "
-                         "lab down ends the lab",
+                         "node '%s' is in the lab: remove it with severctl lab remove %s, or stop "
+                         "the lab with severctl lab down",
                          call->name, call->name);
     int code = check_unnamed(api_current(call), call->name, error);
     if (code < 0)

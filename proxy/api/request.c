@@ -79,11 +79,12 @@ static int check_host(const struct api_server *server, struct MHD_Connection *co
     if (server->unix_socket || api->token[0])
         return 0;
     if (!api->options.any_host && (!host || !api_host_is_loopback(host)))
-        return error_set_at(error, -EPERM, "Host",
-                            "the API answers only requests to localhost, 127.0.0.0/8 or [::1]");
+        return error_set_at(
+            error, -EPERM, "Host",
+            "the API accepts only requests addressed to localhost, 127.0.0.0/8 or [::1]");
     if (api->options.any_host && is_browsed(connection) && (!host || !api_host_is_address(host)))
         return error_set_at(error, -EPERM, "Host",
-                            "without a token the API answers a browser at an IP address only");
+                            "without a token, a browser must address the API by an IP address");
     return 0;
 }
 
@@ -98,7 +99,7 @@ static int check_origin(struct MHD_Connection *connection, struct error *error)
     if (ours && typed)
         return 0;
     return error_set_at(error, -EPERM, ours ? "Sec-Fetch-Site" : "Origin",
-                        "a page of another origin can't drive severd");
+                        "a web page of another origin cannot control severd");
 }
 
 static int check_token(const struct api_server *server, struct MHD_Connection *connection,
@@ -108,9 +109,10 @@ static int check_token(const struct api_server *server, struct MHD_Connection *c
     if (server->unix_socket || !token[0] ||
         api_is_authorized(header_of(connection, MHD_HTTP_HEADER_AUTHORIZATION), token))
         return 0;
-    return error_set_at(error, -ENOKEY, "Authorization",
-                        "the token of this severd is wanted, as a bearer token or as the password "
-                        "in the URL: set SEVER_TOKEN, or SEVER_TOKEN_FILE to a file that has it");
+    return error_set_at(
+        error, -ENOKEY, "Authorization",
+        "this severd requires its token, as a bearer token or as the password in the URL: set "
+        "SEVER_TOKEN, or set SEVER_TOKEN_FILE to a file that contains it");
 }
 
 /* Who asks: X-Sever-By, or what User-Agent tells. */
@@ -126,7 +128,7 @@ static int read_by(struct api_call *call, const char *otherwise, struct error *e
         by = otherwise;
     if (strlen(by) >= sizeof(call->by) || !ruleset_text_is_printable(by, strlen(by)))
         return error_set_at(error, -EINVAL, "X-Sever-By",
-                            "who asks is at most %zu bytes of printable UTF-8 text",
+                            "the caller's name must be printable UTF-8 text of at most %zu bytes",
                             sizeof(call->by) - 1);
     snprintf(call->by, sizeof(call->by), "%s", by);
     return 0;
@@ -144,10 +146,10 @@ static int check_if_match(struct api_call *call, struct error *error)
         memcpy(digits, text + 1, length - 2);
     if (units_parse_integer(digits, 0, INT64_MAX, "version", &version, NULL) < 0)
         return error_set_at(error, -EINVAL, "If-Match",
-                            "write the version of the ruleset in quotes, such as \"12\"");
+                            "expected the ruleset's version in quotes, such as \"12\"");
     if ((uint64_t)version != api_current(call)->version)
         return error_set_at(error, -ESTALE, "If-Match",
-                            "the ruleset has moved on to version %llu: read it again",
+                            "the ruleset has changed to version %llu: read it again",
                             (unsigned long long)api_current(call)->version);
     return 0;
 }
@@ -165,9 +167,9 @@ static int refuse_query_key(const struct query_check *check, const char *key)
     size_t length = 0;
     for (const struct api_query *query = check->allowed; query && query->key; query++)
         length += (size_t)snprintf(keys + length, sizeof(keys) - length, "%s%s",
-                                   length > 0 ? ", " : "the query may have ", query->key);
-    return error_set_at(check->error, -EINVAL, "", "'%.64s' is not known here; %s", key,
-                        length > 0 ? keys : "there is no query");
+                                   length > 0 ? ", " : "the allowed keys are ", query->key);
+    return error_set_at(check->error, -EINVAL, "", "unknown query key '%.64s'; %s", key,
+                        length > 0 ? keys : "this endpoint takes no query");
 }
 
 static enum MHD_Result check_query_key(void *context, enum MHD_ValueKind kind, const char *key,
@@ -181,9 +183,9 @@ static enum MHD_Result check_query_key(void *context, enum MHD_ValueKind kind, c
     if (!found || !found->key) {
         check->code = refuse_query_key(check, key);
     } else if (check->seen & (1u << (found - check->allowed))) {
-        check->code = error_set_at(check->error, -EINVAL, "", "'%s' is there twice", key);
+        check->code = error_set_at(check->error, -EINVAL, "", "'%s' is given twice", key);
     } else if (!value || !value[0]) {
-        check->code = error_set_at(check->error, -EINVAL, key, "a value is wanted: write %s=%s",
+        check->code = error_set_at(check->error, -EINVAL, key, "the value is missing: write %s=%s",
                                    key, found->example);
     } else {
         check->seen |= 1u << (found - check->allowed);
@@ -257,12 +259,13 @@ static void take_body(struct api_request *request, const char *bytes, size_t len
     if (!wants_body(request))
         return;
     if (request->body.length + length > WIRE_BODY_MAX)
-        request->code =
-            error_set(&request->error, -EFBIG, "a body is at most %d bytes", WIRE_BODY_MAX);
+        request->code = error_set(&request->error, -EFBIG,
+                                  "a request body can have at most %d bytes", WIRE_BODY_MAX);
     else if (api->body_bytes + length > API_BODIES_MAX)
-        request->code = error_set(&request->error, -EBUSY,
-                                  "bodies of %d MiB in all are being handed in: try again",
-                                  API_BODIES_MAX >> 20);
+        request->code =
+            error_set(&request->error, -EBUSY,
+                      "the requests in progress have reached the limit of %d MiB: try again",
+                      API_BODIES_MAX >> 20);
     if (request->code < 0) {
         forget_body(request);
         return;

@@ -41,10 +41,10 @@ int api_check_place(const struct api_call *call, struct error *error)
         !api_peer_is_elsewhere(socket_of(call), call->server->listener) || has_token(call) ||
         !lab_is_up(call))
         return 0;
-    return error_set(error, -EPERM,
-                     "a node of the lab can't drive severd: ask from outside of the lab (from "
-                     "another network namespace with a token: severd --token-file FILE, then "
-                     "SEVER_TOKEN)");
+    return error_set(
+        error, -EPERM,
+        "a node of the lab cannot control severd: send the request from outside the lab (from "
+        "another network namespace, use a token: severd --token-file FILE, then SEVER_TOKEN)");
 }
 
 static enum api_peer peer_of(const struct api_call *call, uid_t *user)
@@ -57,17 +57,17 @@ static enum api_peer peer_of(const struct api_call *call, uid_t *user)
 static int refuse(enum api_peer peer, const char *place, const char *what, bool only_adopted,
                   struct error *error)
 {
-    static const char token[] = "with a token (severd --token-file FILE, then SEVER_TOKEN)";
+    static const char token[] = "use a token (severd --token-file FILE, then SEVER_TOKEN)";
     if (peer == API_PEER_OTHER)
-        return error_set_at(error, -EPERM, place,
-                            "%s with the rights of the user who runs severd: ask as that user "
-                            "(uid %u) or as root%s, or %s",
-                            what, geteuid(),
-                            only_adopted ? ", or as one who may open root's container engine" : "",
-                            token);
+        return error_set_at(
+            error, -EPERM, place,
+            "%s requires the permissions of severd's user: send the request as that user (uid %u) "
+            "or as root%s, or %s",
+            what, geteuid(),
+            only_adopted ? ", or as a user with access to root's container runtime" : "", token);
     return error_set_at(error, -EPERM, place,
-                        "%s with the rights of the user who runs severd, and who asks can't be "
-                        "told here: ask over a unix socket (severd --listen unix:PATH), or %s",
+                        "%s requires the permissions of severd's user, and severd cannot identify "
+                        "the caller: use a unix socket (severd --listen unix:PATH), or %s",
                         what, token);
 }
 
@@ -120,12 +120,12 @@ static const char *find_need(const struct ruleset_route *route, unsigned free_po
     struct address listen;
     *field = is_unix(route->upstream) ? "upstream" : "listen";
     if (is_unix(route->upstream) || is_unix(route->listen))
-        return "unix sockets are opened";
+        return "using a unix socket";
     if (address_parse(route->listen, &listen, NULL) == 0 && address_port(&listen) != 0 &&
         address_port(&listen) < free_port)
-        return "low ports are bound";
+        return "binding a privileged port";
     *field = "spread";
-    return route->spread ? "ports are shared with other sockets" : NULL;
+    return route->spread ? "sharing a port with other sockets" : NULL;
 }
 
 /* Whether it leads between the same places as before; it may be written with the port it got. */
@@ -168,7 +168,7 @@ static const char *find_clock(const struct api_call *call, const struct ruleset 
         if (is_set(api_current(call), &next->clocks[i]))
             continue;
         snprintf(place, ERROR_PLACE_MAX, "clocks[%zu]", i);
-        return "clocks are set";
+        return "setting a clock";
     }
     return NULL;
 }
@@ -255,11 +255,11 @@ int api_check_additions(const struct api_call *call, const struct ruleset *next,
 {
     char place[ERROR_PLACE_MAX];
     const struct api_backend *backend = &call->api->backend;
-    const struct guarded lab = {call, backend->lab.has_node, "links of a lab are cut",
-                                "faults are put into a lab", "faults of a lab are changed"};
-    const struct guarded adopted = {call, backend->adoption.has_node, "adopted nodes are cut",
-                                    "faults are put on adopted nodes",
-                                    "faults of adopted nodes are changed"};
+    const struct guarded lab = {call, backend->lab.has_node, "cutting a link of a lab",
+                                "adding a fault to a lab", "changing a fault of a lab"};
+    const struct guarded adopted = {
+        call, backend->adoption.has_node, "cutting a link of an adopted node",
+        "adding a fault to an adopted node", "changing a fault of an adopted node"};
     uid_t user = 0;
     enum api_peer peer = peer_of(call, &user);
     if (peer == API_PEER_OWN)

@@ -81,7 +81,8 @@ static int check_no_fault_on(const struct ruleset *ruleset, const char *route, s
         if (strcmp(ruleset->faults[i].route, route) != 0)
             continue;
         snprintf(place, sizeof(place), "faults[%zu].route", i);
-        return error_set_at(error, -EINVAL, place, "fault '%s' is on route '%s': remove that first",
+        return error_set_at(error, -EINVAL, place,
+                            "fault '%s' is on route '%s': remove the fault first",
                             ruleset->faults[i].name, route);
     }
     return 0;

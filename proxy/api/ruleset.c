@@ -21,7 +21,7 @@ int api_put_ruleset(struct api_call *call, struct error *error)
         return code;
     if (next.version != 0 && next.version != current->version)
         code = error_set_at(error, -ESTALE, "version",
-                            "the ruleset has moved on to version %llu: read it again",
+                            "the ruleset has changed to version %llu: read it again",
                             (unsigned long long)current->version);
     if (json_is_null(json_object_get(call->body, "seed")) || !json_object_get(call->body, "seed"))
         next.seed = current->seed;
@@ -60,7 +60,7 @@ int api_get_events(struct api_call *call, struct error *error)
     call->response = api_listeners_add(&api->listeners, call->connection, there ? &since : NULL,
                                        api_current(call)->version, call->by, api->now_ns);
     if (!call->response)
-        return error_set(error, -EBUSY, "%d listeners of events are there already",
+        return error_set(error, -EBUSY, "the limit of %d event subscribers has been reached",
                          API_LISTENERS_MAX);
     MHD_add_response_header(call->response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
     api_set_deadline(call->connection, UINT64_MAX);

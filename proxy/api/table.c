@@ -17,9 +17,9 @@ static const struct api_query query_link[] = {{"link", "n1->n2"}, {NULL, NULL}},
                                                  {"snaplen", "96"},
                                                  {NULL, NULL}};
 
-static const struct api_need changing = {"labs are changed", API_ABOUT_LAB},
-                             watching = {"packets of a lab are watched", API_ABOUT_PACKETS},
-                             adopting = {"containers are adopted", API_ABOUT_ADOPTED};
+static const struct api_need changing = {"changing a lab", API_ABOUT_LAB},
+                             watching = {"inspecting a lab's traffic", API_ABOUT_PACKETS},
+                             adopting = {"adopting containers", API_ABOUT_ADOPTED};
 
 const struct api_path api_paths[] = {
     {"GET", "/v1/status", api_get_status, NULL, NULL},
@@ -182,7 +182,7 @@ const struct api_path *api_find_path(const char *method, const char *path,
     struct segments segments = split(path);
     allow[0] = '\0';
     if (too_long(&segments)) {
-        error_set(error, -EINVAL, "a name in a path is at most %d bytes",
+        error_set(error, -EINVAL, "a name in a path can have at most %d bytes",
                   RULESET_FAULT_NAME_MAX - 1);
         return NULL;
     }
@@ -198,9 +198,10 @@ const struct api_path *api_find_path(const char *method, const char *path,
                                    methods);
     }
     if (length > 0)
-        error_set(error, -EOPNOTSUPP, "%.32s is not possible on %.200s; allowed are %s", method,
-                  path, allow);
+        error_set(error, -EOPNOTSUPP, "%.32s is not allowed on %.200s; the allowed methods are %s",
+                  method, path, allow);
     else
-        error_set(error, -ENOENT, "there is no %.200s; the closest is %s", path, closest_to(path));
+        error_set(error, -ENOENT, "there is no endpoint %.200s; the closest is %s", path,
+                  closest_to(path));
     return NULL;
 }

@@ -75,7 +75,8 @@ static int check_unused(const struct ruleset *ruleset, const char *table, struct
         if (!api_names_table(&ruleset->faults[i], table))
             continue;
         snprintf(place, sizeof(place), "faults[%zu].table", i);
-        return error_set_at(error, -EINVAL, place, "fault '%s' draws from it: remove that first",
+        return error_set_at(error, -EINVAL, place,
+                            "fault '%s' uses this table: remove the fault first",
                             ruleset->faults[i].name);
     }
     return 0;

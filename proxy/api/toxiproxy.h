@@ -16,6 +16,7 @@
 #include <jansson.h>
 
 #include "proxy/base/error.h"
+#include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
 
 #define TOXIPROXY_VERSION "2.12.0" /* of the API that is spoken; clients compare it */
@@ -52,9 +53,10 @@ int toxiproxy_decode_proxies(const json_t *json, struct toxiproxy_proxy **proxie
  * toxicity to 1, its attributes to 0. */
 int toxiproxy_decode_toxic(const json_t *json, const char *proxy, struct ruleset_fault *toxic,
                            struct error *error);
-/* One that toxiproxy_encode_toxic has told: that, or a fault that is no toxic. */
+/* Decodes what toxiproxy_encode_toxic writes: a toxic, or a fault with native attributes. Each key
+ * or attribute that is ignored adds a line to `warnings`, which begins with `place`. */
 int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset_fault *fault,
-                           struct error *error);
+                           const char *place, struct text *warnings, struct error *error);
 /* -EPERM: the toxic loses segments, and this severd has no way to do so. segments: it has. */
 int toxiproxy_check_loss(const struct ruleset_fault *toxic, bool segments, struct error *error);
 /* Attributes and toxicity that the JSON has replace those of *toxic, which toxiproxy_is_toxic. */
@@ -62,9 +64,10 @@ int toxiproxy_update_toxic(const json_t *json, struct ruleset_fault *toxic, stru
 
 /* The proxies of a configuration file, an array or what GET /proxies answers. They are appended to
  * the ruleset with the toxics that an item may have in "toxics". Places are "proxy 2" or "proxy 2,
- * toxic 1". On failure the ruleset may have some of them. */
+ * toxic 1". Each unknown key adds a line with its place to `warnings`. On failure the ruleset may
+ * have some of the proxies. */
 int toxiproxy_decode_config(const char *text, size_t length, struct ruleset *ruleset,
-                            struct error *error);
+                            struct text *warnings, struct error *error);
 
 /* Whether the fault, which is on a route, is a toxic in the sense above. */
 bool toxiproxy_is_toxic(const struct ruleset_fault *fault);

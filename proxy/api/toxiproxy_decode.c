@@ -103,7 +103,7 @@ int toxiproxy_decode_proxies(const json_t *json, struct toxiproxy_proxy **out, s
     *count = json_array_size(json);
     if (*count > RULESET_ROUTES_MAX)
         return error_set(error, -EINVAL,
-                         TOXIPROXY_BAD_BODY "at most %d proxies are possible, not %zu",
+                         TOXIPROXY_BAD_BODY "at most %d proxies are allowed, not %zu",
                          RULESET_ROUTES_MAX, *count);
     struct toxiproxy_proxy *proxies = memory_allocate_zeroed(*count + 1, sizeof(*proxies));
     for (size_t i = 0; code == 0 && i < *count; i++) {
@@ -125,19 +125,22 @@ int toxiproxy_decode_proxies(const json_t *json, struct toxiproxy_proxy **out, s
 /* --- the configuration file --- */
 
 static int add_toxics(const json_t *item, const char *proxy, struct ruleset *ruleset,
-                      const char *place, struct error *error)
+                      const char *place, struct text *warnings, struct error *error)
 {
     const json_t *toxics = toxiproxy_field(item, "toxics");
     if (toxics && !json_is_array(toxics))
         return toxiproxy_wrong_type(toxics, "toxics", "an array", error);
     for (size_t i = 0; i < json_array_size(toxics); i++) {
         struct ruleset_fault toxic;
-        int code = toxiproxy_decode_shown(json_array_get(toxics, i), proxy, &toxic, error);
+        char here[ERROR_PLACE_MAX];
+        snprintf(here, sizeof(here), "%s, toxic %zu", place, i + 1);
+        int code =
+            toxiproxy_decode_shown(json_array_get(toxics, i), proxy, &toxic, here, warnings, error);
         if (code == 0 && ruleset_find_fault(ruleset, toxic.name))
             code = error_set(error, -EEXIST, "toxic already exists");
         if (code < 0) {
             if (error)
-                snprintf(error->place, sizeof(error->place), "%s, toxic %zu", place, i + 1);
+                snprintf(error->place, sizeof(error->place), "%s", here);
             return code;
         }
         ruleset_add_fault(ruleset, &toxic);
@@ -146,15 +149,18 @@ static int add_toxics(const json_t *item, const char *proxy, struct ruleset *rul
 }
 
 static int add_proxy(const json_t *item, const struct toxiproxy_proxy *proxy,
-                     struct ruleset *ruleset, const char *place, struct error *error)
+                     struct ruleset *ruleset, const char *place, struct text *warnings,
+                     struct error *error)
 {
+    static const char *const keys[] = {"name", "listen", "upstream", "enabled", "toxics", NULL};
     struct ruleset_route route;
+    toxiproxy_warn_unknown(item, keys, "key", place, warnings);
     int code = toxiproxy_new_route(proxy, &route, error);
     if (code == 0 && ruleset_find_route(ruleset, proxy->name))
         code = error_set(error, -EEXIST, "proxy already exists");
     if (code == 0) {
         ruleset_add_route(ruleset, &route);
-        code = add_toxics(item, proxy->name, ruleset, place, error);
+        code = add_toxics(item, proxy->name, ruleset, place, warnings, error);
     }
     if (code < 0 && error && !error->place[0])
         snprintf(error->place, sizeof(error->place), "%s", place);
@@ -177,7 +183,7 @@ static json_t *list_shown(json_t *json)
 }
 
 int toxiproxy_decode_config(const char *text, size_t length, struct ruleset *ruleset,
-                            struct error *error)
+                            struct text *warnings, struct error *error)
 {
     struct toxiproxy_proxy *proxies = NULL;
     size_t count = 0;
@@ -189,7 +195,7 @@ int toxiproxy_decode_config(const char *text, size_t length, struct ruleset *rul
     for (size_t i = 0; code == 0 && i < count; i++) {
         char place[40];
         snprintf(place, sizeof(place), "proxy %zu", i + 1);
-        code = add_proxy(json_array_get(json, i), &proxies[i], ruleset, place, error);
+        code = add_proxy(json_array_get(json, i), &proxies[i], ruleset, place, warnings, error);
     }
     free(proxies);
     json_decref(json);

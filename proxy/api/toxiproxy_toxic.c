@@ -143,10 +143,10 @@ static int read_attribute(const json_t *attributes, const struct attribute *attr
         return code;
     }
     if (!json_is_integer(json))
-        return toxiproxy_wrong_type(json, attribute->key, "a whole number", error);
+        return toxiproxy_wrong_type(json, attribute->key, "an integer", error);
     json_int_t value = json_integer_value(json);
     if (value < 0 || (uint64_t)value > attribute->maximum)
-        return error_set(error, -EINVAL, "%s is 0 to %llu, not %lld", attribute->key,
+        return error_set(error, -EINVAL, "%s must be between 0 and %llu, not %lld", attribute->key,
                          (unsigned long long)attribute->maximum, (long long)value);
     set(toxic, attribute, (uint64_t)value);
     return 0;
@@ -192,7 +192,7 @@ static int set_name(const char *proxy, const char *name, struct ruleset_fault *t
     size_t length = strlen(proxy) + 1 + strlen(name);
     if (length >= sizeof(toxic->name))
         return error_set(error, -EINVAL,
-                         "names of a proxy and its toxic have at most %zu bytes together",
+                         "the names of a proxy and its toxic can have at most %zu bytes together",
                          sizeof(toxic->name) - 2);
     snprintf(toxic->name, sizeof(toxic->name), "%s/%s", proxy, name);
     snprintf(toxic->route, sizeof(toxic->route), "%s", proxy);
@@ -239,12 +239,23 @@ static bool has_others(const json_t *attributes, const struct kind *kind)
     return false;
 }
 
-int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset_fault *fault,
-                           struct error *error)
+static void warn_unknown_attributes(const json_t *attributes, const struct kind *kind,
+                                    const char *place, struct text *warnings)
 {
+    const char *known[ATTRIBUTES_MAX + 1] = {NULL};
+    for (size_t i = 0; is_there(kind, i); i++)
+        known[i] = kind->attributes[i].key;
+    toxiproxy_warn_unknown(attributes, known, "attribute", place, warnings);
+}
+
+int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset_fault *fault,
+                           const char *place, struct text *warnings, struct error *error)
+{
+    static const char *const keys[] = {"name", "type", "stream", "toxicity", "attributes", NULL};
     static const char *const shared[] = {"name", "type", "toxicity"};
     const json_t *attributes = toxiproxy_field(json, "attributes");
     const struct kind *kind = find_kind(text_of(toxiproxy_field(json, "type")));
+    toxiproxy_warn_unknown(json, keys, "key", place, warnings);
     if (kind && !has_others(attributes, kind))
         return toxiproxy_decode_toxic(json, proxy, fault, error);
     json_t *native =
@@ -256,17 +267,20 @@ int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset
     json_object_set(native, "direction", toxiproxy_field(json, "stream"));
     int code = wire_decode_fault(native, NULL, fault, error);
     json_decref(native);
-    return code < 0 ? toxiproxy_decode_toxic(json, proxy, fault, error) : code;
+    if (code == 0)
+        return 0;
+    if (kind)
+        warn_unknown_attributes(attributes, kind, place, warnings);
+    return toxiproxy_decode_toxic(json, proxy, fault, error);
 }
 
 int toxiproxy_check_loss(const struct ruleset_fault *toxic, bool segments, struct error *error)
 {
     if (toxic->type != RULESET_LOSS || segments)
         return 0;
-    return error_set(
-        error, -EPERM,
-        "packet_loss loses segments, for which this severd may not filter its sockets: "
-        "give it CAP_NET_ADMIN (docker run --cap-add NET_ADMIN) and no --stall-only");
+    return error_set(error, -EPERM,
+                     "packet_loss needs socket filters, which this severd cannot use: give it "
+                     "CAP_NET_ADMIN (docker run --cap-add NET_ADMIN) and omit --stall-only");
 }
 
 int toxiproxy_update_toxic(const json_t *json, struct ruleset_fault *toxic, struct error *error)

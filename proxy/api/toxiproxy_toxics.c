@@ -103,7 +103,7 @@ unsigned toxiproxy_patch_toxic(struct toxiproxy_call *call)
         return MHD_HTTP_NOT_FOUND;
     if (!toxiproxy_is_toxic(fault)) {
         error_set(&call->error, -EINVAL,
-                  "fault '%s' says more than a toxic can: change it with severctl or "
+                  "fault '%s' has settings that a toxic cannot express: change it with severctl or "
                   "/v1/faults",
                   fault->name);
         return MHD_HTTP_BAD_REQUEST;

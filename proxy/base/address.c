@@ -23,7 +23,7 @@ static int parse_unix(const char *path, struct address *address, struct error *e
     struct sockaddr_un un = {.sun_family = AF_UNIX};
     size_t length = strlen(path);
     if (length == 0 || length >= sizeof(un.sun_path))
-        return error_set(error, -EINVAL, "unix socket path must have 1 to %zu bytes",
+        return error_set(error, -EINVAL, "a unix socket path must have 1 to %zu bytes",
                          sizeof(un.sun_path) - 1);
     memcpy(un.sun_path, path, length);
     memset(address, 0, sizeof(*address));
@@ -116,9 +116,7 @@ int address_parse_named(const char *text, struct address *address, char *host, s
         return 0;
     }
     if (!is_host_name(host))
-        return error_set(error, -EINVAL,
-                         "'%.200s' is neither an IP address nor a host name: write one of the two",
-                         host);
+        return error_set(error, -EINVAL, "'%.200s' is neither an IP address nor a host name", host);
     return 0;
 }
 
@@ -130,8 +128,8 @@ int address_parse(const char *text, struct address *address, struct error *error
     if (result || host[0] == '\0')
         return result;
     return error_set(error, -EINVAL,
-                     "'%s' is no IP address and no name is looked up here but localhost: write the "
-                     "IP address",
+                     "'%s' is not an IP address, and the only host name allowed here is localhost: "
+                     "write the IP address",
                      host);
 }
 

@@ -37,19 +37,20 @@ static const struct part {
     const char *range;
 } parts[] = {
     {"offset", "", FIELD(offset_ns), units_parse_offset, units_format_offset, -CLOCK_OFFSET_NS_MAX,
-     CLOCK_OFFSET_NS_MAX, "a clock's offset is at most 100 years either way"},
+     CLOCK_OFFSET_NS_MAX, "a clock's offset must be within 100 years in either direction"},
     {"drift", "drift ", FIELD(drift_ppb), units_parse_drift, units_format_drift,
-     -CLOCK_DRIFT_PPB_MAX, CLOCK_DRIFT_PPB_MAX, "a clock's drift is within -10^9 to 10^9 ppb"},
+     -CLOCK_DRIFT_PPB_MAX, CLOCK_DRIFT_PPB_MAX,
+     "a clock's drift must be between -10^9 and 10^9 ppb"},
     {"strobe", "strobe ±", FIELD(strobe_ns), parse_strobe, format_duration, 0, CLOCK_OFFSET_NS_MAX,
-     "a strobe is 0 to 100 years"},
+     "a strobe must be between 0 and 100 years"},
     {"every", "every ", FIELD(every_ns), parse_duration, format_duration, 0, CLOCK_OFFSET_NS_MAX,
-     "a strobe turns within 100 years"},
+     "a strobe's interval must be at most 100 years"},
     {"step", "step ", FIELD(step_ns), units_parse_offset, units_format_offset, -CLOCK_OFFSET_NS_MAX,
-     CLOCK_OFFSET_NS_MAX, "a step is at most 100 years either way"},
+     CLOCK_OFFSET_NS_MAX, "a step must be within 100 years in either direction"},
     {"after", "after ", FIELD(after_ns), parse_duration, format_duration, 0, CLOCK_OFFSET_NS_MAX,
-     "a step comes within 100 years"},
+     "the time until a step must be at most 100 years"},
     {"slew", "slew ", FIELD(slew_ppb), units_parse_drift, units_format_drift, 0,
-     CLOCK_DRIFT_PPB_MAX, "a slew is a rate without a sign, at most 100%"},
+     CLOCK_DRIFT_PPB_MAX, "a slew must be an unsigned rate of at most 100%"},
 };
 enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
 
@@ -81,13 +82,14 @@ const char *clock_rule_check(const struct clock_rule *rule, const char **key)
     *key = rule->step_ns ? "step_ns" : "strobe_ns";
     int64_t room_ns = CLOCK_OFFSET_NS_MAX - rule->strobe_ns;
     if (llabs(rule->offset_ns) > room_ns || llabs(rule->offset_ns + rule->step_ns) > room_ns)
-        return "offset, strobe and step together are at most 100 years either way";
+        return "offset, strobe and step must add up to at most 100 years in either direction";
     *key = "every_ns";
     if (!rule->strobe_ns != !rule->every_ns)
-        return "strobe and every go together, as in strobe ±200ms every 10ms";
+        return "strobe and every must be given together, as in strobe ±200ms every 10ms";
     *key = "after_ns";
     if (!rule->step_ns != !rule->after_ns)
-        return "step and after go together, as in step +5s after 10s; an offset steps at once";
+        return "step and after must be given together, as in step +5s after 10s; for an immediate "
+               "step, use an offset";
     return NULL;
 }
 
@@ -113,11 +115,10 @@ int clock_rule_parse(const char *const words[], size_t count, struct clock_rule 
     for (size_t at = 0; at < count;) {
         int taken = parse_at(words, count, at, &read, error);
         if (taken == -ENOENT)
-            return error_set(
-                error, -EINVAL,
-                "'%.64s' is out of place: write +2ms, drift 50ppm, freeze, strobe ±200ms "
-                "every 10ms, step +5s after 10s, reset, or reset slew 500ppm",
-                words[at]);
+            return error_set(error, -EINVAL,
+                             "unexpected '%.64s': write +2ms, drift 50ppm, freeze, strobe ±200ms "
+                             "every 10ms, step +5s after 10s, reset, or reset slew 500ppm",
+                             words[at]);
         if (taken < 0)
             return taken;
         at += (size_t)taken;

@@ -32,16 +32,18 @@ int guard_open_folder(int parent, const char *name, struct error *error)
         if (fd >= 0)
             close(fd);
         return error_set_at(error, -code, name, "%s",
-                            code == ENOTDIR ? "is a link, or no folder" : strerror(code));
+                            code == ENOTDIR ? "it is a symbolic link or not a directory"
+                                            : strerror(code));
     }
     if (status.st_uid == geteuid() && !others_can_write(&status))
         return fd;
     close(fd);
     if (status.st_uid != geteuid())
-        return error_set_at(error, -EPERM, name, "belongs to user %u: name a folder of your own",
+        return error_set_at(error, -EPERM, name,
+                            "it belongs to user %u: choose a directory that you own",
                             status.st_uid);
     return error_set_at(error, -EPERM, name,
-                        "other users can write to it: chmod go-w, or name another folder");
+                        "other users can write to it: run chmod go-w, or choose another directory");
 }
 
 /* Puts what a link leads to in front of the rest of the way. */
@@ -125,9 +127,11 @@ int guard_make_folder(const char *path, bool *made, struct error *error)
     *made = false;
     int at = walk(path, made);
     if (at < 0)
-        return error_set_at(error, at, path, "%s",
-                            at == -EPERM ? "a link of another user leads there: name the folder"
-                                         : strerror(-at));
+        return error_set_at(
+            error, at, path, "%s",
+            at == -EPERM
+                ? "the path contains another user's symbolic link: give the directory's real path"
+                : strerror(-at));
     int folder = guard_open_folder(at, ".", &cause);
     close(at);
     return folder < 0 ? error_set_at(error, folder, path, "%s", cause.message) : folder;
@@ -145,8 +149,9 @@ int guard_open_file(const char *path, struct error *error)
         return fd;
     if (fd >= 0)
         close(fd);
-    return error_set_at(error, code, path, "%s",
-                        code == -EPERM   ? "it is no file of yours or root's alone"
-                        : code == -ELOOP ? "it is a link"
-                                         : strerror(-code));
+    return error_set_at(
+        error, code, path, "%s",
+        code == -EPERM   ? "it must be a regular file with one link that only you or root can write"
+        : code == -ELOOP ? "it is a symbolic link"
+                         : strerror(-code));
 }

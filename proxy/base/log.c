@@ -50,7 +50,7 @@ static void write_line(const char *line, size_t length)
     }
     unsigned lost = atomic_exchange(&lost_lines, 0);
     if (lost > 0) {
-        snprintf(note, sizeof(note), "(%u lines of the log were lost)\n", lost);
+        snprintf(note, sizeof(note), "(%u log lines were lost)\n", lost);
         if (!put(note, strlen(note)))
             atomic_fetch_add(&lost_lines, lost);
     }

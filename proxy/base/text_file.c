@@ -44,9 +44,10 @@ int text_file_read(const char *path, size_t limit, struct text *content, struct 
     if (code)
         error_set_at(error, code, path, "%s", strerror(-code));
     else if (content->length > limit)
-        code = error_set_at(error, -E2BIG, path, "a file is at most %zu bytes here", limit);
+        code = error_set_at(error, -E2BIG, path, "the file is larger than the limit of %zu bytes",
+                            limit);
     else if (is_utf16(text_get(content), content->length))
-        code = error_set_at(error, -EINVAL, path, "is UTF-16 text: save it as UTF-8");
+        code = error_set_at(error, -EINVAL, path, "the file is UTF-16 text: save it as UTF-8");
     if (code) {
         text_free(content);
         return code;

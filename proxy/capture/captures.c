@@ -95,7 +95,7 @@ static int create_feeds(struct capture *capture, struct error *error)
     int result = capture->feeds ? 0 : -ENOMEM;
     for (unsigned i = 0; !result && i < captures->workers; i++)
         result = capture_ring_create(&capture->feeds[i].ring, captures->ring_bytes);
-    return result ? error_set(error, result, "no memory for a capture") : 0;
+    return result ? error_set(error, result, "out of memory for a capture") : 0;
 }
 
 static int compile_filter(struct capture *capture, struct error *error)
@@ -112,7 +112,7 @@ int capture_open(struct captures *captures, const struct capture_spec *spec, str
                  struct error *error)
 {
     if (captures->count == CAPTURE_MAX)
-        return error_set(error, -EBUSY, "%d captures run already: end one of them first",
+        return error_set(error, -EBUSY, "%d captures are already running: stop one of them first",
                          CAPTURE_MAX);
     struct capture *capture = memory_allocate_zeroed(1, sizeof(*capture));
     capture->captures = captures;

@@ -265,7 +265,8 @@ static bool write_statistics(struct capture *capture, uint16_t interface, uint64
     uint64_t lost = lost_of(capture, capture->name_of[interface]);
     if (lost)
         snprintf(comment, sizeof(comment),
-                 "%" PRIu64 " packets are not here: this capture was not read fast enough", lost);
+                 "%" PRIu64 " packets are missing because this capture was not read fast enough",
+                 lost);
     struct pcapng_statistics statistics = {.interface = interface,
                                            .time_ns = now_ns + capture->wall_offset_ns,
                                            .begun_ns = capture->begun_ns + capture->wall_offset_ns,

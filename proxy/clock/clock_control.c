@@ -98,11 +98,11 @@ static const char *refusal(int fd)
     if (fstat(fd, &status))
         return strerror(errno);
     if (!S_ISREG(status.st_mode) || status.st_size != CLOCK_PAGE_SIZE)
-        return "something that is no clock page is there: remove it, or give severd another "
+        return "the path exists but is not a clock file: remove it, or give severd another "
                "--run-dir";
     return status.st_uid == geteuid() && status.st_nlink == 1
                ? NULL
-               : "another user's file is there: remove it, or give severd another --run-dir";
+               : "the file belongs to another user: remove it, or give severd another --run-dir";
 }
 
 /* New file, or a page of ours that is there already. */
@@ -113,7 +113,8 @@ static int open_page(int folder, const char *name, struct error *error)
     if (taken_over)
         fd = openat(folder, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
-        return error_set_at(error, -errno, name, "can't make the clock page: %s", strerror(errno));
+        return error_set_at(error, -errno, name, "cannot create the clock file: %s",
+                            strerror(errno));
     const char *reason = taken_over ? refusal(fd) : NULL;
     if (reason) {
         close(fd);
@@ -126,7 +127,7 @@ static int open_page(int folder, const char *name, struct error *error)
         close(fd);
         if (!taken_over)
             unlinkat(folder, name, 0);
-        return error_set_at(error, code, name, "can't make the clock page: %s", strerror(-code));
+        return error_set_at(error, code, name, "cannot create the clock file: %s", strerror(-code));
     }
     return fd;
 }
@@ -158,7 +159,7 @@ int clock_page_create(int folder, const char *name, struct clock_page_file **mad
         close(fd);
         free(file);
         return error_set_at(error, -EEXIST, name,
-                            "a clock page of another version is there: remove it");
+                            "the clock file belongs to another version of severd: remove it");
     }
     finish_change(file);
     clock_page_set(file, &(struct clock_rule){0}, 0);

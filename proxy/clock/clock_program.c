@@ -51,7 +51,9 @@ int clock_program_check_page(const char *path, struct error *error)
     bool whole = fstat(fd, &status) == 0 && status.st_size == CLOCK_PAGE_SIZE &&
                  pread(fd, &magic, sizeof(magic), 0) == sizeof(magic) && magic == CLOCK_PAGE_MAGIC;
     close(fd);
-    return whole ? 0 : error_set_at(error, -EINVAL, path, "is no clock page of this version");
+    return whole ? 0
+                 : error_set_at(error, -EINVAL, path,
+                                "it is not a clock file of this version of severd");
 }
 
 static bool has_bytes(int fd, uint64_t place, uint64_t size, const char *wanted, size_t length)

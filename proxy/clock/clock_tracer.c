@@ -223,11 +223,12 @@ int clock_tracer_try(struct error *error)
         _exit(listener < 0 ? -listener : ptrace(PTRACE_TRACEME, 0, 0L, 0L) ? NO_PTRACE : 0);
     }
     if (child < 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)
-        return error_set(error, -errno, "it can't be tried: %s", strerror(errno));
+        return error_set(error, -errno, "cannot test it: %s", strerror(errno));
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : NO_PTRACE;
     if (code == NO_PTRACE)
         return error_set(error, -EPERM, "ptrace is not allowed");
     if (code == ENOSYS)
-        return error_set(error, -code, "it needs x86-64 and seccomp of Linux 5.9");
-    return code ? error_set(error, -code, "no seccomp filter can be set: %s", strerror(code)) : 0;
+        return error_set(error, -code, "it needs x86-64 and the seccomp features of Linux 5.9");
+    return code ? error_set(error, -code, "cannot install a seccomp filter: %s", strerror(code))
+                : 0;
 }

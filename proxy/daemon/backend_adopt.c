@@ -26,23 +26,23 @@ int backend_adopt_check(const struct backend *backend, const struct ruleset *rul
     for (size_t i = 0; (name = adoption_node(backend->adoption, i, &kind)); i++) {
         bool beyond = kind == RULESET_NODE_CLIENT;
         if (lab_state_has(backend->lab, name))
-            return error_set(error, -EEXIST,
-                             "'%s' can't be both a node of the lab and an adopted one", name);
+            return error_set(error, -EEXIST, "'%s' cannot be both a lab node and an adopted node",
+                             name);
         const struct ruleset_node *node = ruleset_find_node(ruleset, name);
         if (node && beyond && node->kind != kind) /* `isolate` would cut it off */
             return error_set_at(error, -EEXIST, "nodes",
-                                "node '%s' stands for what is not adopted, and can't be a member: "
-                                "give that member another name",
+                                "node '%s' represents addresses that are not adopted, so it cannot "
+                                "be a member: give that member another name",
                                 name);
         if (!node)
             return error_set_at(error, -EINVAL, "nodes",
-                                "node '%s' %s, and stays until severctl release", name,
-                                beyond ? "belongs to those that are adopted" : "is adopted");
+                                "node '%s' %s, so only severctl release can remove it", name,
+                                beyond ? "is needed by the adopted nodes" : "is adopted");
         if (!beyond && ruleset_find_clock(ruleset, name))
-            return error_set_at(
-                error, -EINVAL, "clocks",
-                "node '%s' is adopted: a clock reaches only programs that are started under it",
-                name);
+            return error_set_at(error, -EINVAL, "clocks",
+                                "node '%s' is adopted, and a clock affects only programs that were "
+                                "started under it",
+                                name);
     }
     return 0;
 }

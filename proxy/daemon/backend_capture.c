@@ -29,7 +29,7 @@ static int check_spec(const struct backend *backend, const struct api_capture_sp
         result = check_node(backend, spec->link->to, "link", error);
     if (!result && spec->snaplen &&
         (spec->snaplen < CAPTURE_SNAPLEN_MIN || spec->snaplen > CAPTURE_SNAPLEN_DEFAULT))
-        result = error_set_at(error, -EINVAL, "snaplen", "write a number of bytes from %d to %d",
+        result = error_set_at(error, -EINVAL, "snaplen", "expected a number of bytes from %d to %d",
                               CAPTURE_SNAPLEN_MIN, CAPTURE_SNAPLEN_DEFAULT);
     return result;
 }

@@ -123,7 +123,7 @@ static int ask(struct backend *backend, lab_thread_function step)
 {
     struct api_lab_change *change = &backend->lab_change;
     if (!lab_thread_ask(backend->lab_thread, step, backend))
-        change->result = error_set(&change->error, -ECANCELED, "severd ends");
+        change->result = error_set(&change->error, -ECANCELED, "severd is shutting down");
     return change->result;
 }
 

@@ -40,7 +40,7 @@ static int look_up(const char *text, struct address *address, struct error *erro
     host[colon - text] = '\0';
     int code = getaddrinfo(host, colon + 1, &hints, &found);
     if (code)
-        return error_set(error, -EINVAL, "'%s' is no address, and as a name it is not known: %s",
+        return error_set(error, -EINVAL, "'%s' is not an IP address and cannot be resolved: %s",
                          host, gai_strerror(code));
     *address = (struct address){.length = found->ai_addrlen};
     memcpy(&address->storage, found->ai_addr, found->ai_addrlen);
@@ -102,7 +102,7 @@ static int read_file(const char *path, const char *option, struct text *content,
                      struct error *error)
 {
     if (!path[0])
-        return error_set_at(error, -ENOENT, option, "write the name of a file, not ''");
+        return error_set_at(error, -ENOENT, option, "the file name is empty");
     return text_file_read(path, WIRE_BODY_MAX, content, error);
 }
 
@@ -124,14 +124,23 @@ int control_read_ruleset(const char *path, struct ruleset *ruleset, bool *has_se
     return result;
 }
 
+static void log_warnings(const char *path, const char *lines)
+{
+    for (const char *end; (end = strchr(lines, '\n')) != NULL; lines = end + 1)
+        log_warn("%s: %.*s", path, (int)(end - lines), lines);
+}
+
 int control_read_config(const char *path, bool segments, struct ruleset *ruleset,
                         struct error *error)
 {
-    struct text content = {0};
+    struct text content = {0}, warnings = {0};
     size_t before = ruleset->fault_count;
     int result = read_file(path, "--config", &content, error);
     if (!result) {
-        result = toxiproxy_decode_config(text_get(&content), content.length, ruleset, error);
+        result =
+            toxiproxy_decode_config(text_get(&content), content.length, ruleset, &warnings, error);
+        log_warnings(path, text_get(&warnings));
+        text_free(&warnings);
         for (size_t i = before; !result && i < ruleset->fault_count; i++)
             result = toxiproxy_check_loss(&ruleset->faults[i], segments, error);
         if (result)
@@ -157,7 +166,7 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
     (void)events;
     if (read(watch->fd, &info, sizeof(info)) != sizeof(info))
         return;
-    log_info("SIG%s: ending", sigabbrev_np((int)info.ssi_signo));
+    log_info("SIG%s: shutting down", sigabbrev_np((int)info.ssi_signo));
     control->stopping = true;
 }
 

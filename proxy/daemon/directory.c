@@ -130,7 +130,7 @@ static int lock(struct directory *directory, struct error *error)
     if (errno != EWOULDBLOCK)
         return fail(directory->path, error);
     directory->made = false; /* it is theirs now */
-    return error_set_at(error, -EBUSY, "--run-dir", "another severd uses %s", directory->path);
+    return error_set_at(error, -EBUSY, "--run-dir", "another severd is using %s", directory->path);
 }
 
 int directory_open(struct directory *directory, const char *given, struct error *error)

@@ -13,8 +13,8 @@ static bool tell_way(const struct doctor *doctor, const struct gate_way *way, ch
     if (result)
         return doctor_tell(found, "refused", result);
     return doctor_tell(found,
-                       gate_choose_way(doctor->options->adopt_by) == way ? "there, and used"
-                                                                         : "there, not used",
+                       gate_choose_way(doctor->options->adopt_by) == way ? "available and used"
+                                                                         : "available but not used",
                        0);
 }
 

@@ -94,7 +94,7 @@ bool doctor_namespaces(const struct doctor *doctor, char *found)
     if (lab->user_namespace == 0 && lab->network_namespace == 0)
         return doctor_tell(found, "user and network namespaces", 0);
     if (lab->user_namespace == 0)
-        return doctor_tell(found, "network namespaces, inside of user namespaces only", 0);
+        return doctor_tell(found, "network namespaces, only inside user namespaces", 0);
     if (lab->network_namespace == 0)
         return doctor_tell(found, "network namespaces; no user namespaces", 0);
     return doctor_tell(found, "none", lab->user_namespace);
@@ -103,7 +103,7 @@ bool doctor_namespaces(const struct doctor *doctor, char *found)
 static bool tell_lab(char *found, int result)
 {
     if (result == -ENOTSUP)
-        return doctor_tell(found, "not tried without namespaces", 0) && false;
+        return doctor_tell(found, "not tested, because it needs namespaces", 0) && false;
     return doctor_tell(found, result ? "refused" : "there", result);
 }
 

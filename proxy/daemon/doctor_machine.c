@@ -138,7 +138,7 @@ bool doctor_timer_lateness(const struct doctor *doctor, char *found)
     (void)doctor;
     int result = loop_create(&loop, NULL);
     if (result)
-        return doctor_tell(found, "no loop", result);
+        return doctor_tell(found, "cannot create an event loop", result);
     for (int i = 0; i < 2 * TIMERS; i++) {
         uint64_t due_ns = monotonic_now_ns() + NS_PER_MS;
         loop_timer_set(loop, &timer, due_ns);
@@ -193,7 +193,7 @@ bool doctor_vdso(const struct doctor *doctor, char *found)
     read_word("/proc/sys/kernel/yama/ptrace_scope", scope, sizeof(scope));
     return doctor_tell(found,
                        scope[0] == '1' && geteuid() != 0
-                           ? "in labs; elsewhere Yama keeps it from a command's children"
+                           ? "in labs; elsewhere Yama blocks it for a command's children"
                            : "ptrace and seccomp are allowed",
                        0);
 }

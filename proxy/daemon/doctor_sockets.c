@@ -80,7 +80,7 @@ bool doctor_ipv6(const struct doctor *doctor, char *found)
         result = socket_listen(&loopback, false, &bound, NULL);
     if (result >= 0)
         close(result);
-    return doctor_tell(found, result < 0 ? "can't listen on ::1" : "there",
+    return doctor_tell(found, result < 0 ? "cannot listen on ::1" : "there",
                        result < 0 ? result : 0);
 }
 

@@ -32,7 +32,8 @@ int health_check(const char *listen, struct error *error)
         return result;
     int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || !answers(fd, &address))
-        result = error_set_at(error, -ECONNREFUSED, listen, "severd does not answer there");
+        result =
+            error_set_at(error, -ECONNREFUSED, listen, "severd does not respond at this address");
     if (fd >= 0)
         close(fd);
     return result;

@@ -20,7 +20,7 @@ int lab_memory_check(uint64_t ring_bytes, size_t nodes, struct error *error)
     if (ring_bytes <= most)
         return 0;
     return error_set(error, -EINVAL,
-                     "the rings of a lab have at most %llu MiB in all on this machine: with %zu "
-                     "nodes, the gateway among them, %llu bytes each",
+                     "a lab's receive buffers can use at most %llu MiB on this machine: with %zu "
+                     "nodes, including the gateway, the limit is %llu bytes each",
                      (unsigned long long)lab_memory_bytes() >> 20, nodes, (unsigned long long)most);
 }

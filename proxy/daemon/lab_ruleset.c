@@ -33,8 +33,8 @@ int lab_ruleset_join(struct ruleset *next, const struct lab_node *made, enum rul
             continue;
         if (node->address_count == RULESET_NODE_ADDRESSES_MAX)
             return error_set(error, -EINVAL,
-                             "node '%s' is there already and has %d addresses: no room for the "
-                             "lab's",
+                             "node '%s' already exists with %d addresses, which leaves no room for "
+                             "the lab's addresses",
                              node->name, RULESET_NODE_ADDRESSES_MAX);
         address_format_host(address, node->addresses[node->address_count++]);
     }
@@ -99,13 +99,13 @@ int lab_ruleset_check(const struct ruleset *ruleset, const struct lab_node *want
     const struct ruleset_node *node = ruleset_find_node(ruleset, wanted->name);
     if (!node)
         return error_set_at(error, -EINVAL, "nodes",
-                            "node '%s' is in the lab, and can't be left out: severctl lab "
-                            "remove %s takes it out",
+                            "node '%s' is in the lab, so the ruleset must include it: remove it "
+                            "with severctl lab remove %s",
                             wanted->name, wanted->name);
     for (size_t i = 0; i < wanted->address_count; i++)
         if (find_address(node, &wanted->addresses[i]) == node->address_count)
             return error_set_at(error, -EINVAL, "nodes",
-                                "node '%s' is in the lab, and can't lose its address %s there",
+                                "node '%s' is in the lab, so it must keep its address %s",
                                 node->name, address_format_host(&wanted->addresses[i], host));
     return 0;
 }

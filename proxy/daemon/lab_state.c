@@ -53,7 +53,7 @@ static void let_go(struct lab_state *state, struct lab_entry *entry)
     entry->port = NULL;
     if (stays && entry->in_lab && lab_remove_node(state->lab, entry->node.name, &error) &&
         error.code != -ENOENT)
-        log_warn("node %s of the lab: %s", entry->node.name, error.message);
+        log_warn("lab node %s: %s", entry->node.name, error.message);
     free_entry(entry);
 }
 
@@ -93,7 +93,8 @@ static int make_node(struct lab *lab, const struct wire_lab_member *member, stru
     if (result || !why.code)
         return result;
     snprintf(entry->warning, sizeof(entry->warning),
-             "host and nodes reach each other by the lab's ports only: %.400s", why.message);
+             "the host and the nodes can reach each other only through forwarded ports: %.400s",
+             why.message);
     log_warn("%s", entry->warning);
     return 0;
 }
@@ -135,12 +136,12 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
     }
     state->options = *wanted;
     if (wanted->subnet6[0] && !lab_has_ipv6(state->lab)) {
-        log_warn("the lab has IPv4 only: this machine has no IPv6, or it is switched off");
+        log_warn("the lab has only IPv4, because IPv6 is missing or disabled on this machine");
         state->options.subnet6[0] = '\0';
     }
     for (size_t i = 0; i < wanted->node_count && result == 0; i++) {
         if (!go_on(context))
-            return error_set(error, -ECANCELED, "severd ends");
+            return error_set(error, -ECANCELED, "severd is shutting down");
         result = lab_state_make(state, &wanted->nodes[i], error);
         if (result && error)
             snprintf(error->place, sizeof(error->place), "nodes[%zu]", i);
@@ -175,7 +176,9 @@ int lab_state_no_lab(struct error *error)
 
 int lab_state_has_ended(struct error *error)
 {
-    return error_set(error, -EINVAL, "the lab has ended by itself: severctl lab down, and up");
+    return error_set(
+        error, -EINVAL,
+        "the lab has stopped unexpectedly: run severctl lab down, then severctl lab up");
 }
 
 bool lab_state_is_up(const struct lab_state *state)
@@ -210,10 +213,10 @@ int lab_state_may_start(const struct lab_state *state, struct error *error)
     if (!state->up)
         return 0;
     return error_set(error, -EEXIST,
-                     state->lost ? "the lab that was up has ended by itself: severctl lab down, "
-                                   "and up again"
-                                 : "a lab is up already: severctl lab down ends it, severctl "
-                                   "lab add NODE adds to it");
+                     state->lost ? "the previous lab has stopped unexpectedly: run severctl lab "
+                                   "down, then severctl lab up"
+                                 : "a lab is already up: stop it with severctl lab down, or extend "
+                                   "it with severctl lab add NODE");
 }
 
 int lab_state_may_join(const struct lab_state *state, const char *name, struct error *error)
@@ -223,7 +226,7 @@ int lab_state_may_join(const struct lab_state *state, const char *name, struct e
     if (state->lost)
         return lab_state_has_ended(error);
     if (state->count == LAB_NODES_MAX)
-        return error_set(error, -EINVAL, "a lab has at most %d nodes", LAB_NODES_MAX);
+        return error_set(error, -EINVAL, "a lab can have at most %d nodes", LAB_NODES_MAX);
     const struct lab_entry *old = lab_state_find(state, name);
     if (!old) {
         bool counted = lab_state_find(state, LAB_GATEWAY) || strcmp(name, LAB_GATEWAY) == 0;
@@ -232,11 +235,12 @@ int lab_state_may_join(const struct lab_state *state, const char *name, struct e
     }
     if (old->running && strcmp(name, LAB_GATEWAY) == 0 && !old->node.on_host)
         return error_set(error, -EEXIST,
-                         "node '%s' is in the lab already, and is not the host%s%.440s", name,
+                         "node '%s' is already in the lab, and is not the host%s%.440s", name,
                          old->warning[0] ? "; " : "", old->warning);
     return error_set(error, -EEXIST,
-                     old->running ? "node '%s' is in the lab already"
-                                  : "node '%s' has ended: severctl lab remove it first",
+                     old->running
+                         ? "node '%s' is already in the lab"
+                         : "node '%s' has exited: remove it with severctl lab remove first",
                      name);
 }
 
@@ -264,8 +268,8 @@ static int check_number(const struct lab_state *state, const struct lab_entry *m
         const struct lab_entry *entry = state->entries[i];
         if (entry != made && entry->node.number == made->node.number)
             return error_set(error, -EINVAL,
-                             "node '%s' has ended and still has the next address: severctl lab "
-                             "remove %s first",
+                             "node '%s' has exited but still holds the next address: run severctl "
+                             "lab remove %s first",
                              entry->node.name, entry->node.name);
     }
     return 0;
@@ -397,17 +401,18 @@ void lab_state_end_node(struct lab_state *state, const char *name, char *text, s
             state->entries[i]->running = state->entries[i]->in_lab = false;
     if (!all) {
         lab_state_forget_ports(state, name);
-        snprintf(text, size, "node %s of the lab has ended, and %s%s", name,
+        snprintf(text, size, "lab node %s has exited, and %s%s", name,
                  strcmp(name, LAB_GATEWAY) == 0
-                     ? "with it all host ports: severctl lab port makes it anew"
-                     : "all that ran in it: severctl lab remove ",
+                     ? "all forwarded ports are closed: severctl lab port creates it again"
+                     : "so have all its processes: run severctl lab remove ",
                  strcmp(name, LAB_GATEWAY) == 0 ? "" : name);
         return;
     }
     state->lost = true;
     state->port_count = 0;
     snprintf(text, size,
-             "the lab's keeper has ended, and with it every node: severctl lab down, and up again");
+             "the lab's supervisor has exited, and so has every node: run severctl lab down, then "
+             "severctl lab up");
 }
 
 /* What is left of a node; its entry stays. */

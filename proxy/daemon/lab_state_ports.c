@@ -21,10 +21,11 @@ int lab_state_may_lead(const struct lab_state *state, const struct wire_lab_port
     if (state->lost)
         return lab_state_has_ended(error);
     if (inward && !entry->running)
-        return error_set_at(error, -EINVAL, "node",
-                            "node '%s' has ended: severctl lab remove it, and add it again", name);
+        return error_set_at(
+            error, -EINVAL, "node",
+            "node '%s' has exited: remove it with severctl lab remove, and add it again", name);
     if (state->port_count == LAB_PORTS_MAX)
-        return error_set(error, -E2BIG, "a lab has at most %d ports", LAB_PORTS_MAX);
+        return error_set(error, -E2BIG, "a lab can have at most %d ports", LAB_PORTS_MAX);
     return 0;
 }
 
@@ -51,7 +52,8 @@ int lab_state_open_port(struct lab_state *state, struct wire_lab_port *port, str
         return result;
     }
     if (listen.storage.ss_family == AF_UNIX)
-        return error_set_at(error, -EINVAL, "listen", "a port is host:port, no unix socket");
+        return error_set_at(error, -EINVAL, "listen",
+                            "a forwarded port must be host:port, not a unix socket");
     result = lab_add_port(state->lab, &listen, port->node, port->port, &bound, error);
     if (result == 0)
         address_format(&bound, port->listen);
@@ -81,7 +83,7 @@ int lab_state_may_close(const struct lab_state *state, const char *listen, struc
     if (!state->up)
         return lab_state_no_lab(error);
     if (find_port(state, listen) == state->port_count)
-        return error_set(error, -ENOENT, "nothing of the lab listens on '%.128s'", listen);
+        return error_set(error, -ENOENT, "the lab has no forwarded port '%.128s'", listen);
     return 0;
 }
 

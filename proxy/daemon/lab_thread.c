@@ -110,7 +110,7 @@ int lab_thread_create(struct lab_thread **out, struct error *error)
         code = pthread_create(&thread->thread, NULL, thread_main, thread);
     if (code) {
         free_thread(thread);
-        return error_set(error, -code, "the lab's thread: %s", strerror(code));
+        return error_set(error, -code, "cannot start the lab's thread: %s", strerror(code));
     }
     pthread_setname_np(thread->thread, "lab");
     *out = thread;

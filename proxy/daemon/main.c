@@ -133,8 +133,9 @@ static int choose_token(struct daemon *daemon, struct error *error)
         return 0;
     if (!result && made)
         log_write(options->log_level < LOG_LEVEL_WARN ? options->log_level : LOG_LEVEL_WARN,
-                  "the control API is reached from other machines, so it wants a token; the one of "
-                  "this run: %s (--token-file and SEVER_TOKEN set another, --no-token none)",
+                  "the control API is reachable from other machines, so it requires a token; the "
+                  "one of this run: %s (set your own with --token-file or SEVER_TOKEN, or turn it "
+                  "off with --no-token)",
                   daemon->token);
     return result;
 }
@@ -246,8 +247,8 @@ int main(int argc, char **argv)
     bool known_level = options_take_log_level(&daemon.options, getenv("LOG_LEVEL"));
     log_set_level(daemon.options.log_level);
     if (!known_level)
-        log_error("LOG_LEVEL is '%.32s', which is none of panic, fatal, error, warn, info, debug, "
-                  "trace, disabled",
+        log_error("LOG_LEVEL is '%.32s', but must be one of panic, fatal, error, warn, info, "
+                  "debug, trace, disabled",
                   getenv("LOG_LEVEL"));
     json_set_alloc_funcs(memory_allocate, free); /* no answer with half of it missing */
     raise_file_limit();

@@ -14,39 +14,38 @@
 
 static const char help_text[] =
     "usage: severd [OPTION]...\n"
-    "The data plane of Sever: relays TCP and UDP between the nodes of a cluster, applies faults,\n"
-    "and serves the control API. Everything is set through the API (severctl) or a ruleset file.\n"
+    "Sever's fault-injection proxy. It relays traffic between the nodes of a cluster and injects\n"
+    "network partitions, latency, packet loss and other faults. Control it with severctl, through\n"
+    "its HTTP API, or with a ruleset file. Defaults are in brackets.\n"
     "\n"
-    "  -l, --listen ADDRESS     control API on host:port or unix:/path; may be given several "
-    "times;\n"
-    "                           port 0: any free one [127.0.0.1:8474]\n"
-    "      --token-file FILE    what requests over TCP must carry; so does SEVER_TOKEN [none, or "
-    "a\n"
-    "                           random one, in the log, when an address is not loopback]\n"
-    "      --no-token           none, whatever the address: for closed networks of containers\n"
-    "  -r, --ruleset FILE       ruleset to start with, JSON as `severctl save` writes it\n"
-    "  -w, --workers N          worker threads [one per core]\n"
-    "  -m, --memory SIZE        for bytes on their way, each worker: a bound, taken as needed "
-    "[1GiB]\n"
-    "      --stall-only         no socket filters: a cut on a TCP route only stalls, loss does "
-    "nothing\n"
-    "      --adopt-by WAY       ebpf or nftables: how containers are adopted [what works here]\n"
-    "  -s, --seed N             seed of every random decision [the ruleset's, else a random one]\n"
-    "  -d, --run-dir DIRECTORY  where the clock pages are [a new one in /tmp, removed at the end]\n"
-    "      --die-with-parent[=PID]  end when the process that started severd (PID) ends\n"
-    "      --log-level LEVEL    error, warn, info or debug [info]\n"
-    "      --healthcheck        only tell whether severd answers at the ADDRESS (the exit code)\n"
-    "  -h, --help               this text\n"
-    "  -V, --version            the version\n"
+    "  -l, --listen ADDRESS     serve the control API on host:port or unix:/path; can be "
+    "repeated;\n"
+    "                           port 0 selects a free port [127.0.0.1:8474]\n"
+    "      --token-file FILE    require this token in requests over TCP [SEVER_TOKEN; otherwise a\n"
+    "                           random one is logged if an address is not loopback]\n"
+    "      --no-token           never require a token; use this only in a private network\n"
+    "  -r, --ruleset FILE       load a ruleset that `severctl save` has written\n"
+    "  -w, --workers N          use N worker threads [one per core]\n"
+    "  -m, --memory SIZE        limit each worker's memory for data in flight [1GiB]\n"
+    "      --stall-only         do not use socket filters: on a TCP route, a partition only\n"
+    "                           stalls connections and packet loss has no effect\n"
+    "      --adopt-by METHOD    adopt containers with ebpf or nftables [whichever works]\n"
+    "  -s, --seed N             seed all random decisions [the ruleset's seed, or a random one]\n"
+    "  -d, --run-dir DIRECTORY  keep the nodes' clock files there [a temporary directory]\n"
+    "      --die-with-parent[=PID]  exit when the parent process (PID) exits\n"
+    "      --log-level LEVEL    log at the level error, warn, info or debug [info]\n"
+    "      --healthcheck        exit with status 0 if a severd responds at ADDRESS\n"
+    "  -h, --help               print this help\n"
+    "  -V, --version            print the version\n"
     "\n"
-    "As toxiproxy-server (one dash or two):\n"
-    "      --host HOST          control API on this host [localhost]\n"
-    "      --port PORT          and this port [8474]\n"
-    "      --config FILE        proxies to start with, a JSON array; an item may have toxics, too\n"
-    "      --proxy-metrics      /metrics has toxiproxy_proxy_* beside sever_*\n"
-    "      --runtime-metrics    and process_*\n"
+    "Options of toxiproxy-server (with one dash or two):\n"
+    "      --host HOST          serve the control API on this host [localhost]\n"
+    "      --port PORT          serve the control API on this port [8474]\n"
+    "      --config FILE        load proxies and their toxics from a JSON file\n"
+    "      --proxy-metrics      add toxiproxy_proxy_* to /metrics\n"
+    "      --runtime-metrics    add process_* to /metrics\n"
     "\n"
-    "SIGINT, SIGTERM and SIGHUP end it; open connections are reset.\n";
+    "On SIGINT, SIGTERM or SIGHUP, severd resets open connections and exits.\n";
 
 void options_print_help(void)
 {
@@ -106,7 +105,7 @@ static const struct option long_options[] = {
 static int take_listen(struct options *options, const char *text, struct error *error)
 {
     if (options->listen_count == OPTIONS_LISTENS_MAX)
-        return error_set_at(error, -EINVAL, "--listen", "at most %d addresses",
+        return error_set_at(error, -EINVAL, "--listen", "at most %d addresses are allowed",
                             OPTIONS_LISTENS_MAX);
     options->listens[options->listen_count++] = text;
     return 0;
@@ -157,7 +156,7 @@ static int take_host_port(struct options *options, const struct host_port *given
     int length = snprintf(options->host_port, sizeof(options->host_port), "%s%s%s:%d",
                           bare_v6 ? "[" : "", host, bare_v6 ? "]" : "", (int)port);
     if (length >= OPTIONS_ADDRESS_MAX)
-        return error_set_at(error, -EINVAL, "--host", "a host is at most 255 bytes");
+        return error_set_at(error, -EINVAL, "--host", "a host name can have at most 255 bytes");
     return take_listen(options, options->host_port, error);
 }
 
@@ -207,14 +206,14 @@ static int take_option(struct options *options, int option, const char *value, s
     case 'm':
         result = units_parse_size(value, &options->memory_bytes, error);
         if (!result && (options->memory_bytes < MEMORY_MIN || options->memory_bytes > MEMORY_MAX))
-            result = error_set(error, -EINVAL, "'%s' is not within 8MiB to 1024GiB", value);
+            result = error_set(error, -EINVAL, "'%s' is not between 8MiB and 1024GiB", value);
         if (result && error)
             error_prefix_place(error, "--memory");
         return result;
     case OPTION_ADOPT_BY:
         options->adopt_by = value;
         if (!value || (strcmp(value, "ebpf") != 0 && strcmp(value, "nftables") != 0))
-            return error_set_at(error, -EINVAL, "--adopt-by", "write ebpf or nftables");
+            return error_set_at(error, -EINVAL, "--adopt-by", "expected ebpf or nftables");
         return 0;
     case OPTION_STALL_ONLY:
         options->stall_only = true;
@@ -237,7 +236,7 @@ static int take_option(struct options *options, int option, const char *value, s
     case OPTION_LOG_LEVEL:
         if (log_parse_level(value, &options->log_level))
             return error_set_at(error, -EINVAL, "--log-level",
-                                "'%s' is none of error, warn, info, debug", value);
+                                "'%s' is not one of error, warn, info, debug", value);
         options->log_level_given = true;
         return 0;
     case OPTION_HEALTHCHECK:
@@ -303,12 +302,13 @@ static int take_all(int argc, char **argv, struct options *options, struct host_
         if (option < 0)
             return 0;
         if (option == ':')
-            return error_set_at(error, -EINVAL, argv[at], "wants a value; see severd --help");
+            return error_set_at(error, -EINVAL, argv[at],
+                                "this option needs a value; see severd --help");
         if (option == '?')
-            return error_set_at(error, -EINVAL, argv[at], "no such option; see severd --help");
+            return error_set_at(error, -EINVAL, argv[at], "unknown option; see severd --help");
         if (optarg && is_misspelt(argv[at], optarg))
             return error_set_at(error, -EINVAL, argv[at],
-                                "no such option; see severd --help (or put a blank behind -%c)",
+                                "unknown option; see severd --help (or put a space after -%c)",
                                 argv[at][1]);
         int result = option >= OPTION_HOST
                          ? take_toxiproxy_option(options, host_port, option, optarg, error)
@@ -332,9 +332,10 @@ int options_parse(int argc, char **argv, unsigned cores, struct options *options
         return result;
     if (optind < argc)
         return error_set_at(error, -EINVAL, argv[optind],
-                            "severd takes options only; see severd --help");
+                            "severd takes only options; see severd --help");
     if (options->no_token && options->token_file)
-        return error_set_at(error, -EINVAL, "--no-token", "goes not together with --token-file");
+        return error_set_at(error, -EINVAL, "--no-token",
+                            "this option cannot be combined with --token-file");
     if ((result = take_host_port(options, &host_port, error)))
         return result;
     if (options->listen_count == 0)

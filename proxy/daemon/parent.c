@@ -21,10 +21,10 @@ static bool is_stranger(pid_t parent)
 int parent_follow(pid_t starter, struct error *error)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGTERM))
-        return error_set_at(error, -errno, "--die-with-parent", "prctl is refused");
+        return error_set_at(error, -errno, "--die-with-parent", "prctl failed");
     pid_t parent = getppid(); /* from here on its end is told */
     if (parent == 0 || (starter ? parent == starter : !is_stranger(parent)))
         return 0;
     return error_set_at(error, -ESRCH, "--die-with-parent",
-                        "the process that has started severd has ended already");
+                        "the process that started severd has already exited");
 }

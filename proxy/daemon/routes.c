@@ -111,7 +111,7 @@ static int entry_bind(struct entry *entry, unsigned workers, struct error *error
     if (result)
         return result;
     if (entry->route.protocol == RULESET_UDP && address.storage.ss_family == AF_UNIX)
-        return error_set(error, -EINVAL, "a udp route listens on host:port");
+        return error_set(error, -EINVAL, "a udp route must listen on host:port");
     socket_remove_stale(&address);
     struct socket_set *sockets = memory_allocate_zeroed(1, sizeof(*sockets));
     sockets->users = 1;
@@ -210,7 +210,7 @@ static int parse_upstream(struct entry *entry, const struct entry *old, struct e
                                      sizeof(entry->upstream_name), &spec->upstream_port, error);
     if (!result && entry->route.protocol == RULESET_UDP &&
         spec->upstream.storage.ss_family == AF_UNIX)
-        result = error_set(error, -EINVAL, "a udp route's upstream is host:port");
+        result = error_set(error, -EINVAL, "a udp route's upstream must be host:port");
     return result;
 }
 
@@ -269,7 +269,7 @@ static int check_sources(const struct routes *next, const struct ruleset *rulese
     for (size_t i = 1; i < next->source_count; i++)
         for (size_t j = 0; j < i; j++)
             if (address_same_host(&next->sources[i].host, &next->sources[j].host)) {
-                int code = error_set(error, -EEXIST, "a node has this address already");
+                int code = error_set(error, -EEXIST, "a node already has this address");
                 return fail_at_source(ruleset, i, code, error);
             }
     return 0;

@@ -110,7 +110,7 @@ static int worker_start(struct worker *worker, const struct publication *first, 
     int result;
     worker->counters = calloc(1, sizeof(*worker->counters));
     if (!worker->counters)
-        return error_set(error, -ENOMEM, "no memory for counters");
+        return error_set(error, -ENOMEM, "out of memory for counters");
     if ((result = loop_create(&worker->loop, error)) ||
         (result = resolver_create(worker->loop, &worker->resolver, error)) ||
         (result = pool_create(pool_bytes, &worker->pool, error)))
@@ -142,7 +142,7 @@ static int worker_start(struct worker *worker, const struct publication *first, 
     loop_set_turn_start(worker->loop, worker_turn_start, worker);
     result = pthread_create(&worker->thread, NULL, worker_main, worker);
     if (result)
-        return error_set(error, -result, "worker thread: %s", strerror(result));
+        return error_set(error, -result, "cannot start a worker thread: %s", strerror(result));
     worker->started = true;
     snprintf(name, sizeof(name), "worker-%u", worker->index);
     pthread_setname_np(worker->thread, name);

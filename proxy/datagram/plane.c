@@ -54,7 +54,7 @@ int datagram_plane_create(const struct datagram_options *options, struct datagra
         plane->unreachable = (struct unreachable){-1, -1};
     if (!plane || !allocate_tables(plane, count)) {
         datagram_plane_destroy(plane);
-        return error_set(error, -ENOMEM, "no memory for a table of %u sessions", count);
+        return error_set(error, -ENOMEM, "out of memory for a table of %u sessions", count);
     }
     plane->loop = options->loop;
     plane->pool = options->pool;
@@ -79,7 +79,7 @@ void datagram_plane_destroy(struct datagram_plane *plane)
     if (!plane)
         return;
     while (plane->newest)
-        datagram_session_end(plane->newest, "severd ends");
+        datagram_session_end(plane->newest, "severd is shutting down");
     for (uint32_t i = 0; i < plane->listeners_end; i++)
         loop_watch_remove(&plane->listeners[i].watch);
     loop_timer_cancel(&plane->idle_timer);
@@ -123,7 +123,7 @@ static void idle_on_timer(struct loop_timer *timer)
             datagram_flow_is_busy(&session->flows[DATAGRAM_DOWN]))
             datagram_session_touch(session);
         else
-            datagram_session_end(session, "nothing has come for long");
+            datagram_session_end(session, "it was idle for too long");
     }
     if (plane->oldest)
         loop_timer_set(plane->loop, timer, plane->oldest->used_ns + plane->idle_ns);
@@ -339,6 +339,6 @@ void datagram_plane_apply(struct datagram_plane *plane, const struct fault_plan 
         if (listener->spec && listener->serial == session->serial)
             datagram_session_apply(session);
         else
-            datagram_session_end(session, "its route has gone or changed");
+            datagram_session_end(session, "its route was removed or changed");
     }
 }

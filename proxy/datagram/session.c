@@ -183,7 +183,7 @@ static void tell_flows(struct datagram_session *session)
         struct datagram_flow *flow = &session->flows[i];
         if (fault_pipeline_tell(flow->pipeline_ready ? flow->pipeline : NULL, flow->cut,
                                 &flow->told, meets))
-            log_tell(session->number, "%s meets %s",
+            log_tell(session->number, "%s is affected by %s",
                      flow->upstream ? "client to server" : "server to client", meets);
     }
 }
@@ -289,7 +289,7 @@ static void tell_arrival(const struct datagram_session *session)
 {
     const struct route_spec *spec = session->listener->spec;
     char peer[ADDRESS_TEXT_MAX], place[FAULT_PLACE_MAX];
-    log_tell(session->number, "comes from %s by %s", address_format(&session->peer, peer),
+    log_tell(session->number, "started from %s on %s", address_format(&session->peer, peer),
              fault_plan_place(session->plane->plan, spec->slot, session->node, spec->to, place));
 }
 
@@ -346,7 +346,7 @@ void datagram_session_end(struct datagram_session *session, const char *why)
     struct datagram_plane *plane = session->plane;
     struct datagram_session **link = bucket_of(plane, session->hash);
     assert(session->listener != NULL);
-    log_tell(session->number, "has ended after %.3f s: %s",
+    log_tell(session->number, "ended after %.3f s: %s",
              (double)(loop_now_ns(plane->loop) - session->begun_ns) / NS_PER_S, why);
     resolver_cancel(&session->waiter);
     for (int i = 0; i < DATAGRAM_FLOWS; i++)

@@ -11,29 +11,29 @@
 #define DURATION(key, field, required, what)                                                       \
     {                                                                                              \
         key, RULESET_PARAMETER_NS, AT(field), 0, RULESET_DELAY_NS_MAX, required, 0,                \
-            what " is at most one hour"                                                            \
+            what " must be at most one hour"                                                       \
     }
 #define PROBABILITY_OF(models, key, field, required)                                               \
     {                                                                                              \
         key, RULESET_PARAMETER_PROBABILITY, AT(field), 0, RULESET_PROBABILITY_MAX, required,       \
-            models, "a probability is 0 to 1"                                                      \
+            models, "a probability must be between 0 and 1"                                        \
     }
 #define PROBABILITY(field) PROBABILITY_OF(0, "probability", field, true)
 #define CORRELATION_OF(models, field)                                                              \
     {                                                                                              \
         "correlation", RULESET_PARAMETER_PROBABILITY, AT(field), 0, RULESET_PROBABILITY_MAX,       \
-            false, models, "a correlation is 0 to 1"                                               \
+            false, models, "a correlation must be between 0 and 1"                                 \
     }
 #define CORRELATION(field) CORRELATION_OF(0, field)
 #define QUEUE(field)                                                                               \
     {                                                                                              \
         "queue_bytes", RULESET_PARAMETER_BYTES, AT(field), 0, RULESET_QUEUE_MAX, false, 0,         \
-            "a queue is at most 1 GiB"                                                             \
+            "a queue must be at most 1 GiB"                                                        \
     }
 #define QUEUE_PACKETS(field)                                                                       \
     {                                                                                              \
         "queue_packets", RULESET_PARAMETER_COUNT, AT(field), 0, RULESET_PACKETS_MAX, false, 0,     \
-            "a queue is at most 10^6 packets"                                                      \
+            "a queue must be at most 10^6 packets"                                                 \
     }
 #define FLAG(key, field)                                                                           \
     {                                                                                              \

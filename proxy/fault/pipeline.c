@@ -263,7 +263,7 @@ bool fault_pipeline_is_full(const struct fault_pipeline *pipeline)
 bool fault_pipeline_tell(const struct fault_pipeline *pipeline, bool cut, uint64_t *told,
                          char meets[FAULT_MEETS_MAX])
 {
-    size_t length = (size_t)snprintf(meets, FAULT_MEETS_MAX, "%s", cut ? "a cut" : "");
+    size_t length = (size_t)snprintf(meets, FAULT_MEETS_MAX, "%s", cut ? "a partition" : "");
     for (size_t i = 0; pipeline && i < pipeline->stage_count && length < FAULT_MEETS_MAX; i++) {
         const struct fault_stage *stage = &pipeline->stages[i];
         if (stage->acts && !stage->idle)
@@ -273,6 +273,6 @@ bool fault_pipeline_tell(const struct fault_pipeline *pipeline, bool cut, uint64
     uint64_t before = *told;
     *told = length ? random_key_fold_text(0, meets) : 0;
     if (!length)
-        snprintf(meets, FAULT_MEETS_MAX, "nothing any more");
+        snprintf(meets, FAULT_MEETS_MAX, "nothing");
     return *told != before;
 }

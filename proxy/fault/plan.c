@@ -321,7 +321,7 @@ static int check_chain(const struct fault_plan *plan, uint16_t from, uint16_t to
                  plan->route_name[plan->routes.element_of[route]],
                  ruleset_direction_name(direction));
     snprintf(place, sizeof(place), "faults[%u]", faults[FAULT_CHAIN_MAX]);
-    return error_set_at(error, -E2BIG, place, "more than %d faults meet%s: remove some",
+    return error_set_at(error, -E2BIG, place, "more than %d faults apply%s: remove some",
                         FAULT_CHAIN_MAX, where);
 }
 
@@ -444,7 +444,7 @@ const char *fault_plan_fault_name(const struct fault_plan *plan, uint16_t slot)
 static const char *node_name(const struct fault_plan *plan, uint16_t slot)
 {
     uint16_t index = element_of(&plan->nodes, slot);
-    return index == SLOTS_NONE ? "no node" : plan->node_name[index];
+    return index == SLOTS_NONE ? "an unknown node" : plan->node_name[index];
 }
 
 const char *fault_plan_place(const struct fault_plan *plan, uint16_t route, uint16_t from,

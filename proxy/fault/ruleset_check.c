@@ -20,7 +20,7 @@
 
 enum { WORD_BITS = 64, LINK_WORDS = RULESET_NODES_MAX * RULESET_NODES_MAX / WORD_BITS };
 
-static const char span_range[] = "for_ns is at most a year; 0: until it is taken back";
+static const char span_range[] = "for_ns must be at most one year, or 0 for no expiry";
 
 struct checker {
     const struct ruleset *ruleset;
@@ -63,16 +63,16 @@ static int check_limits(struct checker *checker)
         {"routes", "routes", ruleset->route_count, RULESET_ROUTES_MAX},
         {"faults", "faults", ruleset->fault_count, RULESET_FAULTS_MAX},
         {"partitions", "partitions", ruleset->partition_count, RULESET_PARTITIONS_MAX},
-        {"partitions", "links in all partitions together", links, RULESET_LINKS_MAX},
+        {"partitions", "links in all partitions", links, RULESET_LINKS_MAX},
         {"clocks", "clocks", ruleset->clock_count, RULESET_NODES_MAX},
         {"tables", "tables", ruleset->table_count, RULESET_TABLES_MAX},
-        {"tables", "values in all tables together", values, RULESET_VALUES_MAX},
+        {"tables", "values in all tables", values, RULESET_VALUES_MAX},
     };
     for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
         if (limits[i].count > limits[i].limit)
             return error_set_at(checker->error, -E2BIG, limits[i].place,
-                                "%zu %s are more than the limit of %zu", limits[i].count,
-                                limits[i].what, limits[i].limit);
+                                "%zu %s exceed the limit of %zu", limits[i].count, limits[i].what,
+                                limits[i].limit);
     return 0;
 }
 
@@ -130,12 +130,13 @@ static int check_name(struct checker *checker, struct name_table *names, const c
                       size_t size, const char *array, size_t index)
 {
     if (!text_is_fine(name, size, false) || name[0] == '-')
-        return locate(checker,
-                      error_set(checker->error, -EINVAL,
-                                "a name is 1 to %zu bytes of printable UTF-8 text and does not "
-                                "begin with -",
-                                size - 1),
-                      "%s[%zu].name", array, index);
+        return locate(
+            checker,
+            error_set(
+                checker->error, -EINVAL,
+                "a name must be 1 to %zu bytes of printable UTF-8 text and must not begin with -",
+                size - 1),
+            "%s[%zu].name", array, index);
     if (name_table_add(names, name, (uint32_t)index) != NAME_TABLE_NONE) {
         char message[2 * RULESET_FAULT_NAME_MAX];
         snprintf(message, sizeof(message), "the name '%s' is taken", name);
@@ -159,24 +160,25 @@ static int check_node(struct checker *checker, const struct ruleset_node *node, 
 {
     if (!ruleset_text_is_node_name(node->name, strnlen(node->name, sizeof(node->name))))
         return refuse(checker, -EINVAL,
-                      "a node name is 1 to 63 of A-Z a-z 0-9 _ . -, does not begin with - and is "
-                      "not dots only",
+                      "a node name must be 1 to 63 of the characters A-Z a-z 0-9 _ . -, and must "
+                      "not begin with - or consist only of dots",
                       "nodes[%zu].name", index);
     int code = check_name(checker, &checker->nodes, node->name, RULESET_NAME_MAX, "nodes", index);
     if (code < 0)
         return code;
     if (node->kind != RULESET_NODE_MEMBER && node->kind != RULESET_NODE_CLIENT)
-        return refuse(checker, -EINVAL, "a node is a member or a client", "nodes[%zu].kind", index);
-    if (node->address_count > RULESET_NODE_ADDRESSES_MAX)
-        return refuse(checker, -E2BIG, "a node has at most 4 addresses", "nodes[%zu].addresses",
+        return refuse(checker, -EINVAL, "a node must be a member or a client", "nodes[%zu].kind",
                       index);
+    if (node->address_count > RULESET_NODE_ADDRESSES_MAX)
+        return refuse(checker, -E2BIG, "a node can have at most 4 addresses",
+                      "nodes[%zu].addresses", index);
     for (size_t i = 0; i < node->address_count; i++) {
         if (!text_is_fine(node->addresses[i], RULESET_ADDRESS_MAX, false))
-            return refuse(checker, -EINVAL, "an address is printable text",
+            return refuse(checker, -EINVAL, "an address must be printable text",
                           "nodes[%zu].addresses[%zu]", index, i);
         if (name_table_add(&checker->addresses, node->addresses[i], (uint32_t)index) !=
             NAME_TABLE_NONE)
-            return refuse(checker, -EEXIST, "a node has this address already",
+            return refuse(checker, -EEXIST, "a node already has this address",
                           "nodes[%zu].addresses[%zu]", index, i);
     }
     return 0;
@@ -189,19 +191,22 @@ static int check_route(struct checker *checker, const struct ruleset_route *rout
     if (code < 0)
         return code;
     if (route->protocol != RULESET_TCP && route->protocol != RULESET_UDP)
-        return refuse(checker, -EINVAL, "a route's protocol is tcp or udp", "routes[%zu].protocol",
-                      index);
+        return refuse(checker, -EINVAL, "a route's protocol must be tcp or udp",
+                      "routes[%zu].protocol", index);
     if (!text_is_fine(route->listen, sizeof(route->listen), false))
-        return refuse(checker, -EINVAL, "write where to listen, as host:port or unix:/path",
+        return refuse(checker, -EINVAL,
+                      "expected an address to listen on, as host:port or unix:/path",
                       "routes[%zu].listen", index);
     if (route->spread && strncmp(route->listen, "unix:", 5) == 0)
-        return refuse(checker, -EINVAL, "a unix socket is listened to by one worker",
+        return refuse(checker, -EINVAL,
+                      "a route that listens on a unix socket cannot be spread over the workers",
                       "routes[%zu].spread", index);
     if (route->close_unreached && route->protocol == RULESET_UDP)
         return refuse(checker, -EINVAL, "a udp route has no connections to close",
                       "routes[%zu].close_unreached", index);
     if (!text_is_fine(route->upstream, sizeof(route->upstream), false))
-        return refuse(checker, -EINVAL, "write where to connect to, as host:port or unix:/path",
+        return refuse(checker, -EINVAL,
+                      "expected an address to connect to, as host:port or unix:/path",
                       "routes[%zu].upstream", index);
     if (route->from[0] && (code = find_node(checker, route->from)) < 0)
         return locate(checker, code, "routes[%zu].from", index);
@@ -217,7 +222,8 @@ static bool is_any(const char *end)
 
 static int refuse_loop(struct checker *checker, const char *node)
 {
-    return error_set(checker->error, -EINVAL, "a link joins two nodes, not '%s' with itself", node);
+    return error_set(checker->error, -EINVAL,
+                     "a link must join two different nodes, not '%s' with itself", node);
 }
 
 /* A fault's link has two different ends that are known; either may also be "*". */
@@ -237,13 +243,13 @@ static int check_fault_target(struct checker *checker, const struct ruleset_faul
 {
     if (fault->direction != RULESET_BOTH && fault->direction != RULESET_UPSTREAM &&
         fault->direction != RULESET_DOWNSTREAM)
-        return refuse(checker, -EINVAL, "a direction is both, upstream or downstream",
+        return refuse(checker, -EINVAL, "a direction must be both, upstream or downstream",
                       "faults[%zu].direction", index);
     if (fault->route[0] == '\0') {
         if (fault->direction != RULESET_BOTH)
             return refuse(checker, -EINVAL,
-                          "a direction belongs to a route; on a link write n1->n2, n2->n1 or "
-                          "n1<->n2",
+                          "only a fault on a route has a direction; for a link, write n1->n2, "
+                          "n2->n1 or n1<->n2",
                           "faults[%zu].direction", index);
         if (fault->link.from[0] == '\0' && fault->link.to[0] == '\0')
             return refuse(checker, -EINVAL, "a fault needs a link or a route", "faults[%zu].link",
@@ -251,7 +257,7 @@ static int check_fault_target(struct checker *checker, const struct ruleset_faul
         return locate(checker, check_link(checker, &fault->link), "faults[%zu].link", index);
     }
     if (fault->link.from[0] || fault->link.to[0] || fault->both_ways)
-        return refuse(checker, -EINVAL, "a fault is on a link or on a route, not on both",
+        return refuse(checker, -EINVAL, "a fault takes either a link or a route, not both",
                       "faults[%zu].link", index);
     if (strnlen(fault->route, sizeof(fault->route)) == sizeof(fault->route) ||
         name_table_find(&checker->routes, fault->route) == NAME_TABLE_NONE) {
@@ -283,20 +289,21 @@ static int check_named_table(struct checker *checker, const struct ruleset_fault
                         ? value >= 0 && (i == 0 || value >= table->values[i - 1])
                         : value >= INT16_MIN && value <= INT16_MAX;
         if (!fine)
-            return locate(
-                checker,
-                error_set(checker->error, -EINVAL, "table '%s' is no %s: value %zu is %ld", name,
-                          fault->type == RULESET_TRACE ? "trace (milliseconds that don't fall)"
-                                                       : "distribution (-32768 to 32767)",
-                          i, (long)value),
-                "faults[%zu].table", index);
+            return locate(checker,
+                          error_set(checker->error, -EINVAL,
+                                    "table '%s' is not a valid %s: value %zu is %ld", name,
+                                    fault->type == RULESET_TRACE
+                                        ? "trace (non-decreasing milliseconds)"
+                                        : "distribution (-32768 to 32767)",
+                                    i, (long)value),
+                          "faults[%zu].table", index);
     }
     if (fault->type == RULESET_LATENCY && table->count < 2)
-        return refuse(checker, -EINVAL, "a distribution has at least two values",
+        return refuse(checker, -EINVAL, "a distribution needs at least two values",
                       "faults[%zu].table", index);
     if (fault->type == RULESET_TRACE && table->values[table->count - 1] == 0)
-        return refuse(checker, -EINVAL, "a trace lasts at least a millisecond", "faults[%zu].table",
-                      index);
+        return refuse(checker, -EINVAL, "a trace must last at least one millisecond",
+                      "faults[%zu].table", index);
     *known = true;
     return 0;
 }
@@ -309,7 +316,8 @@ static int check_tables_of(struct checker *checker, const struct ruleset_fault *
         return 0;
     bool wanted = fault->latency.distribution == RULESET_TABLE;
     if (wanted != (fault->latency.table[0] != '\0'))
-        return refuse(checker, -EINVAL, "a table is named with distribution table, and only then",
+        return refuse(checker, -EINVAL,
+                      "a table must be given if and only if the distribution is table",
                       "faults[%zu].table", index);
     return wanted ? check_named_table(checker, fault, fault->latency.table, index) : 0;
 }
@@ -348,11 +356,12 @@ static int check_queue(struct checker *checker, const struct ruleset_fault *faul
                        : fault->type == RULESET_TRACE ? fault->trace.queue_packets
                                                       : 0;
     if (packets > 0 && route && route->protocol == RULESET_TCP)
-        return refuse(checker, -EINVAL,
-                      "a stream has no packets: the queue of a TCP route is in bytes",
-                      "faults[%zu].queue_packets", index);
+        return refuse(
+            checker, -EINVAL,
+            "the queue of a TCP route must be given in bytes, because a stream has no packets",
+            "faults[%zu].queue_packets", index);
     if (packets > 0 && fault->type == RULESET_RATE && fault->rate.shared)
-        return refuse(checker, -EINVAL, "the queue of a shared rate is in bytes",
+        return refuse(checker, -EINVAL, "the queue of a shared rate must be given in bytes",
                       "faults[%zu].queue_packets", index);
     return 0;
 }
@@ -364,11 +373,11 @@ static int check_place(struct checker *checker, const struct ruleset_fault *faul
     if (fault_type_of(fault->type)->of_connections && route && route->protocol == RULESET_TCP &&
         fault->direction == RULESET_DOWNSTREAM)
         return refuse(checker, -EINVAL,
-                      "a connection is accepted or refused upstream, from who dials",
+                      "this fault acts on new connections, so its direction must include upstream",
                       "faults[%zu].direction", index);
     if (fault->type == RULESET_RATE && fault->rate.shared && (!route || route->spread))
         return refuse(checker, -EINVAL,
-                      "a shared rate is on a route, and on one that is not spread over the workers",
+                      "a shared rate needs a route that is not spread over the workers",
                       "faults[%zu].shared", index);
     return check_queue(checker, fault, route, index);
 }
@@ -380,28 +389,29 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
         fault->route[0] ? &checker->ruleset->routes[name_table_find(&checker->routes, fault->route)]
                         : NULL;
     if (fault->spared_ppb > RULESET_PROBABILITY_MAX)
-        return refuse(checker, -EINVAL, "a toxicity is 0 to 1", "faults[%zu].toxicity", index);
+        return refuse(checker, -EINVAL, "toxicity must be between 0 and 1", "faults[%zu].toxicity",
+                      index);
     if (fault->first_connections > RULESET_CONNECTIONS_MAX)
-        return refuse(checker, -EINVAL, "first_connections is at most 10^9",
+        return refuse(checker, -EINVAL, "first_connections must be at most 10^9",
                       "faults[%zu].first_connections", index);
     if (fault->after_ns > RULESET_DELAY_NS_MAX)
-        return refuse(checker, -EINVAL, "after_ns is at most one hour", "faults[%zu].after_ns",
+        return refuse(checker, -EINVAL, "after_ns must be at most one hour", "faults[%zu].after_ns",
                       index);
     if (fault->span.for_ns > RULESET_SPAN_NS_MAX)
         return refuse(checker, -EINVAL, span_range, "faults[%zu].for_ns", index);
     if (!text_is_fine(fault->match, sizeof(fault->match), true))
-        return refuse(checker, -EINVAL, "a match is at most 255 bytes of printable text",
+        return refuse(checker, -EINVAL, "a match must be printable text of at most 255 bytes",
                       "faults[%zu].match", index);
     if (route && !ruleset_fault_acts_on(fault->type, route->protocol))
         return refuse(checker, -EINVAL,
                       route->protocol == RULESET_UDP
-                          ? "this fault is for streams, and the route carries datagrams"
-                          : "this fault is for datagrams, and the route carries a stream",
+                          ? "this fault is for streams, but the route carries datagrams"
+                          : "this fault is for datagrams, but the route carries a stream",
                       "faults[%zu].type", index);
     if (fault->match[0] && route && route->protocol == RULESET_TCP)
         return refuse(checker, -EINVAL,
-                      "a match is for datagrams and packets; a stream is matched by route and "
-                      "direction",
+                      "a match applies only to datagrams and packets; select a stream by its route "
+                      "and direction",
                       "faults[%zu].match", index);
     return check_place(checker, fault, route, index);
 }
@@ -413,13 +423,12 @@ static int check_fault(struct checker *checker, const struct ruleset_fault *faul
     if (code < 0)
         return code;
     if ((unsigned)fault->type >= RULESET_FAULT_TYPES)
-        return refuse(checker, -EINVAL, "there is no such type of fault", "faults[%zu].type",
-                      index);
+        return refuse(checker, -EINVAL, "unknown fault type", "faults[%zu].type", index);
     code = check_fault_target(checker, fault, index);
     if (code < 0)
         return code;
     if (!text_is_fine(fault->set_by, sizeof(fault->set_by), true))
-        return refuse(checker, -EINVAL, "who set it is at most 63 bytes of printable text",
+        return refuse(checker, -EINVAL, "set_by must be printable text of at most 63 bytes",
                       "faults[%zu].set_by", index);
     code = check_parameters(checker, fault, index);
     if (code == 0)
@@ -434,7 +443,7 @@ static int check_table(struct checker *checker, const struct ruleset_table *tabl
     if (code < 0)
         return code;
     if (table->count == 0)
-        return refuse(checker, -EINVAL, "a table has at least one value", "tables[%zu].values",
+        return refuse(checker, -EINVAL, "a table needs at least one value", "tables[%zu].values",
                       index);
     return 0;
 }
@@ -449,7 +458,7 @@ static int find_end(struct checker *checker, const struct ruleset_partition *par
         return nodes[end];
     if (is_any(partition->ends[end]))
         return error_set(checker->error, -EINVAL,
-                         "a partition names its nodes, '*' is for faults only");
+                         "a partition must name its nodes; '*' is allowed only in faults");
     int node = find_node(checker, partition->ends[end]);
     if (node >= 0)
         nodes[end] = node;
@@ -470,7 +479,7 @@ static int check_cut(struct checker *checker, const struct ruleset_partition *pa
     size_t bit = (size_t)from * RULESET_NODES_MAX + (size_t)to;
     uint64_t mask = UINT64_C(1) << (bit % WORD_BITS);
     if (seen[bit / WORD_BITS] & mask)
-        return error_set(checker->error, -EEXIST, "the link %s->%s is in this partition twice",
+        return error_set(checker->error, -EEXIST, "the link %s->%s appears twice in this partition",
                          partition->ends[pair->from], partition->ends[pair->to]);
     seen[bit / WORD_BITS] |= mask;
     return 0;
@@ -502,10 +511,10 @@ static int check_partition(struct checker *checker, const struct ruleset_partiti
     if (partition->span.for_ns > RULESET_SPAN_NS_MAX)
         return refuse(checker, -EINVAL, span_range, "partitions[%zu].for_ns", index);
     if (!text_is_fine(partition->set_by, sizeof(partition->set_by), true))
-        return refuse(checker, -EINVAL, "who set it is at most 63 bytes of printable text",
+        return refuse(checker, -EINVAL, "set_by must be printable text of at most 63 bytes",
                       "partitions[%zu].set_by", index);
     if (partition->link_count == 0)
-        return refuse(checker, -EINVAL, "a partition cuts at least one link",
+        return refuse(checker, -EINVAL, "a partition must cut at least one link",
                       "partitions[%zu].links", index);
     return check_cuts(checker, partition, index);
 }
@@ -516,7 +525,7 @@ static int check_clock(struct checker *checker, const struct ruleset_clock *cloc
     if (code < 0)
         return locate(checker, code, "clocks[%zu].node", index);
     if (name_table_add(&checker->clocks, clock->node, (uint32_t)index) != NAME_TABLE_NONE) {
-        code = error_set(checker->error, -EEXIST, "node '%s' has a clock already", clock->node);
+        code = error_set(checker->error, -EEXIST, "node '%s' already has a clock", clock->node);
         return locate(checker, code, "clocks[%zu].node", index);
     }
     const char *key, *wrong = clock_rule_check(&clock->rule, &key);

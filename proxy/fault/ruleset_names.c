@@ -205,8 +205,8 @@ int ruleset_parse_link(const char *text, struct ruleset_link *link, bool *both_w
     size_t to_length = strlen(head + 1);
     if (!is_link_end(text, from_length) || !is_link_end(head + 1, to_length))
         return error_set(error, -EINVAL,
-                         "each end of a link is '*' or a node name, 1 to %d of A-Z a-z 0-9 _ . - "
-                         "that begin with no -, not as in '%.*s'",
+                         "each end of a link must be '*' or a node name (1 to %d of the characters "
+                         "A-Z a-z 0-9 _ . -, not beginning with -), unlike in '%.*s'",
                          RULESET_NAME_MAX - 1, RULESET_LINK_TEXT_MAX, text);
     *link = (struct ruleset_link){0};
     memcpy(link->from, text, from_length);

@@ -10,12 +10,13 @@
 
 const struct ruleset_parameter ruleset_reach[] = {
     {"toxicity", RULESET_PARAMETER_PROBABILITY, AT(spared_ppb), 0, RULESET_PROBABILITY_MAX, false,
-     0, "a toxicity is 0 to 1"},
+     0, "toxicity must be between 0 and 1"},
     {"first_connections", RULESET_PARAMETER_COUNT, AT(first_connections), 0,
-     RULESET_CONNECTIONS_MAX, false, 0, "first is at most 10^9 connections"},
+     RULESET_CONNECTIONS_MAX, false, 0, "first must be at most 10^9 connections"},
     {"after_ns", RULESET_PARAMETER_NS, AT(after_ns), 0, RULESET_DELAY_NS_MAX, false, 0,
-     "after is at most one hour"},
-    {"match", RULESET_PARAMETER_TABLE, AT(match), 0, 0, false, 0, "a match is a filter of libpcap"},
+     "after must be at most one hour"},
+    {"match", RULESET_PARAMETER_TABLE, AT(match), 0, 0, false, 0,
+     "a match must be a libpcap filter expression"},
 };
 const size_t ruleset_reach_count = sizeof(ruleset_reach) / sizeof(ruleset_reach[0]);
 
@@ -133,8 +134,8 @@ static int parse_any(const struct ruleset_parameter *parameter, const char *text
         if (strcmp(text, "0") == 0 || units_parse_rate(text, value, NULL) == 0)
             return 0;
         return error_set(error, -EINVAL,
-                         "'%.64s' is not a rate: write one such as 10mbit, 64kbit or 1MB/s, or 0: "
-                         "nothing passes",
+                         "'%.64s' is not a rate: write one such as 10mbit, 64kbit or 1MB/s, or 0 "
+                         "to let nothing pass",
                          text);
     case RULESET_PARAMETER_PROBABILITY:
         return parse_probability(parameter, text, value, error);
@@ -148,7 +149,7 @@ static int parse_any(const struct ruleset_parameter *parameter, const char *text
     case RULESET_PARAMETER_TABLE:
         break;
     }
-    return error_set(error, -EINVAL, "'%.64s' is no number", text);
+    return error_set(error, -EINVAL, "'%.64s' is not a number", text);
 }
 
 int ruleset_parameter_parse(const struct ruleset_parameter *parameter, const char *text,
@@ -173,7 +174,7 @@ int ruleset_parameter_write(const struct ruleset_parameter *parameter, struct ru
         char *field = match ? fault->match : ruleset_parameter_text_field(parameter, fault);
         size_t size = match ? sizeof(fault->match) : RULESET_NAME_MAX;
         if (strlen(text) >= size)
-            return error_set(error, -EINVAL, "a text of at most %zu bytes is wanted", size - 1);
+            return error_set(error, -EINVAL, "expected a string of at most %zu bytes", size - 1);
         snprintf(field, size, "%s", text);
         return 0;
     }

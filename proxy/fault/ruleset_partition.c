@@ -190,7 +190,7 @@ static int check_groups(const struct ruleset *ruleset, const struct ruleset_grou
             if (node == NAME_TABLE_NONE)
                 code = ruleset_no_such_node(ruleset, name, -EINVAL, place, error);
             else
-                code = error_set_at(error, -EINVAL, place, "node '%s' is in a group already, %zu",
+                code = error_set_at(error, -EINVAL, place, "node '%s' is already in group %zu",
                                     name, group_of[node] - 1);
         }
     }

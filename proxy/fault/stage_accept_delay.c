@@ -11,10 +11,12 @@ const struct fault_type fault_type_accept_delay = {
     .on_streams = true,
     .of_connections = true,
     PARAMETERS(parameters),
-    .verb = {.word = "accept-delay",
-             .arguments = "LINK DURATION",
-             .summary = "dial for a new connection only later",
-             .details = "DURATION stands between accepting a connection and dialling for it.",
-             .example = "severctl accept-delay n1 n2 500ms",
-             .required = 1,
-             .values = {{.key = "delay_ns"}}}};
+    .verb = {
+        .word = "accept-delay",
+        .arguments = "LINK DURATION",
+        .summary = "delay connecting to the upstream",
+        .details =
+            "severd accepts a new connection at once, and connects to the upstream DURATION later.",
+        .example = "severctl accept-delay n1 n2 500ms",
+        .required = 1,
+        .values = {{.key = "delay_ns"}}}};

@@ -72,10 +72,10 @@ const struct fault_type fault_type_corrupt = {
     PARAMETERS(parameters),
     .verb = {.word = "corrupt",
              .arguments = "LINK PERCENT",
-             .summary = "flip bits in what crosses a link",
-             .details = "PERCENT is that of datagrams, or of each 1460 bytes of a stream. Of a "
-                        "lab's packets the receiver's kernel drops what it finds corrupted; with "
-                        "repair=true checksums are made right.",
+             .summary = "flip random bits in a link's traffic",
+             .details = "PERCENT is the probability for each packet or datagram, or for each 1460 "
+                        "bytes of a stream. In a lab, the receiver's kernel drops a corrupted "
+                        "packet unless repair=true recomputes its checksums.",
              .example = "severctl corrupt n1 n2 1%",
              .required = 1,
              .values = {{.key = "probability", .usual = "20%"}}},

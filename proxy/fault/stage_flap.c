@@ -84,10 +84,10 @@ static const struct stage_operations stage = {.on_streams = true,
 
 static const struct ruleset_parameter parameters[] = {
     {"up_ns", RULESET_PARAMETER_NS, AT(flap.up_ns), 1, RULESET_DELAY_NS_MAX, true, 0,
-     "a link is up for more than 0 and at most one hour"},
+     "the up time must be above 0 and at most one hour"},
     {"down_ns", RULESET_PARAMETER_NS, AT(flap.down_ns), 1, RULESET_DELAY_NS_MAX, true, 0,
-     "a link is down for more than 0 and at most one hour"},
-    DURATION("jitter_ns", flap.jitter_ns, false, "a jitter"),
+     "the down time must be above 0 and at most one hour"},
+    DURATION("jitter_ns", flap.jitter_ns, false, "jitter"),
 };
 
 static const char *check(const struct ruleset_fault *fault, const char **key)
@@ -96,7 +96,7 @@ static const char *check(const struct ruleset_fault *fault, const char **key)
     *key = "jitter_ns";
     return jitter_ns <= fault->flap.up_ns / 2 && jitter_ns <= fault->flap.down_ns / 2
                ? NULL
-               : "a flap's jitter is at most half of the shorter of up and down";
+               : "a flap's jitter must be at most half of the shorter of up and down";
 }
 
 static uint64_t up_at_first_ns(const struct ruleset_fault *fault)
@@ -113,16 +113,15 @@ const struct fault_type fault_type_flap = {
     .quiet_ns = up_at_first_ns,
     .stream_note = "on tcp routes: held while it is down, as by a cut that stalls",
     PARAMETERS(parameters),
-    .verb =
-        {.word = "flap",
-         .arguments = "LINK UP DOWN",
-         .summary = "let a link go up and down in turns",
-         .details =
-             "It is up for UP, then down for DOWN, and so on from now; all that the fault is on "
-             "goes up and down together. While it is down, datagrams and packets are dropped, and "
-             "streams wait. jitter=DURATION has each change come up to so much earlier or later.",
-         .example = "severctl flap n1 n2 2s 500ms jitter=100ms",
-         .required = 2,
-         .values = {{.key = "up_ns", .usual = "500ms"}, {.key = "down_ns", .usual = "500ms"}}},
+    .verb = {.word = "flap",
+             .arguments = "LINK UP DOWN",
+             .summary = "take a link up and down repeatedly",
+             .details = "The link is up for UP, then down for DOWN, and the cycle repeats. All "
+                        "links of the fault change together. While a link is down, packets and "
+                        "datagrams are dropped and streams stall. jitter=DURATION moves each "
+                        "change earlier or later by up to that time.",
+             .example = "severctl flap n1 n2 2s 500ms jitter=100ms",
+             .required = 2,
+             .values = {{.key = "up_ns", .usual = "500ms"}, {.key = "down_ns", .usual = "500ms"}}},
     .stage = &stage,
 };

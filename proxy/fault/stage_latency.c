@@ -37,12 +37,12 @@ static const struct stage_operations stage = {
 
 static const struct ruleset_parameter parameters[] = {
     DURATION("delay_ns", latency.delay_ns, true, "a delay"),
-    DURATION("jitter_ns", latency.jitter_ns, false, "a jitter"),
+    DURATION("jitter_ns", latency.jitter_ns, false, "jitter"),
     {"distribution", RULESET_PARAMETER_DISTRIBUTION, AT(latency.distribution), 0,
      RULESET_DISTRIBUTIONS - 1, false, 0,
-     "a distribution is uniform, normal, pareto, paretonormal or table"},
+     "the distribution must be uniform, normal, pareto, paretonormal or table"},
     {"table", RULESET_PARAMETER_TABLE, AT(latency.table), 0, 0, false, 0,
-     "a table is named with distribution table, and only then"},
+     "a table must be given if and only if the distribution is table"},
     CORRELATION(latency.correlation_ppb),
     FLAG("reorder", latency.reorder),
 };
@@ -60,9 +60,10 @@ const struct fault_type fault_type_latency = {
     PARAMETERS(parameters),
     .verb = {.word = "delay",
              .arguments = "LINK DURATION[±JITTER]",
-             .summary = "delay what crosses a link",
-             .details = "DURATION and JITTER are such as 250us, 80ms or 1.5s; ± may be written +-. "
-                        "--table FILE draws the jitter as one of netem's .dist files has it.",
+             .summary = "add latency to a link",
+             .details =
+                 "DURATION and JITTER are times such as 250us, 80ms or 1.5s. You can write +- for "
+                 "±. --table FILE draws the jitter from a distribution in netem's .dist format.",
              .example = "severctl delay 'n1->n2' 80ms±20ms --distribution normal",
              .required = 1,
              .values = {{.key = "delay_ns", .spread = "jitter_ns", .usual = "200ms"}}},

@@ -33,7 +33,7 @@ static const struct stage_operations stage = {
 
 static const struct ruleset_parameter parameters[] = {
     {"bytes", RULESET_PARAMETER_BYTES, AT(limit_data.bytes), 0, RULESET_LIMIT_MAX, true, 0,
-     "a limit is at most 2^62 bytes"},
+     "the limit must be at most 2^62 bytes"},
 };
 
 const struct fault_type fault_type_limit_data = {
@@ -42,8 +42,8 @@ const struct fault_type fault_type_limit_data = {
     PARAMETERS(parameters),
     .verb = {.word = "limit",
              .arguments = "LINK SIZE",
-             .summary = "close a connection after so many bytes",
-             .details = "Bytes are counted in each direction of each connection.",
+             .summary = "close connections after a number of bytes",
+             .details = "Bytes are counted separately for each direction of each connection.",
              .example = "severctl limit 'n1->n2' 1MiB",
              .required = 1,
              .values = {{.key = "bytes"}}},

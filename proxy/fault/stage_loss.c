@@ -115,7 +115,7 @@ static const struct stage_operations stage = {.on_datagrams = true, .push = push
 
 static const struct ruleset_parameter parameters[] = {
     {"model", RULESET_PARAMETER_LOSS_MODEL, AT(loss.model), 0, RULESET_LOSS_MODELS - 1, false, 0,
-     "a loss model is random, gilbert-elliott, markov or every"},
+     "the loss model must be random, gilbert-elliott, markov or every"},
     PROBABILITY_OF(MODEL(RANDOM), "probability", loss.probability_ppb, true),
     CORRELATION_OF(MODEL(RANDOM), loss.correlation_ppb),
     PROBABILITY_OF(MODEL(GILBERT_ELLIOTT), "to_bad", loss.to_bad_ppb, true),
@@ -128,7 +128,7 @@ static const struct ruleset_parameter parameters[] = {
     PROBABILITY_OF(MODEL(MARKOV), "p23", loss.p23_ppb, false),
     PROBABILITY_OF(MODEL(MARKOV), "p14", loss.p14_ppb, false),
     {"every", RULESET_PARAMETER_COUNT, AT(loss.every), 1, UINT32_MAX, true, MODEL(EVERY),
-     "a loss of every n-th unit has an n of 1 to 4294967295"},
+     "every must be between 1 and 4294967295"},
 };
 
 /* The chances of the Markov model that leave a state together. */
@@ -138,10 +138,10 @@ static const char *check(const struct ruleset_fault *fault, const char **key)
         return NULL;
     *key = "p14";
     if ((uint64_t)fault->loss.p13_ppb + fault->loss.p14_ppb > RULESET_PROBABILITY_MAX)
-        return "p13 and p14 together are at most 1";
+        return "p13 and p14 must add up to at most 1";
     *key = "p32";
     if ((uint64_t)fault->loss.p31_ppb + fault->loss.p32_ppb > RULESET_PROBABILITY_MAX)
-        return "p31 and p32 together are at most 1";
+        return "p31 and p32 must add up to at most 1";
     return NULL;
 }
 
@@ -153,10 +153,10 @@ const struct fault_type fault_type_loss = {
     PARAMETERS(parameters),
     .verb = {.word = "loss",
              .arguments = "LINK PERCENT | LINK MODEL [KEY=VALUE...]",
-             .summary = "lose a part of what crosses a link",
-             .details = "PERCENT is such as 5% or 0.1%. MODEL is gilbert-elliott (to_bad, to_good, "
-                        "lost_in_bad, lost_in_good), markov (p13, p31, p32, p23, p14), or every N: "
-                        "each N-th unit.",
+             .summary = "add packet loss to a link",
+             .details = "PERCENT is a probability such as 5% or 0.1%. MODEL is gilbert-elliott "
+                        "(to_bad, to_good, lost_in_bad, lost_in_good), markov (p13, p31, p32, p23, "
+                        "p14), or every N, which drops every N-th packet.",
              .example =
                  "severctl loss n1 n2 gilbert-elliott to_bad=1% to_good=20% lost_in_bad=100%",
              .required = 1,

@@ -68,9 +68,9 @@ static const struct stage_operations stage = {
 
 static const struct ruleset_parameter parameters[] = {
     {"offset_ns", RULESET_PARAMETER_OFFSET, AT(ntp.offset_ns), -OFFSET_NS_MAX, OFFSET_NS_MAX, false,
-     0, "an offset is at most 68 years either way"},
+     0, "the offset must be within 68 years in either direction"},
     {"drift_ppb", RULESET_PARAMETER_DRIFT, AT(ntp.drift_ppb), -(uint64_t)CLOCK_DRIFT_PPB_MAX,
-     CLOCK_DRIFT_PPB_MAX, false, 0, "a drift is within -10^9 to 10^9 ppb"},
+     CLOCK_DRIFT_PPB_MAX, false, 0, "the drift must be between -10^9 and 10^9 ppb"},
 };
 
 const struct fault_type fault_type_ntp = {
@@ -79,9 +79,9 @@ const struct fault_type fault_type_ntp = {
     PARAMETERS(parameters),
     .verb = {.word = "ntp",
              .arguments = "LINK OFFSET [DRIFT]",
-             .summary = "shift the answers of time servers",
-             .details = "On UDP routes and in labs. The drift counts from when the fault was set. "
-                        "Other datagrams pass as they are.",
+             .summary = "shift the time in NTP responses",
+             .details = "This fault applies to UDP routes and labs. The drift accumulates from the "
+                        "moment the fault is set. Other datagrams pass unchanged.",
              .example = "severctl ntp n1 n2 +2.5s 100ppm",
              .required = 1,
              .values = {{.key = "offset_ns"}, {.key = "drift_ppb"}}},

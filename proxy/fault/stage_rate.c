@@ -274,9 +274,9 @@ static const struct stage_operations stage = {.on_streams = true,
 
 static const struct ruleset_parameter parameters[] = {
     {"bytes_per_s", RULESET_PARAMETER_RATE, AT(rate.bytes_per_s), 0, RULESET_RATE_MAX, true, 0,
-     "a rate is 0 (nothing passes) to 10^12 bytes per second"},
+     "a rate must be between 0 (nothing passes) and 10^12 bytes per second"},
     {"burst_bytes", RULESET_PARAMETER_BYTES, AT(rate.burst_bytes), 0, RULESET_BURST_MAX, false, 0,
-     "a burst is at most 1 GiB"},
+     "a burst must be at most 1 GiB"},
     QUEUE(rate.queue_bytes),
     QUEUE_PACKETS(rate.queue_packets),
     FLAG("shared", rate.shared),
@@ -287,14 +287,16 @@ const struct fault_type fault_type_rate = {
     .on_streams = true,
     .on_datagrams = true,
     PARAMETERS(parameters),
-    .verb = {.word = "rate",
-             .arguments = "LINK RATE",
-             .summary = "limit the bandwidth of a link",
-             .details = "RATE is such as 10mbit, 64kbit or 1MB/s; at 0 nothing passes. Each "
-                        "connection has it for itself; with --route and --shared all of the route "
-                        "have it together. --queue bounds what waits, in bytes or packets.",
-             .example = "severctl rate 'n1->n2' 10mbit --burst 64KiB",
-             .required = 1,
-             .values = {{.key = "bytes_per_s", .usual = "64kbit"}}},
+    .verb =
+        {.word = "rate",
+         .arguments = "LINK RATE",
+         .summary = "limit the bandwidth of a link",
+         .details =
+             "RATE is a bandwidth such as 10mbit, 64kbit or 1MB/s, and 0 lets nothing pass. The "
+             "limit applies to each connection separately. With --route and --shared, all "
+             "connections of the route share it. --queue limits the queue, in bytes or packets.",
+         .example = "severctl rate 'n1->n2' 10mbit --burst 64KiB",
+         .required = 1,
+         .values = {{.key = "bytes_per_s", .usual = "64kbit"}}},
     .stage = &stage,
 };

@@ -28,11 +28,11 @@ const struct fault_type fault_type_reject = {
     PARAMETERS(parameters),
     .verb = {.word = "reject",
              .arguments = "LINK [PERCENT]",
-             .summary = "refuse new connections, and datagrams",
-             .details =
-                 "All of them, or PERCENT: connections with a TCP reset, datagrams with ICMP where "
-                 "that can be. In a lab each packet is refused for itself, so open connections "
-                 "end, too; match 'tcp[tcpflags] & tcp-syn != 0' is for new ones only.",
+             .summary = "refuse new connections and datagrams",
+             .details = "The fault refuses all of them, or PERCENT of them. A connection gets a "
+                        "TCP reset, and a datagram gets an ICMP error if possible. In a lab, the "
+                        "fault applies to every packet, so it also ends open connections. To "
+                        "refuse only new ones, add match 'tcp[tcpflags] & tcp-syn != 0'.",
              .example = "severctl reject n1 n2 50%",
              .values = {{.key = "probability", .otherwise = "100%", .usual = "100%"}}},
     .stage = &stage,

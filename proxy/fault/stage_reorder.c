@@ -20,7 +20,7 @@ static const struct ruleset_parameter parameters[] = {
     PROBABILITY(reorder.probability_ppb),
     CORRELATION(reorder.correlation_ppb),
     {"delay_ns", RULESET_PARAMETER_NS, AT(reorder.delay_ns), 1, RULESET_DELAY_NS_MAX, true, 0,
-     "a delay to reorder by is above 0 and at most one hour"},
+     "the delay for reordering must be above 0 and at most one hour"},
 };
 
 const struct fault_type fault_type_reorder = {
@@ -29,9 +29,9 @@ const struct fault_type fault_type_reorder = {
     PARAMETERS(parameters),
     .verb = {.word = "reorder",
              .arguments = "LINK PERCENT DURATION",
-             .summary = "hold some datagrams back while others pass",
-             .details =
-                 "PERCENT of the datagrams wait for DURATION. It acts on UDP routes and in a lab.",
+             .summary = "delay some packets so that others overtake them",
+             .details = "PERCENT of the packets are delayed by DURATION. This fault applies to UDP "
+                        "routes and labs.",
              .example = "severctl reorder n1 n2 5% 20ms",
              .required = 2,
              .values = {{.key = "probability", .usual = "20%"},

@@ -29,7 +29,8 @@ const struct fault_type fault_type_reset_peer = {
     .verb = {.word = "reset",
              .arguments = "LINK [DURATION]",
              .summary = "reset connections (TCP RST)",
-             .details = "At once, or DURATION after the fault met the connection.",
+             .details =
+                 "A connection is reset at once, or DURATION after the fault first applies to it.",
              .example = "severctl reset n1 n2 500ms",
              .values = {{.key = "timeout_ns"}}},
     .stage = &stage,

@@ -74,9 +74,9 @@ static const struct stage_operations stage = {
 
 static const struct ruleset_parameter parameters[] = {
     {"average_bytes", RULESET_PARAMETER_BYTES, AT(slicer.average_bytes), 0, RULESET_PIECE_MAX, true,
-     0, "a piece is at most 1 GiB; 0: no slicing"},
+     0, "the size of a piece must be at most 1 GiB, or 0 for no slicing"},
     {"variation_bytes", RULESET_PARAMETER_BYTES, AT(slicer.variation_bytes), 0, RULESET_PIECE_MAX,
-     false, 0, "a variation is at most 1 GiB"},
+     false, 0, "the variation must be at most 1 GiB"},
     DURATION("delay_ns", slicer.delay_ns, false, "a delay"),
 };
 
@@ -87,9 +87,9 @@ const struct fault_type fault_type_slicer = {
     .verb = {.word = "slice",
              .arguments = "LINK SIZE[±SIZE] [DURATION]",
              .summary = "send streams in small pieces",
-             .details =
-                 "Pieces have SIZE bytes, give or take the second one; DURATION stands between "
-                 "two. It acts on TCP routes, and so do the verbs down to accept-delay.",
+             .details = "Each piece has SIZE bytes, plus or minus the second SIZE, and DURATION is "
+                        "the pause between pieces. This fault applies only to TCP routes, as do "
+                        "slow-close, timeout, reset, limit and accept-delay.",
              .example = "severctl slice n1 n2 100B±20B 10ms",
              .required = 1,
              .values = {{.key = "average_bytes", .spread = "variation_bytes"},

@@ -33,8 +33,9 @@ const struct fault_type fault_type_timeout = {
     .verb = {.word = "timeout",
              .arguments = "LINK DURATION",
              .summary = "drop all data, then close the connection",
-             .details = "DURATION after the fault met the connection it is closed; 0: never, until "
-                        "the fault is removed, which closes it too.",
+             .details =
+                 "A connection is closed DURATION after the fault first applies to it, or when the "
+                 "fault is removed. With 0, it stays open until the fault is removed.",
              .example = "severctl timeout n1 n2 5s",
              .required = 1,
              .values = {{.key = "timeout_ns"}}},

@@ -163,7 +163,7 @@ static const struct stage_operations stage = {.on_streams = true,
 
 static const struct ruleset_parameter parameters[] = {
     {"table", RULESET_PARAMETER_TABLE, AT(trace.table), 0, 0, true, 0,
-     "a trace names a table of the ruleset"},
+     "a trace must refer to a table of the ruleset"},
     QUEUE(trace.queue_bytes),
     QUEUE_PACKETS(trace.queue_packets),
 };
@@ -175,10 +175,10 @@ const struct fault_type fault_type_trace = {
     PARAMETERS(parameters),
     .verb = {.word = "trace",
              .arguments = "LINK FILE",
-             .summary = "pass data when a recorded link could",
-             .details = "FILE is one of mahimahi's: in each line a millisecond at which 1500 bytes "
-                        "may pass; it begins anew when it ends. table=NAME in place of FILE takes "
-                        "one of severctl tables.",
+             .summary = "replay the bandwidth of a recorded link",
+             .details = "FILE is a mahimahi trace: each line is a millisecond at which 1500 bytes "
+                        "may pass. The trace repeats when it ends. To use a table that severctl "
+                        "tables lists, write table=NAME instead of FILE.",
              .example = "severctl trace 'n1->n2' lte.up",
              .required = 1,
              .values = {{.key = "table"}}},

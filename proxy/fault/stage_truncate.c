@@ -21,7 +21,7 @@ static const struct stage_operations stage = {.on_datagrams = true, .push = push
 static const struct ruleset_parameter parameters[] = {
     PROBABILITY(truncate.probability_ppb),
     {"bytes", RULESET_PARAMETER_BYTES, AT(truncate.bytes), 0, 65535, true, 0,
-     "a datagram is cut to 0 to 65535 bytes"},
+     "the truncated size must be between 0 and 65535 bytes"},
     FLAG("repair", truncate.repair),
 };
 
@@ -29,15 +29,14 @@ const struct fault_type fault_type_truncate = {
     .name = "truncate",
     .on_datagrams = true,
     PARAMETERS(parameters),
-    .verb =
-        {.word = "truncate",
-         .arguments = "LINK PERCENT SIZE",
-         .summary = "cut datagrams short",
-         .details =
-             "PERCENT of the datagrams keep at most their first SIZE bytes. It acts on UDP routes "
-             "and in a lab, where repair=true makes the packets' lengths and checksums right.",
-         .example = "severctl truncate n1 n2 5% 100B",
-         .required = 2,
-         .values = {{.key = "probability", .usual = "20%"}, {.key = "bytes", .usual = "10B"}}},
+    .verb = {.word = "truncate",
+             .arguments = "LINK PERCENT SIZE",
+             .summary = "truncate packets",
+             .details = "PERCENT of the packets are cut to at most SIZE bytes. This fault applies "
+                        "to UDP routes and labs. In a lab, repair=true recomputes the packets' "
+                        "lengths and checksums.",
+             .example = "severctl truncate n1 n2 5% 100B",
+             .required = 2,
+             .values = {{.key = "probability", .usual = "20%"}, {.key = "bytes", .usual = "10B"}}},
     .stage = &stage,
 };

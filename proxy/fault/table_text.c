@@ -84,16 +84,17 @@ static int check_value(struct reader *reader, int64_t value)
 {
     if (reader->kind == TABLE_TEXT_DISTRIBUTION) {
         if (value < INT16_MIN || value > INT16_MAX)
-            return refuse(reader, -EINVAL, "a distribution's numbers are -32768 to 32767, not %lld",
+            return refuse(reader, -EINVAL,
+                          "a distribution's numbers must be between -32768 and 32767, not %lld",
                           (long long)value);
         return 0;
     }
     if (reader->on_line > 0)
-        return refuse(reader, -EINVAL, "a trace has one number a line");
+        return refuse(reader, -EINVAL, "a trace must have one number per line");
     if (value < 0)
-        return refuse(reader, -EINVAL, "a trace's milliseconds are not negative");
+        return refuse(reader, -EINVAL, "a trace's milliseconds must not be negative");
     if (reader->count > 0 && value < reader->values[reader->count - 1])
-        return refuse(reader, -EINVAL, "a trace's milliseconds don't fall: %lld after %ld",
+        return refuse(reader, -EINVAL, "a trace's milliseconds must not decrease: %lld follows %ld",
                       (long long)value, (long)reader->values[reader->count - 1]);
     return 0;
 }
@@ -105,15 +106,15 @@ static int read_number(struct reader *reader)
     if (!parse_number(reader->next, length, &value)) {
         size_t shown = length < SHOWN_BYTES ? length : SHOWN_BYTES;
         if (!ruleset_text_is_printable(reader->next, shown))
-            return refuse(reader, -EINVAL, "write whole numbers, as text");
-        return refuse(reader, -EINVAL, "'%.*s%s' is no whole number, or too large", (int)shown,
+            return refuse(reader, -EINVAL, "expected integers in a text file");
+        return refuse(reader, -EINVAL, "'%.*s%s' is not an integer, or is too large", (int)shown,
                       reader->next, shown < length ? "..." : "");
     }
     int code = check_value(reader, value);
     if (code < 0)
         return code;
     if (reader->count == RULESET_VALUES_MAX)
-        return refuse(reader, -E2BIG, "a table has at most %d numbers", RULESET_VALUES_MAX);
+        return refuse(reader, -E2BIG, "a table can have at most %d numbers", RULESET_VALUES_MAX);
     if ((reader->count & (reader->count - 1)) == 0) /* room for the next power of two */
         reader->values = memory_resize(reader->values, reader->count ? 2 * reader->count : 1,
                                        sizeof(*reader->values));
@@ -127,11 +128,11 @@ static int read_number(struct reader *reader)
 static int check_whole(const struct reader *reader)
 {
     if (reader->kind == TABLE_TEXT_DISTRIBUTION && reader->count < 2)
-        return error_set(reader->error, -EINVAL, "a distribution has at least two numbers");
+        return error_set(reader->error, -EINVAL, "a distribution needs at least two numbers");
     if (reader->kind == TABLE_TEXT_TRACE && reader->count == 0)
-        return error_set(reader->error, -EINVAL, "a trace has at least one number");
+        return error_set(reader->error, -EINVAL, "a trace needs at least one number");
     if (reader->kind == TABLE_TEXT_TRACE && reader->values[reader->count - 1] == 0)
-        return error_set(reader->error, -EINVAL, "a trace lasts at least a millisecond");
+        return error_set(reader->error, -EINVAL, "a trace must last at least one millisecond");
     return 0;
 }
 
@@ -139,7 +140,8 @@ int table_text_parse(enum table_text_kind kind, const char *text, size_t length,
                      struct ruleset_table *table, struct error *error)
 {
     if (length > TABLE_TEXT_BYTES_MAX)
-        return error_set(error, -E2BIG, "a table's text is at most %d bytes", TABLE_TEXT_BYTES_MAX);
+        return error_set(error, -E2BIG, "a table's text can have at most %d bytes",
+                         TABLE_TEXT_BYTES_MAX);
     struct reader reader = {
         .kind = kind, .next = text, .end = text + length, .line = 1, .error = error};
     int code = 0;

@@ -294,7 +294,7 @@ int resolver_create(struct loop *loop, struct resolver **out, struct error *erro
 {
     struct resolver *resolver = calloc(1, sizeof(*resolver));
     if (!resolver)
-        return error_set(error, -ENOMEM, "no memory for a resolver");
+        return error_set(error, -ENOMEM, "out of memory for the resolver");
     resolver->loop = loop;
     resolver->timer.fn = on_timer;
     int fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);

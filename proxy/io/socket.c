@@ -22,11 +22,10 @@ static int fail(int fd, const char *what, const struct address *address, struct 
     bool file = code == -EADDRINUSE && address->storage.ss_family == AF_UNIX;
     if (fd >= 0)
         close(fd);
-    return error_set(error, code, "%s %s: %s%s", what, address_format(address, text),
-                     strerror(-code),
-                     file ? ": what is there is in use or another user's: remove it, or choose "
-                            "another path"
-                          : "");
+    return error_set(
+        error, code, "%s %s: %s%s", what, address_format(address, text), strerror(-code),
+        file ? ": the file is in use or belongs to another user: remove it, or choose another path"
+             : "");
 }
 
 static int open_bound(const struct address *address, int type, bool share_port,

@@ -34,14 +34,16 @@ int lab_ask(struct lab *lab, const struct keeper_request *request, struct keeper
     if (result == 0)
         result = await_reply(lab, reply, fds, fd_count);
     if (result == -EMFILE)
-        return error_set(error, result,
-                         "no descriptors left for a node's sockets: raise the limit of open files");
+        return error_set(
+            error, result,
+            "out of file descriptors for a node's sockets: raise the limit on open files");
     if (result) {
         lab->lost = true;
         kill(lab->keeper.pid, SIGKILL);
         return error_set(error, result == -EPIPE ? -EIO : result,
-                         result == -ETIMEDOUT ? "the lab's keeper does not answer: the lab is gone"
-                                              : "the lab's keeper has ended: the lab is gone");
+                         result == -ETIMEDOUT
+                             ? "the lab's supervisor does not respond, so the lab was terminated"
+                             : "the lab's supervisor has exited, so the lab has stopped");
     }
     if (reply->result && error)
         *error = reply->error;

@@ -74,7 +74,7 @@ static struct nl_sock *connect_socket(struct error *error)
     int result = socket ? nl_connect(socket, NETLINK_ROUTE) : -NLE_NOMEM;
     if (result == 0)
         return socket;
-    fail(result, "netlink socket", error);
+    fail(result, "cannot open a netlink socket", error);
     nl_socket_free(socket);
     return NULL;
 }
@@ -216,14 +216,14 @@ int devices_create(struct devices *devices, const struct device_spec *spec, pid_
         link ? rtnl_link_add(devices->socket, link, NLM_F_CREATE | NLM_F_EXCL) : -NLE_NOMEM;
     rtnl_link_put(link);
     if (result)
-        return fail(result, "a pair of veth devices", error);
+        return fail(result, "cannot create a veth pair", error);
     *index = outer_index(spec);
     keep_bare(devices->socket, *index);
     result = set_up(devices->socket, *index);
     if (result == 0)
         return 0;
     devices_delete(devices, *index);
-    return fail(result, "the outer device, up", error);
+    return fail(result, "cannot bring up the outer device", error);
 }
 
 void devices_delete(struct devices *devices, int index)
@@ -368,13 +368,13 @@ static int configure_here(struct nl_sock *socket, const struct device_spec *spec
     if ((result = check_ways(spec, index, error)))
         return result;
     if (!on_host && (result = set_up(socket, (int)if_nametoindex("lo"))))
-        return fail(result, "device lo, up", error);
+        return fail(result, "cannot bring up lo", error);
     keep_bare(socket, index);
     offloads_limit(inner_name(spec)); /* where that fails such packets are lost, and counted */
     if ((result = set_up(socket, index)) || (result = await_carrier(socket, index)))
-        return fail(result, "the node's device, up", error);
+        return fail(result, "cannot bring up the node's device", error);
     if (ipv6 && (result = add_link_local(socket, index, spec->mac)))
-        return fail(result, "link-local address", error);
+        return fail(result, "cannot add a link-local address", error);
     if ((result = add_addresses(socket, index, spec)))
         return fail(result, "addresses", error);
     if (!on_host && (result = add_routes(socket, index)))
@@ -408,8 +408,9 @@ static int configure_inside(const struct device_spec *spec, int *diagnosis, stru
     if (!socket_route)
         return error->code;
     *diagnosis = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    int result =
-        *diagnosis < 0 ? error_set(error, -errno, "socket for diagnosis: %s", strerror(errno)) : 0;
+    int result = *diagnosis < 0 ? error_set(error, -errno, "cannot open a sock_diag socket: %s",
+                                            strerror(errno))
+                                : 0;
     if (result == 0) {
         set_device_sysctl(spec, "accept_ra", "0");
         /* The kernel reports its groups at once: later they would pass for what a cut has met. */
@@ -434,7 +435,8 @@ int devices_configure(struct devices *devices, const struct device_spec *spec, i
                       int *diagnosis, struct error *error)
 {
     if (setns(pidfd, CLONE_NEWNET))
-        return error_set(error, -errno, "the node's network namespace: %s", strerror(errno));
+        return error_set(error, -errno, "cannot access the node's network namespace: %s",
+                         strerror(errno));
     int result = configure_inside(spec, diagnosis, error);
     if (setns(devices->namespace, CLONE_NEWNET))
         abort();
@@ -442,7 +444,7 @@ int devices_configure(struct devices *devices, const struct device_spec *spec, i
         return result;
     close(*diagnosis);
     *diagnosis = -1;
-    return fail(result, "the outer device, running", error);
+    return fail(result, "the outer device is not running", error);
 }
 
 int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,
@@ -452,7 +454,8 @@ int devices_listen(struct devices *devices, const struct device_spec *spec, int 
     char text[ADDRESS_TEXT_MAX];
     int on = 1;
     if (setns(pidfd, CLONE_NEWNET))
-        return error_set(error, -errno, "the node's network namespace: %s", strerror(errno));
+        return error_set(error, -errno, "cannot access the node's network namespace: %s",
+                         strerror(errno));
     int fd = socket_open_stream(address->storage.ss_family, error);
     if (setns(devices->namespace, CLONE_NEWNET))
         abort();

@@ -48,7 +48,7 @@ static int check(const char *path, struct error *error)
     struct stat status;
     char real[PATH_MAX];
     if (path[0] != '/')
-        return error_set_at(error, -EINVAL, "private", "%.300s is no absolute path", path);
+        return error_set_at(error, -EINVAL, "private", "%.300s is not an absolute path", path);
     if (!realpath(path, real) || stat(real, &status))
         return fail(path, error);
     if (!S_ISDIR(status.st_mode)) {
@@ -59,9 +59,10 @@ static int check(const char *path, struct error *error)
     for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
         refused = refused || is_in(needed[i], real);
     if (refused)
-        return error_set_at(error, -EINVAL, "private",
-                            "%.300s: a node can't be without what is there; name a folder below it",
-                            path);
+        return error_set_at(
+            error, -EINVAL, "private",
+            "%.300s cannot be private, because a node needs its contents: choose a subdirectory",
+            path);
     return 0;
 }
 

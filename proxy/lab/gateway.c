@@ -77,7 +77,7 @@ static void serve(struct gateway *gateway, const struct gateway_request *request
         return;
     }
     if (fd < 0) {
-        reply->result = error_set(&reply->error, -EMFILE, "the gateway has no descriptors left");
+        reply->result = error_set(&reply->error, -EMFILE, "the gateway is out of file descriptors");
         return;
     }
     struct route_spec spec = {.slot = request->slot,
@@ -100,7 +100,7 @@ static void on_request(struct loop_watch *watch, uint32_t events)
     if (result == -ETIMEDOUT)
         return;
     if (result == -EMFILE)
-        reply.result = error_set(&reply.error, result, "the gateway has no descriptors left");
+        reply.result = error_set(&reply.error, result, "the gateway is out of file descriptors");
     else if (result == 0)
         serve(gateway, &request, fd, &reply);
     else
@@ -146,7 +146,8 @@ _Noreturn void gateway_main(const char *name, int socket)
     if (ready.result == 0)
         ready.result = view_disarm();
     if (ready.result)
-        error_set(&ready.error, ready.result, "the gateway: %s", strerror(-ready.result));
+        error_set(&ready.error, ready.result, "cannot set up the gateway: %s",
+                  strerror(-ready.result));
     if (message_send(gateway->socket, &ready, sizeof(ready), NULL, 0) || ready.result)
         _exit(EXIT_FAILURE);
     loop_run(gateway->loop);
@@ -160,14 +161,14 @@ static _Noreturn void enter_and_clone(const struct holder *holder, int socket)
     unshare(CLONE_FS); /* as in lab_entry_enter */
     if (setns(holder->pidfd,
               CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC))
-        refused.result =
-            error_set(&refused.error, -errno, "the gateway's namespaces: %s", strerror(errno));
+        refused.result = error_set(&refused.error, -errno,
+                                   "cannot access the gateway's namespaces: %s", strerror(errno));
     long pid = refused.result ? 1 : syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, 0);
     if (pid == 0)
         gateway_main("lab-gateway", socket);
     if (pid < 0)
-        refused.result =
-            error_set(&refused.error, -errno, "the gateway's process: %s", strerror(errno));
+        refused.result = error_set(&refused.error, -errno, "cannot start the gateway's process: %s",
+                                   strerror(errno));
     if (refused.result)
         message_send(socket, &refused, sizeof(refused), NULL, 0);
     _exit(EXIT_SUCCESS);
@@ -186,7 +187,7 @@ int gateway_start(const struct holder *holder, int *socket, struct error *error)
     *socket = pair[0];
     if (pid > 0)
         return 0;
-    result = error_set(error, -errno, "the gateway's process: %s", strerror(errno));
+    result = error_set(error, -errno, "cannot start the gateway's process: %s", strerror(errno));
     close(pair[0]);
     return result;
 }

@@ -35,12 +35,12 @@ static int leave_descriptors(int socket)
 static int settle(const char *name, const struct folders *folders, struct error *error)
 {
     if (sethostname(name, strlen(name)))
-        return error_set(error, -errno, "the host name: %s", strerror(errno));
+        return error_set(error, -errno, "cannot set the host name: %s", strerror(errno));
     int result = 0;
     if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) == 0)
         result = view_limit_proc(error);
     else if (errno != EPERM)
-        result = error_set(error, -errno, "mount of /proc: %s", strerror(errno));
+        result = error_set(error, -errno, "cannot mount /proc: %s", strerror(errno));
     if (result == 0)
         result = view_show_devices(error);
     if (result == 0)
@@ -76,7 +76,7 @@ static int await_ready(const struct holder *holder, struct error *error)
     int result = message_receive(holder->socket, &told, sizeof(told), NULL, 0,
                                  monotonic_now_ns() + READY_NS);
     if (result)
-        return error_set(error, result, "the node's first process ended, or hangs: %s",
+        return error_set(error, result, "the node's init process has exited or hangs: %s",
                          strerror(-result));
     if (told.code)
         *error = told;
@@ -101,8 +101,9 @@ int holder_start(const char *name, const struct folders *folders, int network,
     close(pair[1]);
     if (pid < 0) {
         close(pair[0]);
-        return error_set(error, code, "the node's namespaces: %s%s", strerror(-code),
-                         code == -ENOSPC ? " (a limit among sysctl user.max_*_namespaces)" : "");
+        return error_set(error, code, "cannot create the node's namespaces: %s%s", strerror(-code),
+                         code == -ENOSPC ? " (check the limits in sysctl user.max_*_namespaces)"
+                                         : "");
     }
     *holder = (struct holder){.pid = pid, .pidfd = pidfd, .socket = pair[0]};
     result = await_ready(holder, error);

@@ -51,7 +51,7 @@ static int mount_file(const char *staged, const char *target, struct error *erro
 {
     int fd = open(staged, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (fd < 0)
-        return error_set(error, -errno, "a file in memory: %s", strerror(errno));
+        return error_set(error, -errno, "cannot create a file in memory: %s", strerror(errno));
     const unsigned long read_only =
         MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC;
     int result = fchmod(fd, 0644) /* whatever the umask */ ||
@@ -63,10 +63,11 @@ static int mount_file(const char *staged, const char *target, struct error *erro
         return fd;
     close(fd);
     if (result == -ENOENT)
-        return error_set(error, result,
-                         "there is no %s for the lab's to be mounted over: make an empty one",
-                         target);
-    return error_set(error, result, "mount over %s: %s", target, strerror(-result));
+        return error_set(
+            error, result,
+            "%s does not exist, so the lab cannot mount its own over it: create an empty one",
+            target);
+    return error_set(error, result, "cannot mount over %s: %s", target, strerror(-result));
 }
 
 static int mount_switch(struct error *error)
@@ -93,11 +94,11 @@ int hosts_mount(int *fd, struct error *error)
 {
     *fd = -1;
     if (mount("tmpfs", STAGE, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=1m,mode=755"))
-        return error_set(error, -errno, "mount of a tmpfs: %s", strerror(errno));
+        return error_set(error, -errno, "cannot mount a tmpfs: %s", strerror(errno));
     *fd = mount_file(STAGE "/hosts", "/etc/hosts", error);
     int result = *fd < 0 ? *fd : mount_switch(error);
     if (umount2(STAGE, MNT_DETACH) && result == 0)
-        result = error_set(error, -errno, "unmount of " STAGE ": %s", strerror(errno));
+        result = error_set(error, -errno, "cannot unmount " STAGE ": %s", strerror(errno));
     if (result && *fd >= 0) {
         close(*fd);
         *fd = -1;
@@ -125,8 +126,8 @@ void hosts_append(struct text *text, const struct address *address, const char *
 int hosts_write(int fd, const struct text *text, struct error *error)
 {
     if (pwrite(fd, text_get(text), text->length, 0) != (ssize_t)text->length)
-        return error_set(error, -ENOSPC, "the lab's hosts file takes no more");
+        return error_set(error, -ENOSPC, "the lab's hosts file is full");
     if (ftruncate(fd, (off_t)text->length))
-        return error_set(error, -errno, "the lab's hosts file: %s", strerror(errno));
+        return error_set(error, -errno, "cannot write the lab's hosts file: %s", strerror(errno));
     return 0;
 }

@@ -136,11 +136,12 @@ static int add(struct keeper *keeper, const struct keeper_request *request,
                struct keeper_reply *reply, int *fds)
 {
     if (keeper->node_count == LAB_NODES_MAX)
-        return error_set(&reply->error, -E2BIG, "a lab has at most %d nodes", LAB_NODES_MAX);
+        return error_set(&reply->error, -E2BIG, "a lab can have at most %d nodes", LAB_NODES_MAX);
     if (request->on_host && keeper->host_network < 0)
-        return error_set(&reply->error, -EINVAL,
-                         "only root's severd can make the host a node: run the host's programs in "
-                         "one, with severctl lab exec NODE --host-port PORTS -- COMMAND");
+        return error_set(
+            &reply->error, -EINVAL,
+            "the host can join a lab only if severd runs as root: run the host's programs in a "
+            "node instead, with severctl lab exec NODE --host-port PORTS -- COMMAND");
     return add_to(keeper, request, request->on_host ? keeper->host_network : -1, reply, fds);
 }
 

@@ -44,8 +44,8 @@ static int take_options(struct lab *lab, const struct lab_options *options, stru
         return result;
     uint32_t least = ipv6 ? LAB_MTU_MIN_IPV6 : LAB_MTU_MIN;
     if (options->mtu < least || options->mtu > LAB_MTU_MAX)
-        return error_set_at(error, -EINVAL, "mtu", "an MTU of %u: write %u to %d%s", options->mtu,
-                            least, LAB_MTU_MAX, ipv6 ? " (IPv6 needs 1280)" : "");
+        return error_set_at(error, -EINVAL, "mtu", "an MTU of %u is out of range: write %u to %d%s",
+                            options->mtu, least, LAB_MTU_MAX, ipv6 ? " (IPv6 needs 1280)" : "");
     lab->numbers = count_numbers(lab);
     lab->mtu = options->mtu;
     lab->ring_bytes = options->ring_bytes;
@@ -55,7 +55,7 @@ static int take_options(struct lab *lab, const struct lab_options *options, stru
 static int take_folders(const char *list, char own[FOLDERS_BYTES_MAX], struct error *error)
 {
     if (list && strlen(list) >= FOLDERS_BYTES_MAX)
-        return error_set_at(error, -EINVAL, "private", "the folders' names have over %d bytes",
+        return error_set_at(error, -EINVAL, "private", "the directory names exceed %d bytes",
                             FOLDERS_BYTES_MAX - 1);
     snprintf(own, FOLDERS_BYTES_MAX, "%s", list ? list : "");
     return 0;
@@ -85,8 +85,8 @@ static int start(struct lab *lab, const struct lab_options *options, struct erro
         return 0;
     if (!options->subnet6_optional)
         return error_set_at(error, -EINVAL, "subnet6",
-                            "this machine has no IPv6, or it is switched off (sysctl "
-                            "net.ipv6.conf.default.disable_ipv6): a lab without has no subnet6");
+                            "IPv6 is missing or disabled on this machine (sysctl "
+                            "net.ipv6.conf.default.disable_ipv6): create the lab without subnet6");
     lab->subnet_count--;
     return 0;
 }
@@ -149,10 +149,10 @@ static int check_name(const char *name, struct error *error)
     size_t length = strlen(name);
     bool named = strpbrk(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL;
     if (!named || length >= LAB_NAME_MAX || strspn(name, fine) != length || strchr("-_.", name[0]))
-        return error_set_at(error, -EINVAL, "name",
-                            "'%.100s' can't be a host's name: write letters, digits and '-', at "
-                            "most %d",
-                            name, LAB_NAME_MAX - 1);
+        return error_set_at(
+            error, -EINVAL, "name",
+            "'%.100s' is not a valid host name: use at most %d letters, digits and '-'", name,
+            LAB_NAME_MAX - 1);
     if (is_reserved(name))
         return error_set_at(error, -EINVAL, "name",
                             "'%s' means the loopback address in every hosts file: give the node "
@@ -186,11 +186,11 @@ static int choose_addresses(const struct lab *lab, const char *name, struct devi
 {
     device->number = choose_number(lab, name);
     if (!device->number && lab->numbers == LAB_NODES_MAX)
-        return error_set(error, -ENOSPC, "a lab has at most %d nodes", LAB_NODES_MAX);
+        return error_set(error, -ENOSPC, "a lab can have at most %d nodes", LAB_NODES_MAX);
     if (!device->number)
         return error_set(error, -ENOSPC,
-                         "the lab's subnet has no address for a %u. node: make the lab with a "
-                         "larger one",
+                         "the lab's subnet has no address for node number %u: create the lab with "
+                         "a larger subnet",
                          lab->numbers + 1);
     for (size_t i = 0; i < lab->subnet_count; i++) {
         subnet_address(&lab->subnets[i], device->number, &device->addresses[i]);
@@ -227,7 +227,7 @@ static int add_node(struct lab *lab, const char *name, bool on_host, struct lab_
     if (result)
         return result;
     if (lab_find_member(lab, name))
-        return error_set_at(error, -EEXIST, "name", "the lab has a node '%s' already", name);
+        return error_set_at(error, -EEXIST, "name", "the lab already has a node '%s'", name);
     if ((result = choose_addresses(lab, name, device, error)))
         return result;
     device->mtu = lab->mtu;

@@ -24,21 +24,21 @@ static bool setting_is(const char *path, char value)
 static const char *find_advice(int code)
 {
     if (code == -ENOSPC)
-        return "the limits user.max_user_namespaces, max_net_namespaces and max_mnt_namespaces "
-               "(sysctl) are reached or 0: raise them, or run severd as root";
+        return "one of the sysctl limits user.max_user_namespaces, max_net_namespaces and "
+               "max_mnt_namespaces is 0 or has been reached: raise it, or run severd as root";
     if (setting_is("/proc/sys/kernel/unprivileged_userns_clone", '0'))
-        return "ordinary users have none here: sysctl kernel.unprivileged_userns_clone=1, or run "
-               "severd as root";
+        return "user namespaces are disabled for ordinary users: set sysctl "
+               "kernel.unprivileged_userns_clone=1, or run severd as root";
     if (setting_is("/proc/sys/kernel/apparmor_restrict_unprivileged_userns", '1'))
-        return "AppArmor keeps ordinary users from using them: sysctl "
+        return "AppArmor blocks user namespaces for ordinary users: set sysctl "
                "kernel.apparmor_restrict_unprivileged_userns=0, or run severd as root";
-    return "run severd as root; in a container, with the capability SYS_ADMIN and a seccomp "
+    return "run severd as root; a container also needs the capability SYS_ADMIN and a seccomp "
            "profile that allows unshare and mount";
 }
 
 static int refuse(int code, const char *what, struct error *error)
 {
-    return error_set(error, code, "the kernel refuses %s (%s): %s", what, strerror(-code),
+    return error_set(error, code, "the kernel refused to create %s (%s): %s", what, strerror(-code),
                      find_advice(code));
 }
 
@@ -72,7 +72,7 @@ static int enter_user_namespace(struct error *error)
         return refuse(-errno, "a user namespace", error);
     int result = map_ids(uid, gid);
     if (result)
-        return refuse(result, "an id map of a user namespace", error);
+        return refuse(result, "the ID map of a user namespace", error);
     if (unshare(CLONE_NEWNET | CLONE_NEWNS))
         return refuse(-errno, "network and mount namespaces in a user namespace", error);
     return 0;
@@ -91,6 +91,6 @@ int namespaces_enter(bool *user_namespace, struct error *error)
     }
     /* What is unmounted outside later goes here, too: a lab holds no disk. */
     if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL))
-        return refuse(-errno, "mounts of its own", error);
+        return refuse(-errno, "private mounts", error);
     return 0;
 }

@@ -78,9 +78,9 @@ static void advise(const struct ways *ways, bool ipv6, char *advice, size_t size
     if (!find_free(ways, AF_INET, subnet))
         snprintf(advice, size, "a --subnet that 'ip route' does not list");
     else if (ipv6 && find_free(ways, AF_INET6, subnet6))
-        snprintf(advice, size, "free ones, --subnet %s,%s", subnet, subnet6);
+        snprintf(advice, size, "free addresses: --subnet %s,%s", subnet, subnet6);
     else
-        snprintf(advice, size, "free ones, --subnet %s --subnet6 none", subnet);
+        snprintf(advice, size, "free addresses: --subnet %s --subnet6 none", subnet);
 }
 
 static int refuse(const struct ways *ways, struct rtnl_route *route, bool ipv6, struct error *error)
@@ -90,8 +90,8 @@ static int refuse(const struct ways *ways, struct rtnl_route *route, bool ipv6, 
     advise(ways, ipv6, advice, sizeof(advice));
     return error_set(
         error, -EADDRINUSE,
-        "the host has another way to the lab's addresses (%s%s%s): make the lab with %s",
-        nl_addr2str(rtnl_route_get_dst(route), to, sizeof(to)), named ? " by " : "",
+        "the host already has a route to the lab's addresses (%s%s%s): create the lab with %s",
+        nl_addr2str(rtnl_route_get_dst(route), to, sizeof(to)), named ? " on " : "",
         named ? device : "", advice);
 }
 
@@ -104,7 +104,7 @@ static int check_networks(const struct ways *ways, const struct device_spec *spe
         snprintf(network, sizeof(network), "%s/%u", address_format_host(&spec->addresses[a], host),
                  spec->prefixes[a]);
         if (!find_way(ways, network, &route))
-            return error_set(error, -EIO, "the host's routes: no memory to compare them");
+            return error_set(error, -EIO, "out of memory while checking the host's routes");
         if (route)
             return refuse(ways, route, spec->address_count > 1, error);
     }
@@ -120,7 +120,7 @@ int overlap_check(const struct device_spec *spec, int index, struct error *error
         result = rtnl_route_alloc_cache(socket, AF_UNSPEC, 0, &ways.routes);
     nl_socket_free(socket);
     if (result)
-        return error_set(error, -EIO, "the host's routes: %s", nl_geterror(result));
+        return error_set(error, -EIO, "cannot read the host's routes: %s", nl_geterror(result));
     result = check_networks(&ways, spec, error);
     nl_cache_free(ways.routes);
     return result;

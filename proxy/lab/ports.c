@@ -22,7 +22,7 @@ static int take_reply(int relay, struct error *error)
         message_receive(relay, &reply, sizeof(reply), NULL, 0, monotonic_now_ns() + ANSWER_NS);
     if (result) {
         shutdown(relay, SHUT_RDWR); /* lab_check takes it for ended */
-        return error_set(error, -EIO, "the lab's gateway does not answer: %s", strerror(-result));
+        return error_set(error, -EIO, "the lab's gateway does not respond: %s", strerror(-result));
     }
     if (reply.result && error)
         *error = reply.error;
@@ -63,7 +63,7 @@ static int open_outlet(struct lab *lab, struct error *error)
     int result = lab_keeper_spawn(&lab->outlet, error);
     if (result == 0 &&
         (result = message_send(lab->outlet.control, &request, sizeof(request), NULL, 0)))
-        error_set(error, result, "the lab's gateway has ended: %s", strerror(-result));
+        error_set(error, result, "the lab's gateway has exited: %s", strerror(-result));
     if (result == 0)
         result = take_reply(lab->outlet.control, error);
     if (result == 0)
@@ -78,7 +78,7 @@ static int ask_gateway(int relay, const struct gateway_request *request, int fd,
 {
     int result = message_send(relay, request, sizeof(*request), fd >= 0 ? &fd : NULL, fd >= 0);
     if (result)
-        return error_set(error, -EIO, "the lab's gateway has ended: %s", strerror(-result));
+        return error_set(error, -EIO, "the lab's gateway has exited: %s", strerror(-result));
     return take_reply(relay, error);
 }
 
@@ -98,7 +98,7 @@ int lab_add_port(struct lab *lab, const struct address *listen, const char *node
     if (!member)
         return error_set_at(error, -ENOENT, "node", "the lab has no node '%.100s'", node);
     if (request.slot == LAB_PORTS_MAX)
-        return error_set(error, -ENOSPC, "a lab has at most %d ports", LAB_PORTS_MAX);
+        return error_set(error, -ENOSPC, "a lab can have at most %d ports", LAB_PORTS_MAX);
     int result = open_gateway(lab, error);
     if (result)
         return result;
@@ -136,7 +136,7 @@ int lab_remove_port(struct lab *lab, const struct address *bound, struct error *
             address_port(&port->bound) == address_port(bound))
             return remove_slot(lab, slot, error);
     }
-    return error_set_at(error, -ENOENT, "listen", "no port of the lab listens on %s",
+    return error_set_at(error, -ENOENT, "listen", "the lab has no forwarded port %s",
                         address_format(bound, text));
 }
 
@@ -174,8 +174,9 @@ static int lead_out(struct lab *lab, const struct lab_member *gateway, size_t ad
         address_port(service) == port)
         return 0;
     if (result == -EADDRINUSE)
-        return error_set_at(error, result, "port", "a server has %s:%u: choose another port",
-                            LAB_GATEWAY, port);
+        return error_set_at(error, result, "port",
+                            "a server already listens on %s:%u: choose another port", LAB_GATEWAY,
+                            port);
     if (result)
         return result;
     result = ask_gateway(lab->outlet.control, &relay, fd, error);
@@ -187,18 +188,19 @@ static int check_out(const struct lab *lab, const struct lab_member *gateway, ui
                      const struct address *service, struct error *error)
 {
     if (find_out(lab, port) < LAB_PORTS_MAX)
-        return error_set_at(error, -EADDRINUSE, "port",
-                            "%s:%u leads out already: severctl lab port remove it first",
-                            LAB_GATEWAY, port);
+        return error_set_at(
+            error, -EADDRINUSE, "port",
+            "%s:%u is already forwarded: remove it with severctl lab port remove first",
+            LAB_GATEWAY, port);
     /* The other end of a unix socket would take the node for severd's user. */
     if (address_port(service) == 0)
         return error_set_at(error, -EINVAL, "out",
-                            "a service is an IP address and a port, such as 127.0.0.1:5432");
+                            "a service must be an IP address and a port, such as 127.0.0.1:5432");
     for (size_t a = 0; a < lab->subnet_count; a++)
         if (address_same_host(&gateway->addresses[a], service))
             return error_set_at(error, -EINVAL, "out",
-                                "that is the gateway itself: write where the service listens, such "
-                                "as 127.0.0.1:5432");
+                                "this is the gateway's own address: give the address that the "
+                                "service listens on, such as 127.0.0.1:5432");
     return 0;
 }
 
@@ -210,7 +212,7 @@ int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *servi
     if (!gateway)
         return error_set(error, -ENOENT, "the lab has no node '%s'", LAB_GATEWAY);
     if (slot == LAB_PORTS_MAX)
-        return error_set(error, -ENOSPC, "a lab has at most %d ports", LAB_PORTS_MAX);
+        return error_set(error, -ENOSPC, "a lab can have at most %d ports", LAB_PORTS_MAX);
     int result = check_out(lab, gateway, port, service, error);
     if (result || (result = open_outlet(lab, error)))
         return result;
@@ -227,7 +229,7 @@ int lab_remove_port_out(struct lab *lab, uint16_t port, struct error *error)
     uint16_t slot = find_out(lab, port);
     int result = 0;
     if (slot == LAB_PORTS_MAX)
-        return error_set(error, -ENOENT, "%s:%u does not lead out", LAB_GATEWAY, port);
+        return error_set(error, -ENOENT, "%s:%u is not forwarded to the host", LAB_GATEWAY, port);
     lab->ports[slot].used = false;
     for (size_t a = 0; a < lab->subnet_count && result == 0; a++) {
         struct gateway_request request = {.slot = outlet_slot(slot, a)};

@@ -74,9 +74,10 @@ int lab_keeper_spawn(struct lab_keeper *keeper, struct error *error)
     message_close_fds(control, 2);
     message_close_fds(notes, 2);
     if (result)
-        return error_set(error, result, "the lab's keeper: %s%s", strerror(-result),
-                         kernel_lacks(-result) ? " (it needs pidfd_open: Linux 5.3, and a container"
-                                                 " whose seccomp profile knows it)"
+        return error_set(error, result, "cannot start the lab's supervisor: %s%s",
+                         strerror(-result),
+                         kernel_lacks(-result) ? " (it needs pidfd_open: Linux 5.3 or newer and, "
+                                                 "in a container, a seccomp profile that allows it)"
                                                : "");
     return 0;
 }

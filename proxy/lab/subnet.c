@@ -63,13 +63,13 @@ int subnet_parse(const char *text, int family, struct subnet *subnet, struct err
     char host[INET6_ADDRSTRLEN];
     int64_t prefix;
     if (!slash || (size_t)(slash - text) >= sizeof(host))
-        return error_set(error, -EINVAL, "'%.100s' is no network: write one such as %s", text,
+        return error_set(error, -EINVAL, "'%.100s' is not a subnet: write one such as %s", text,
                          example);
     memcpy(host, text, (size_t)(slash - text));
     host[slash - text] = '\0';
     if (inet_pton(family, host, parsed.network) != 1)
-        return error_set(error, -EINVAL, "'%.100s' is no IPv%d network: write one such as %s", text,
-                         family == AF_INET ? 4 : 6, example);
+        return error_set(error, -EINVAL, "'%.100s' is not an IPv%d subnet: write one such as %s",
+                         text, family == AF_INET ? 4 : 6, example);
     int result = family == AF_INET
                      ? units_parse_integer(slash + 1, 8, 30, "prefix length", &prefix, error)
                      : units_parse_integer(slash + 1, 16, 126, "prefix length", &prefix, error);
@@ -78,13 +78,12 @@ int subnet_parse(const char *text, int family, struct subnet *subnet, struct err
     parsed.prefix = (unsigned)prefix;
     const char *what = find_reserved(&parsed);
     if (what)
-        return error_set(error, -EINVAL, "'%.100s' has addresses that no node can have (%s)", text,
-                         what);
+        return error_set(error, -EINVAL, "'%.100s' contains addresses that a node cannot use (%s)",
+                         text, what);
     if (has_host_bits(&parsed))
-        return error_set(error, -EINVAL,
-                         "'%.100s' is an address inside of a network: write the network's first "
-                         "address before the slash",
-                         text);
+        return error_set(
+            error, -EINVAL,
+            "'%.100s' has host bits set: write the subnet's first address before the slash", text);
     *subnet = parsed;
     return 0;
 }

@@ -19,7 +19,7 @@ enum { NOTHING = MS_NOSUID | MS_NODEV | MS_NOEXEC };
 static int fail(const char *what, const char *path, struct error *error)
 {
     int code = -errno;
-    return error_set(error, code, "%s of %s: %s", what, path, strerror(-code));
+    return error_set(error, code, "cannot create %s of %s: %s", what, path, strerror(-code));
 }
 
 static int make_read_only(const char *path, struct error *error)

@@ -69,7 +69,7 @@ int match_compile(const char *expression, struct match_program **out, struct err
         return result;
     pcap_t *dead = pcap_open_dead(DLT_RAW, SNAPSHOT_BYTES);
     if (!dead)
-        return error_set(error, -ENOMEM, "no memory for a filter expression");
+        return error_set(error, -ENOMEM, "out of memory for a filter expression");
     struct match_program *program = memory_allocate_zeroed(1, sizeof(*program));
     program->users = 1;
     snprintf(program->expression, sizeof(program->expression), "%s", expression);

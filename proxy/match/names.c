@@ -143,11 +143,12 @@ int names_check(const char *expression, struct error *error)
         memcpy(word, at, kept);
         word[kept] = '\0';
         if (is_one_of(of_frames, sizeof(of_frames) / sizeof(of_frames[0]), word))
-            return error_set(error, -EINVAL, "'%s': a filter sees IP packets only", word);
+            return error_set(error, -EINVAL,
+                             "'%s' cannot be used, because a filter sees only IP packets", word);
         if (kept < length || !is_fine(word, before))
             return error_set(error, -EINVAL,
-                             "'%s' is no word of filter expressions, and no name is looked up: "
-                             "write addresses, ports and protocols as numbers",
+                             "'%s' is not a filter keyword, and names are not resolved: write "
+                             "addresses, ports and protocols as numbers",
                              word);
         memcpy(before, word, sizeof(before));
         at += length;

@@ -17,10 +17,10 @@ static void tell(const struct fault_plan *plan, const struct capture_packet *pac
     static const char *const fates[] = {[CAPTURE_DROPPED] = "dropped by ",
                                         [CAPTURE_DELIVERED] = "delivered",
                                         [CAPTURE_ANSWERED] = "answered by severd",
-                                        [CAPTURE_ANSWER] = "said by severd"};
+                                        [CAPTURE_ANSWER] = "sent by severd"};
     char place[FAULT_PLACE_MAX];
     const char *fault = fault_plan_fault_name(plan, packet->fault_slot);
-    log_debug("a packet from %s, %u bytes: %s%s%s%s, %.3f ms after it came",
+    log_debug("packet from %s, %u bytes: %s%s%s%s, %.3f ms after it arrived",
               fault_plan_place(plan, FAULT_NO_ROUTE, packet->from, packet->to, place),
               packet->length, fates[packet->fate],
               packet->fate == CAPTURE_DROPPED ? fault_cause_name(packet->cause) : "",

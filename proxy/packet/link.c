@@ -299,7 +299,7 @@ static void link_tell(struct packet_link *link)
         return;
     if (!link->number)
         link->number = log_number();
-    log_tell(link->number, "%s meets %s",
+    log_tell(link->number, "%s is affected by %s",
              fault_plan_place(link->plane->plan, FAULT_NO_ROUTE, link->from, link->to, place),
              meets);
 }
@@ -320,7 +320,7 @@ void packet_link_end(struct packet_link *link)
         fault_pipeline_clear(link->pipeline, FAULT_CAUSE_QUEUE);
     loop_timer_cancel(&link->timer);
     if (link->plane && link->number)
-        log_tell(link->number, "has ended");
+        log_tell(link->number, "ended");
     assert(link->charge == 0); /* every block has come back */
     link->plane = NULL;
 }

@@ -26,7 +26,7 @@ int packet_plane_create(const struct packet_options *options, struct packet_plan
     }
     if (!plane || !plane->links || !plane->pipelines) {
         packet_plane_destroy(plane);
-        return error_set(error, -ENOMEM, "no memory for the links of a lab");
+        return error_set(error, -ENOMEM, "out of memory for the links of a lab");
     }
     plane->loop = options->loop;
     plane->pool = options->pool;

@@ -230,7 +230,7 @@ int packet_sockets_open(int device_index, uint64_t ring_bytes, int fds[PACKET_RI
         int code = fds[kind];
         for (int i = 0; i < kind; i++)
             close(fds[i]);
-        return error_set(error, code, "no packet socket on device %d: %s", device_index,
+        return error_set(error, code, "cannot open a packet socket on device %d: %s", device_index,
                          strerror(-code));
     }
     return 0;
@@ -265,7 +265,7 @@ int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct 
 {
     struct packet_port *port = calloc(1, sizeof(*port));
     if (!port)
-        return error_set(error, -ENOMEM, "no memory for a port");
+        return error_set(error, -ENOMEM, "out of memory for a port");
     for (int kind = 0; kind < PACKET_RINGS; kind++)
         port->rings[kind].fd = -1; /* the caller's while this may fail */
     for (int kind = 0; kind < PACKET_RINGS; kind++) {
@@ -273,7 +273,7 @@ int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct 
         if (code == 0)
             continue;
         packet_port_destroy(port);
-        return error_set(error, code, "cannot map the ring of a port: %s", strerror(-code));
+        return error_set(error, code, "cannot map the ring buffer of a port: %s", strerror(-code));
     }
     for (int kind = 0; kind < PACKET_RINGS; kind++)
         port->rings[kind].fd = fds[kind];

@@ -70,7 +70,7 @@ bool stream_connection_settle(struct stream_connection *connection)
         finished = false; /* what the peers still send is waited for */
     if (!finished && (ends[STREAM_CLIENT].fd >= 0 || ends[STREAM_SERVER].fd >= 0))
         return true;
-    stream_connection_end(connection, false, "both ends are done");
+    stream_connection_end(connection, false, "both sides have closed");
     return false;
 }
 
@@ -96,5 +96,5 @@ void stream_connection_stop_lingering(struct stream_connection *connection)
             set_linger(connection); /* its end has not come through yet */
             return;
         }
-    stream_connection_end(connection, false, "its ends had their time to finish");
+    stream_connection_end(connection, false, "the peers did not close in time");
 }

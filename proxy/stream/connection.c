@@ -94,7 +94,7 @@ void stream_connection_end(struct stream_connection *connection, bool reset, con
 bool stream_end_reset(struct stream_end *end)
 {
     struct stream_connection *connection = end->connection;
-    stream_tell(connection, "%s has reset it", stream_end_name(end));
+    stream_tell(connection, "%s sent RST", stream_end_name(end));
     stream_end_close(end, false);
     if (connection->state == STREAM_CLOSING) {
         stream_flow_discard(end->out, FAULT_CAUSE_DISCARD);
@@ -102,7 +102,7 @@ bool stream_end_reset(struct stream_end *end)
         return stream_connection_settle(connection);
     }
     if (connection->state != STREAM_OPEN || other_end(end)->fd < 0) {
-        stream_connection_end(connection, true, "nobody is left");
+        stream_connection_end(connection, true, "no peer remains");
         return false;
     }
     stream_flow_discard(end->out, FAULT_CAUSES);
@@ -248,7 +248,7 @@ void stream_connection_begin(struct stream_listener *listener, int fd, const str
     connection->ends[STREAM_CLIENT].fd = fd;
     stream_end_filter(&connection->ends[STREAM_CLIENT]);
     if (stream_end_watch(&connection->ends[STREAM_CLIENT], EPOLLET)) {
-        stream_connection_end(connection, true, "its socket can't be watched");
+        stream_connection_end(connection, true, "its socket cannot be watched");
         return;
     }
     for (int i = 0; i < STREAM_FLOWS; i++)

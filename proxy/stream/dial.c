@@ -27,7 +27,7 @@ static void give_up(struct stream_connection *connection)
 {
     fault_counter_add(&connection->flows[STREAM_UP].counters->refused, 1);
     stream_connection_end(connection, !connection->listener->spec->close_unreached,
-                          "its upstream can't be reached");
+                          "its upstream is unreachable");
 }
 
 static void on_resolved(struct resolver_waiter *waiter, const struct address *addresses,
@@ -35,7 +35,7 @@ static void on_resolved(struct resolver_waiter *waiter, const struct address *ad
 {
     struct stream_connection *connection = loop_container(waiter, struct stream_connection, waiter);
     if (count == 0)
-        stream_tell(connection, "finds no address of its upstream: %s", strerror(-code));
+        stream_tell(connection, "cannot resolve its upstream: %s", strerror(-code));
     if (connection->addresses_failed >= count) {
         give_up(connection);
         return;
@@ -60,7 +60,7 @@ static void resolve(struct stream_connection *connection)
 /* One address has failed; code: -errno. */
 static void try_next(struct stream_connection *connection, int code)
 {
-    stream_tell(connection, "can't reach its upstream: %s", strerror(-code));
+    stream_tell(connection, "cannot connect to its upstream: %s", strerror(-code));
     stream_end_close(&connection->ends[STREAM_SERVER], false);
     if (!connection->addresses_left) {
         give_up(connection);
@@ -125,7 +125,7 @@ void stream_connection_dial(struct stream_connection *connection)
     if (connection->state != STREAM_HELD || is_cut(connection))
         return;
     if (!connection->admitted && !stream_connection_admit(connection)) {
-        stream_connection_end(connection, true, "a fault refuses it");
+        stream_connection_end(connection, true, "a fault rejected it");
         return;
     }
     if (loop_now_ns(loop) < connection->dial_ns) {

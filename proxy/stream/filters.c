@@ -134,7 +134,8 @@ static const struct filter_program *get_program(struct stream_filters *filters,
 static void fail(struct stream_filters *filters, int code)
 {
     if (!filters->failed)
-        log_warn("cannot set a socket filter (%s): such cuts are stalls, and such losses nothing",
+        log_warn("cannot attach a socket filter (%s): on such sockets, a partition only stalls and "
+                 "packet loss has no effect",
                  strerror(-code));
     filters->failed = true;
 }

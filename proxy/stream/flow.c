@@ -86,7 +86,7 @@ static void sink_end(void *context, enum fault_end how, uint16_t fault_slot)
 {
     struct stream_connection *connection = ((struct stream_flow *)context)->connection;
     if (connection->ending == STREAM_GOES_ON)
-        stream_tell(connection, "fault '%s' ends it",
+        stream_tell(connection, "fault '%s' is ending it",
                     fault_plan_fault_name(connection->plane->plan, fault_slot));
     if (how == FAULT_END_RESET)
         connection->ending = STREAM_TO_RESET;
@@ -265,7 +265,7 @@ void stream_flow_push_end(struct stream_flow *flow, enum stream_chunk_kind kind)
     struct stream_chunk *chunk = kind == STREAM_FIN ? &flow->fin : &flow->reset;
     flow->ended = true;
     if (kind == STREAM_FIN)
-        stream_tell(flow->connection, "%s has sent FIN", stream_end_name(flow->source));
+        stream_tell(flow->connection, "%s sent FIN", stream_end_name(flow->source));
     stream_flow_forget(flow);
     if (flow->piped)
         fault_pipeline_push(flow->pipeline, &chunk->unit,

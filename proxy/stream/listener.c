@@ -52,7 +52,7 @@ static void end_held_that_left(struct stream_plane *plane)
         int fd = connection->ends[STREAM_CLIENT].fd;
         if (connection->state == STREAM_HELD && fd >= 0 &&
             recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
-            stream_connection_end(connection, false, "the client has left");
+            stream_connection_end(connection, false, "the client disconnected");
     }
 }
 
@@ -82,11 +82,11 @@ static bool listener_accept(struct stream_listener *listener)
     for (int i = 0; i < STREAM_ACCEPTS; i++) {
         struct address peer = {0};
         if (!plane->free) {
-            pause_accepting(plane, "the table of connections is full");
+            pause_accepting(plane, "the connection table is full");
             return false;
         }
         if (!descriptors_take(plane->descriptors, STREAM_ENDS)) {
-            pause_accepting(plane, "no descriptors are left for connections");
+            pause_accepting(plane, "out of file descriptors for connections");
             return false;
         }
         int fd = socket_accept(listener->watch.fd, &peer);
@@ -155,7 +155,7 @@ static void listener_revive(struct stream_listener *listener)
 {
     int result = socket_listen_again(listener->spec->fd);
     if (result) {
-        log_error("route slot %u cannot listen again: %s; trying at the next change",
+        log_error("route slot %u cannot listen again: %s; retrying at the next change",
                   listener->spec->slot, strerror(-result));
         return;
     }

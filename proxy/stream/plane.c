@@ -28,7 +28,7 @@ int stream_plane_create(const struct stream_options *options, struct stream_plan
     uint32_t count = options->connections_max ? options->connections_max : DEFAULT_CONNECTIONS;
     struct stream_plane *plane = calloc(1, sizeof(*plane));
     if (!plane)
-        return error_set(error, -ENOMEM, "no memory for the stream plane");
+        return error_set(error, -ENOMEM, "out of memory for TCP routes");
     plane->loop = options->loop;
     plane->pool = options->pool;
     plane->counters = options->counters;
@@ -45,12 +45,12 @@ int stream_plane_create(const struct stream_options *options, struct stream_plan
     plane->listeners = calloc(ROUTE_SLOTS_MAX, sizeof(*plane->listeners));
     if (!plane->connections || !plane->pipelines || !plane->listeners) {
         stream_plane_destroy(plane);
-        return error_set(error, -ENOMEM, "no memory for a table of %u connections", count);
+        return error_set(error, -ENOMEM, "out of memory for a table of %u connections", count);
     }
     plane->free = &plane->connections[plane->listed++];
     if (options->filters && !(plane->filters = stream_filters_create(plane))) {
         stream_plane_destroy(plane);
-        return error_set(error, -ENOMEM, "no memory for socket filters");
+        return error_set(error, -ENOMEM, "out of memory for socket filters");
     }
     *out = plane;
     return 0;
@@ -62,7 +62,7 @@ void stream_plane_destroy(struct stream_plane *plane)
         return;
     plane->accept_paused = false;
     while (plane->live)
-        stream_connection_end(plane->live, true, "severd ends");
+        stream_connection_end(plane->live, true, "severd is shutting down");
     for (uint32_t i = 0; i < plane->listeners_end; i++)
         loop_watch_remove(&plane->listeners[i].watch);
     loop_timer_cancel(&plane->starved_timer);
@@ -140,6 +140,6 @@ void stream_plane_apply(struct stream_plane *plane, const struct fault_plan *pla
         if (listener->spec && listener->serial == connection->serial)
             stream_connection_apply(connection);
         else
-            stream_connection_end(connection, true, "its route has gone or changed");
+            stream_connection_end(connection, true, "its route was removed or changed");
     }
 }

@@ -31,7 +31,7 @@ static void tell_arrival(const struct stream_connection *connection)
     const struct route_spec *spec = connection->listener->spec;
     char peer[ADDRESS_TEXT_MAX], place[FAULT_PLACE_MAX];
     stream_tell(
-        connection, "comes from %s by %s", address_format(&connection->peer, peer),
+        connection, "accepted from %s on %s", address_format(&connection->peer, peer),
         fault_plan_place(connection->plane->plan, spec->slot, connection->node, spec->to, place));
 }
 
@@ -40,9 +40,9 @@ static void tell_dial(const struct stream_connection *connection)
     const struct route_spec *spec = connection->listener->spec;
     char upstream[ADDRESS_TEXT_MAX];
     if (spec->upstream.length > 0)
-        stream_tell(connection, "dials %s", address_format(&spec->upstream, upstream));
+        stream_tell(connection, "connecting to %s", address_format(&spec->upstream, upstream));
     else
-        stream_tell(connection, "dials %s:%u", spec->upstream_name, spec->upstream_port);
+        stream_tell(connection, "connecting to %s:%u", spec->upstream_name, spec->upstream_port);
 }
 
 static void tell_state(const struct stream_connection *connection, enum stream_state before)
@@ -53,7 +53,7 @@ static void tell_state(const struct stream_connection *connection, enum stream_s
         if (before == STREAM_FREE)
             tell_arrival(connection);
         else
-            stream_tell(connection, "is held: a cut came before its upstream had answered");
+            stream_tell(connection, "is held: a partition began before its upstream accepted");
         break;
     case STREAM_DIALLING:
         tell_dial(connection);
@@ -66,7 +66,7 @@ static void tell_state(const struct stream_connection *connection, enum stream_s
                     connection->ending == STREAM_TO_RESET ? "reset" : "closed");
         break;
     case STREAM_FREE:
-        stream_tell(connection, "has ended after %.3f s: %s", (double)age_ns / NS_PER_S,
+        stream_tell(connection, "ended after %.3f s: %s", (double)age_ns / NS_PER_S,
                     connection->why);
         break;
     }
@@ -94,6 +94,6 @@ void stream_flow_tell(struct stream_flow *flow)
     if (connection->state != STREAM_CLOSING && /* its pipelines are left behind */
         fault_pipeline_tell(connection->pipelines_ready ? flow->pipeline : NULL, flow->cut,
                             &flow->told, meets))
-        stream_tell(connection, "%s to %s meets %s", stream_end_name(flow->source),
+        stream_tell(connection, "%s to %s is affected by %s", stream_end_name(flow->source),
                     stream_end_name(flow->sink), meets);
 }

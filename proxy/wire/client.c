@@ -90,7 +90,7 @@ static int open_curl(CURL **curl, struct error *error)
 {
     pthread_once(&curl_once, start_curl);
     *curl = curl_ready == CURLE_OK ? curl_easy_init() : NULL;
-    return *curl ? 0 : error_set(error, -ENOMEM, "libcurl does not start");
+    return *curl ? 0 : error_set(error, -ENOMEM, "cannot initialize libcurl");
 }
 
 static int refuse_url(const char *url, struct error *error)
@@ -98,8 +98,8 @@ static int refuse_url(const char *url, struct error *error)
     char *shown = memory_copy_text(url);
     wire_token_hide(shown);
     int code = error_set(error, -EINVAL,
-                         "'%.200s' is not where severd can be: write http://host:port, such as %s, "
-                         "or unix:/path/to.sock",
+                         "'%.200s' is not a valid address for severd: write http://host:port, such "
+                         "as %s, or unix:/path/to.sock",
                          shown, WIRE_DEFAULT_URL);
     free(shown);
     return code;
@@ -115,7 +115,7 @@ int wire_client_create(const char *url, const char *by, struct wire_client **cli
     if (!unix_socket && !is_http_url(url, &token))
         code = refuse_url(url, error);
     else if (!is_header_text(by))
-        code = error_set(error, -EINVAL, "who asks is named by 1 to %d bytes of text", BY_MAX);
+        code = error_set(error, -EINVAL, "the caller's name must be 1 to %d bytes of text", BY_MAX);
     else if (!token && wire_token_find(found, error) && !unix_socket) /* which rarely needs it */
         code = -EINVAL;
     if (code == 0)
@@ -197,7 +197,7 @@ int wire_client_prepare(struct wire_client *client, const char *path, struct cur
                         struct error *error)
 {
     if (strncmp(path, "/v1", 3) != 0)
-        return error_set(error, -EINVAL, "'%.64s' is not a path of the API: they begin with /v1",
+        return error_set(error, -EINVAL, "'%.64s' is not an API path: API paths begin with /v1",
                          path);
     struct text url = {0};
     text_append(&url, "%s%s", client->base, path);
@@ -230,12 +230,12 @@ int wire_client_explain(const struct wire_client *client, CURLcode result, struc
                          "severd does not answer at %s: start it, or set SEVER_URL", client->url);
     case CURLE_COULDNT_RESOLVE_HOST:
         return error_set(error, -ECONNREFUSED,
-                         "the host in %s is not known: correct the address, or set SEVER_URL",
+                         "cannot resolve the host in %s: correct the address, or set SEVER_URL",
                          client->url);
     case CURLE_OPERATION_TIMEDOUT:
         return error_set(error, -ETIMEDOUT,
                          "severd at %s did not answer within %" PRIu64
-                         " ms: look whether it is stopped or overloaded",
+                         " ms: check whether it is stopped or overloaded",
                          client->url, client->timeout_ns / NS_PER_MS);
     case CURLE_ABORTED_BY_CALLBACK:
         return error_set(error, -ECANCELED, "interrupted");
@@ -244,10 +244,10 @@ int wire_client_explain(const struct wire_client *client, CURLcode result, struc
     case CURLE_GOT_NOTHING:
     case CURLE_PARTIAL_FILE:
         return error_set(error, -EPROTO,
-                         "severd at %s closed the connection in the middle (%s): look at its log",
+                         "severd at %s closed the connection unexpectedly (%s): check its log",
                          client->url, curl_easy_strerror(result));
     default:
-        return error_set(error, -EPROTO, "what answers at %s does not speak severd's API (%s)",
+        return error_set(error, -EPROTO, "the server at %s does not speak severd's API (%s)",
                          client->url, curl_easy_strerror(result));
     }
 }
@@ -281,8 +281,8 @@ int wire_client_refusal(const struct wire_client *client, long status, struct er
         error_set_at(error, code, place, "%s", message);
     else
         code = error_set(error, -EPROTO,
-                         "what answers at %s does not speak severd's API (status %ld): look what "
-                         "listens there, or set SEVER_URL",
+                         "the server at %s does not speak severd's API (status %ld): check what is "
+                         "listening there, or set SEVER_URL",
                          client->url, status);
     json_decref(json);
     return code;
@@ -300,7 +300,7 @@ static int take_answer(struct wire_client *client, json_t **answer, struct error
     if (*answer)
         return 0;
     return error_set_at(error, -EPROTO, why.place,
-                        "what answers at %s does not speak severd's API: %s", client->url,
+                        "the server at %s does not speak severd's API: %s", client->url,
                         why.message);
 }
 

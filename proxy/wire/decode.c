@@ -39,7 +39,7 @@ int wire_decode_node(json_t *json, struct ruleset_node *out, struct error *error
     reader_enum(&reader, "kind", false, parse_node_kind, &kind);
     json_t *addresses = reader_array(&reader, "addresses");
     if (json_array_size(addresses) > RULESET_NODE_ADDRESSES_MAX)
-        reader_fail(&reader, "addresses", "a node has at most %d addresses",
+        reader_fail(&reader, "addresses", "a node can have at most %d addresses",
                     RULESET_NODE_ADDRESSES_MAX);
     for (size_t i = 0; reader.code == 0 && i < json_array_size(addresses); i++) {
         char place[ERROR_PLACE_MAX];
@@ -86,8 +86,8 @@ int wire_decode_route(json_t *json, struct ruleset_route *out, struct error *err
 static void refuse_other_route(struct reader *reader, const struct ruleset_route *route,
                                const struct ruleset_route *patched)
 {
-    static const char message[] = "only upstream and enabled can change: remove the route and add "
-                                  "another";
+    static const char message[] =
+        "only upstream and enabled can be changed: remove the route and add a new one";
     if (strcmp(route->name, patched->name) != 0)
         reader_fail(reader, "name", message);
     if (route->protocol != patched->protocol)
@@ -159,7 +159,7 @@ int wire_decode_clock(json_t *json, const char *node, struct ruleset_clock *out,
         snprintf(clock.node, sizeof(clock.node), "%s", node);
     reader_text(&reader, "node", node == NULL, clock.node, sizeof(clock.node));
     if (node && strcmp(node, clock.node) != 0)
-        reader_fail(&reader, "node", "this is the clock of '%s'", node);
+        reader_fail(&reader, "node", "the node must be '%s', as in the path", node);
     read_clock_rule(&reader, &clock.rule);
     if (reader.code == 0)
         *out = clock;
@@ -185,7 +185,7 @@ static void read_seed(struct reader *reader, uint64_t *seed)
     if (fits)
         *seed = value;
     else
-        reader_fail(reader, "seed", "a seed is a whole number from 0 to 2^64 - 1");
+        reader_fail(reader, "seed", "a seed must be an integer from 0 to 2^64 - 1");
 }
 
 /* Decodes one element of an array and appends it to the ruleset. */
@@ -246,7 +246,7 @@ static int append_clock(json_t *json, struct ruleset *ruleset, struct error *err
     if (code < 0)
         return code;
     if (ruleset_find_clock(ruleset, clock.node))
-        return error_set_at(error, -EINVAL, "node", "node '%s' has a clock already", clock.node);
+        return error_set_at(error, -EINVAL, "node", "node '%s' already has a clock", clock.node);
     ruleset_set_clock(ruleset, &clock);
     return 0;
 }
@@ -263,7 +263,7 @@ int wire_decode_table(json_t *json, struct ruleset_table *out, struct error *err
     json_t *values = reader_array(&reader, "values");
     table.count = json_array_size(values);
     if (table.count > RULESET_VALUES_MAX)
-        reader_fail(&reader, "values", "a table has at most %d values", RULESET_VALUES_MAX);
+        reader_fail(&reader, "values", "a table can have at most %d values", RULESET_VALUES_MAX);
     if (reader.code < 0)
         return reader.code;
     table.values = memory_allocate_zeroed(table.count + 1, sizeof(*table.values));
@@ -273,7 +273,7 @@ int wire_decode_table(json_t *json, struct ruleset_table *out, struct error *err
         snprintf(place, sizeof(place), "values[%zu]", i);
         if (!json_is_integer(value) || json_integer_value(value) < INT32_MIN ||
             json_integer_value(value) > INT32_MAX)
-            reader_fail(&reader, place, "a whole number of 32 bits is wanted here");
+            reader_fail(&reader, place, "expected a 32-bit integer");
         else
             table.values[i] = (int32_t)json_integer_value(value);
     }
@@ -303,7 +303,7 @@ static void read_elements(struct reader *reader, const char *key, size_t limit, 
 {
     json_t *array = reader_array(reader, key);
     if (json_array_size(array) > limit)
-        reader_fail(reader, key, "at most %zu are possible, not %zu", limit,
+        reader_fail(reader, key, "at most %zu entries are allowed, not %zu", limit,
                     json_array_size(array));
     for (size_t i = 0; reader->code == 0 && i < json_array_size(array); i++) {
         reader->code = append(json_array_get(array, i), ruleset, reader->error);
@@ -325,7 +325,7 @@ int wire_decode_ruleset(json_t *json, struct ruleset *out, struct error *error)
     reader_open(&reader, json, keys, none, error ? error : &ignored);
     reader_unsigned(&reader, "version", false, &ruleset.version);
     if (ruleset.version > WIRE_VERSION_MAX)
-        reader_fail(&reader, "version", "a version is at most 2^62");
+        reader_fail(&reader, "version", "a version must be at most 2^62");
     read_seed(&reader, &ruleset.seed);
     read_elements(&reader, "nodes", RULESET_NODES_MAX, append_node, &ruleset);
     read_elements(&reader, "routes", RULESET_ROUTES_MAX, append_route, &ruleset);
@@ -351,7 +351,8 @@ int wire_decode_targets(json_t *json, json_t **targets, struct error *error)
     while (json_is_string(json_array_get(list, texts)))
         texts++;
     if (texts == 0 || texts < json_array_size(list))
-        reader_fail(&reader, "targets", "write a list of texts, such as [\"web\", \"db=4711\"]");
+        reader_fail(&reader, "targets",
+                    "expected an array of strings, such as [\"web\", \"db=4711\"]");
     if (reader.code == 0)
         *targets = list;
     return reader.code;

@@ -62,7 +62,7 @@ static void read_target(struct reader *reader, struct ruleset_fault *fault)
     int direction = (int)fault->direction;
     bool link = reader_has(reader, "link"), route = reader_has(reader, "route");
     if (link && route)
-        reader_fail(reader, "link", "a fault is on a link or on a route, not on both");
+        reader_fail(reader, "link", "a fault takes either a link or a route, not both");
     if (link) {
         read_link(reader, fault);
         fault->route[0] = '\0';
@@ -77,8 +77,9 @@ static void read_target(struct reader *reader, struct ruleset_fault *fault)
         reader_fail(reader, "link",
                     "a fault needs a link such as \"n1->n2\", or a route with a direction");
     if (!on_route && reader_has(reader, "direction"))
-        reader_fail(reader, "direction",
-                    "a direction belongs to a route; on a link write n1->n2, n2->n1 or n1<->n2");
+        reader_fail(
+            reader, "direction",
+            "only a fault on a route has a direction; for a link, write n1->n2, n2->n1 or n1<->n2");
     reader_enum(reader, "direction", false, parse_direction, &direction);
     fault->direction = (enum ruleset_direction)direction;
 }
@@ -165,7 +166,7 @@ static void read_parameters(struct reader *reader, bool is_new, struct ruleset_f
         const struct ruleset_parameter *parameter = &parameters[i];
         if (!ruleset_parameter_is_there(parameter, fault)) {
             if (reader_has(reader, parameter->key))
-                reader_fail(reader, parameter->key, "'%s' does not belong to the model %s",
+                reader_fail(reader, parameter->key, "'%s' is not a parameter of the model %s",
                             parameter->key, ruleset_loss_model_name(fault->loss.model));
         } else if (parameter->kind == RULESET_PARAMETER_LOSS_MODEL) {
             is_new |= read_model(reader, parameter, fault);
@@ -190,7 +191,7 @@ static void read_reach(struct reader *reader, struct ruleset_fault *fault)
     reader_probability(reader, "toxicity", false, &toxicity_ppb);
     reader_unsigned(reader, "first_connections", false, &first);
     if (first > RULESET_CONNECTIONS_MAX)
-        reader_fail(reader, "first_connections", "first_connections is at most 10^9");
+        reader_fail(reader, "first_connections", "first_connections must be at most 10^9");
     reader_unsigned(reader, "after_ns", false, &fault->after_ns);
     reader_text(reader, "match", false, fault->match, sizeof(fault->match));
     fault->spared_ppb = RANDOM_PPB_ONE - toxicity_ppb;
@@ -202,15 +203,18 @@ static void refuse_other_identity(struct reader *reader, const struct ruleset_fa
                                   const struct ruleset_fault *fault)
 {
     if (strcmp(base->name, fault->name) != 0)
-        reader_fail(reader, "name", "a fault's name can't change: remove it and add another");
+        reader_fail(reader, "name",
+                    "a fault's name cannot be changed: remove the fault and add a new one");
     if (strcmp(base->link.from, fault->link.from) != 0 ||
         strcmp(base->link.to, fault->link.to) != 0 || base->both_ways != fault->both_ways)
-        reader_fail(reader, "link", "a fault's link can't change: remove it and add another");
+        reader_fail(reader, "link",
+                    "a fault's link cannot be changed: remove the fault and add a new one");
     if (strcmp(base->route, fault->route) != 0)
-        reader_fail(reader, "route", "a fault's route can't change: remove it and add another");
+        reader_fail(reader, "route",
+                    "a fault's route cannot be changed: remove the fault and add a new one");
     if (base->direction != fault->direction)
         reader_fail(reader, "direction",
-                    "a fault's direction can't change: remove it and add another");
+                    "a fault's direction cannot be changed: remove the fault and add a new one");
 }
 
 int wire_decode_fault(json_t *json, const struct ruleset_fault *base, struct ruleset_fault *out,
@@ -226,7 +230,8 @@ int wire_decode_fault(json_t *json, const struct ruleset_fault *base, struct rul
     if (json_is_object(json))
         reader_enum(&reader, "type", base == NULL, parse_fault_type, &type);
     if (base && type != (int)base->type)
-        reader_fail(&reader, "type", "a fault's type can't change: remove it and add another");
+        reader_fail(&reader, "type",
+                    "a fault's type cannot be changed: remove the fault and add a new one");
     if (reader.code < 0)
         return reader.code;
     fault.type = (enum ruleset_fault_type)type;

@@ -73,7 +73,8 @@ static void read_links(struct reader *reader, struct ruleset_partition *partitio
     json_t *array = reader_array(reader, "links");
     size_t size = json_array_size(array);
     if (size > RULESET_LINKS_MAX)
-        reader_fail(reader, "links", "at most %d are possible, not %zu", RULESET_LINKS_MAX, size);
+        reader_fail(reader, "links", "at most %d entries are allowed, not %zu", RULESET_LINKS_MAX,
+                    size);
     if (reader->code < 0 || size == 0)
         return;
     struct ruleset_link *links = memory_allocate(2 * size * sizeof(*links));
@@ -92,7 +93,7 @@ static const char **read_group(struct reader *reader, json_t *array, size_t inde
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "groups[%zu]", index);
     if (!json_is_array(array)) {
-        reader_fail(reader, place, "an array of node names is wanted here, not %s",
+        reader_fail(reader, place, "expected an array of node names, not %s",
                     reader_type_name(array));
         return NULL;
     }
@@ -104,7 +105,7 @@ static const char **read_group(struct reader *reader, json_t *array, size_t inde
         if (names[i])
             continue;
         snprintf(place, sizeof(place), "groups[%zu][%zu]", index, i);
-        reader_fail(reader, place, "a node name is wanted here, not %s", reader_type_name(name));
+        reader_fail(reader, place, "expected a node name, not %s", reader_type_name(name));
     }
     return names;
 }
@@ -115,7 +116,8 @@ static void read_groups(struct reader *reader, const struct ruleset *ruleset,
     json_t *array = reader_array(reader, "groups");
     size_t count = json_array_size(array);
     if (count > RULESET_NODES_MAX)
-        reader_fail(reader, "groups", "at most %d are possible, not %zu", RULESET_NODES_MAX, count);
+        reader_fail(reader, "groups", "at most %d entries are allowed, not %zu", RULESET_NODES_MAX,
+                    count);
     if (reader->code < 0)
         return;
     struct ruleset_group groups[RULESET_NODES_MAX] = {{0}};
@@ -162,7 +164,7 @@ int wire_decode_partition(json_t *json, const struct ruleset *ruleset,
          isolate = reader_has(&reader, "isolate");
     if (links + groups + isolate != 1)
         reader_fail(&reader, "links",
-                    ruleset ? "one of \"links\", \"groups\" and \"isolate\" is wanted"
+                    ruleset ? "expected exactly one of \"links\", \"groups\" and \"isolate\""
                             : "'links' is missing");
     if (links)
         read_links(&reader, &partition);

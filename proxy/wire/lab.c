@@ -48,7 +48,7 @@ static void read_number(struct reader *reader, const char *key, bool required, u
     uint64_t number = *value;
     reader_unsigned(reader, key, required, &number);
     if (reader->code == 0 && number > max)
-        reader_fail(reader, key, "a number of at most %llu is wanted here, not %llu",
+        reader_fail(reader, key, "expected a number of at most %llu, not %llu",
                     (unsigned long long)max, (unsigned long long)number);
     *value = number;
 }
@@ -58,7 +58,7 @@ static void open_answer(struct reader *reader, json_t *json, struct error *error
 {
     *reader = (struct reader){.object = json, .error = error};
     if (!json_is_object(json))
-        reader_fail(reader, "", "an object is wanted here, not %s", reader_type_name(json));
+        reader_fail(reader, "", "expected an object, not %s", reader_type_name(json));
 }
 
 /* A text that follows from other keys: it may be left out. */
@@ -68,7 +68,7 @@ static void read_implied(struct reader *reader, const char *key, const char *imp
     snprintf(text, size, "%s", implied);
     reader_text(reader, key, false, text, size);
     if (reader->code == 0 && strcmp(text, implied) != 0)
-        reader_fail(reader, key, "only \"%s\" can stand here: leave it out", implied);
+        reader_fail(reader, key, "the only allowed value is \"%s\": omit the key", implied);
 }
 
 static void read_member(struct reader *reader, struct wire_lab_member *member)
@@ -81,7 +81,7 @@ static void read_member(struct reader *reader, struct wire_lab_member *member)
         reader_text(reader, "name", true, member->name, sizeof(member->name));
     reader_enum(reader, "kind", false, parse_kind, &kind);
     if (member->host && kind != RULESET_NODE_CLIENT)
-        reader_fail(reader, "kind", "the host is a client: leave it out");
+        reader_fail(reader, "kind", "the host is always a client: omit the key");
     member->kind = (enum ruleset_node_kind)kind;
 }
 
@@ -108,9 +108,9 @@ static void read_members(struct reader *reader, struct wire_lab_wanted *wanted)
 {
     json_t *nodes = reader_array(reader, "nodes");
     if (json_array_size(nodes) == 0)
-        reader_fail(reader, "nodes", "a lab has at least one node");
+        reader_fail(reader, "nodes", "a lab needs at least one node");
     if (json_array_size(nodes) > WIRE_LAB_NODES_MAX)
-        reader_fail(reader, "nodes", "a lab has at most %d nodes", WIRE_LAB_NODES_MAX);
+        reader_fail(reader, "nodes", "a lab can have at most %d nodes", WIRE_LAB_NODES_MAX);
     for (size_t i = 0; reader->code == 0 && i < json_array_size(nodes); i++) {
         char place[ERROR_PLACE_MAX];
         snprintf(place, sizeof(place), "nodes[%zu]", i);
@@ -139,9 +139,9 @@ static int append_folder(json_t *path, char list[WIRE_LAB_FOLDERS_MAX], struct e
     char *at = list + used + (used > 0);
     int code = used + 1 < WIRE_LAB_FOLDERS_MAX
                    ? reader_copy_text(path, "", at, WIRE_LAB_FOLDERS_MAX - used - 1, error)
-                   : error_set(error, -EINVAL, "too many folders");
+                   : error_set(error, -EINVAL, "there are too many directories");
     if (code == 0 && (!*at || !ruleset_text_is_printable(at, strlen(at))))
-        code = error_set(error, -EINVAL, "a path is wanted here");
+        code = error_set(error, -EINVAL, "expected a path");
     if (code == 0 && used > 0)
         list[used] = '\n';
     return code;
@@ -198,7 +198,7 @@ static void read_port(struct reader *reader, struct wire_lab_port *port)
     reader_text(reader, "node", !port->out[0], port->node, sizeof(port->node));
     read_number(reader, "port", true, UINT16_MAX, &number);
     if (number == 0)
-        reader_fail(reader, "port", "a port is 1 to %d", UINT16_MAX);
+        reader_fail(reader, "port", "a port must be between 1 and %d", UINT16_MAX);
     port->port = (uint16_t)number;
     if (port->out[0])
         read_way_out(reader, port);
@@ -222,7 +222,7 @@ static void read_addresses(struct reader *reader, struct wire_lab_node *node)
 {
     json_t *addresses = reader_array(reader, "addresses");
     if (json_array_size(addresses) > WIRE_LAB_ADDRESSES_MAX)
-        reader_fail(reader, "addresses", "a node of a lab has at most %d addresses",
+        reader_fail(reader, "addresses", "a lab node can have at most %d addresses",
                     WIRE_LAB_ADDRESSES_MAX);
     for (size_t i = 0; reader->code == 0 && i < json_array_size(addresses); i++) {
         reader->code = reader_copy_text(json_array_get(addresses, i), "addresses",
@@ -262,7 +262,7 @@ static void read_nodes(struct reader *reader, struct wire_lab *lab)
 {
     json_t *nodes = reader_array(reader, "nodes");
     if (json_array_size(nodes) > WIRE_LAB_NODES_MAX)
-        reader_fail(reader, "nodes", "a lab has at most %d nodes", WIRE_LAB_NODES_MAX);
+        reader_fail(reader, "nodes", "a lab can have at most %d nodes", WIRE_LAB_NODES_MAX);
     for (size_t i = 0; reader->code == 0 && i < json_array_size(nodes); i++) {
         reader->code = wire_decode_lab_node(json_array_get(nodes, i),
                                             &lab->nodes[lab->node_count++], reader->error);
@@ -275,7 +275,7 @@ static void read_ports(struct reader *reader, struct wire_lab *lab)
 {
     json_t *ports = reader_array(reader, "ports");
     if (json_array_size(ports) > WIRE_LAB_PORTS_MAX)
-        reader_fail(reader, "ports", "a lab has at most %d ports", WIRE_LAB_PORTS_MAX);
+        reader_fail(reader, "ports", "a lab can have at most %d ports", WIRE_LAB_PORTS_MAX);
     for (size_t i = 0; reader->code == 0 && i < json_array_size(ports); i++) {
         struct reader port;
         open_answer(&port, json_array_get(ports, i), reader->error);

@@ -52,13 +52,13 @@ static int check_owner(pid_t pid, struct error *error)
     text[length > 0 ? length : 0] = '\0';
     const char *line = strstr(text, "\nUid:");
     if (!line || sscanf(line, "\nUid: %u %u", &real, &effective) != 2)
-        return error_set(error, -EPERM, "whose process %d is can't be read", (int)pid);
+        return error_set(error, -EPERM, "cannot determine the owner of process %d", (int)pid);
     if (real == geteuid() && effective == geteuid())
         return 0;
-    return error_set(error, -EPERM,
-                     "process %d, the node's first as severd says, is of user %u: only that user "
-                     "enters",
-                     (int)pid, effective == geteuid() ? real : effective);
+    return error_set(
+        error, -EPERM,
+        "the node's init process %d belongs to user %u, and only that user can enter the node",
+        (int)pid, effective == geteuid() ? real : effective);
 }
 
 static int judge(pid_t pid, struct error *error)
@@ -66,10 +66,9 @@ static int judge(pid_t pid, struct error *error)
     int result = check_owner(pid, error);
     int shared = result ? 0 : shares_namespace(pid, "mnt");
     if (shared < 0)
-        return error_set(error, shared, "the node's namespaces (pid %d): %s", (int)pid,
+        return error_set(error, shared, "cannot open the node's namespaces (pid %d): %s", (int)pid,
                          strerror(-shared));
-    return shared ? error_set(error, -EPERM, "process %d is in no node of a lab", (int)pid)
-                  : result;
+    return shared ? error_set(error, -EPERM, "process %d is not in a lab node", (int)pid) : result;
 }
 
 /* A descriptor of the node's first process, or -errno. */
@@ -85,8 +84,8 @@ static int open_node(pid_t pid, struct error *error)
         close(ended.fd);
     return ended.fd >= 0 && result != -ESRCH
                ? result
-               : error_set(error, result, "the node's first process (pid %d): %s", (int)pid,
-                           strerror(-result));
+               : error_set(error, result, "cannot open the node's init process (pid %d): %s",
+                           (int)pid, strerror(-result));
 }
 
 static int enter(int pidfd, int namespaces, const char *what, struct error *error)
@@ -96,10 +95,10 @@ static int enter(int pidfd, int namespaces, const char *what, struct error *erro
     int code = errno;
     const char *why = "";
     if (code == EPERM)
-        why = " (it is another user's lab, or needs root)";
+        why = " (the lab belongs to another user, or requires root)";
     else if (code == EINVAL)
         why = " (this process has several threads)";
-    return error_set(error, -code, "can't enter the node's %s: %s%s", what, strerror(code), why);
+    return error_set(error, -code, "cannot enter the node's %s: %s%s", what, strerror(code), why);
 }
 
 int lab_entry_join(pid_t pid, struct error *error)
@@ -109,7 +108,8 @@ int lab_entry_join(pid_t pid, struct error *error)
         return pidfd;
     int shared = shares_namespace(pid, "user");
     int result = shared == 0  ? enter(pidfd, CLONE_NEWUSER, "user namespace", error)
-                 : shared < 0 ? error_set(error, shared, "the node's user namespace (pid %d): %s",
+                 : shared < 0 ? error_set(error, shared,
+                                          "cannot open the node's user namespace (pid %d): %s",
                                           (int)pid, strerror(-shared))
                               : 0;
     close(pidfd);
@@ -142,7 +142,7 @@ int lab_entry_enter(pid_t pid, struct error *error)
     close(pidfd);
     if (result || !known || chdir(directory) == 0)
         return result;
-    return error_set(error, -errno, "the working directory %.300s, as the node sees it: %s",
+    return error_set(error, -errno, "cannot enter the working directory %.300s inside the node: %s",
                      directory, strerror(errno));
 }
 

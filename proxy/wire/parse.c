@@ -48,9 +48,10 @@ static struct outline outline_of(const char *body, size_t length)
 static int check_counts(const struct outline *outline, struct error *error)
 {
     if (outline->containers > WIRE_CONTAINERS_MAX)
-        return error_set(error, -E2BIG, "more than %d objects and arrays", WIRE_CONTAINERS_MAX);
+        return error_set(error, -E2BIG, "the body has more than %d objects and arrays",
+                         WIRE_CONTAINERS_MAX);
     if (outline->values > WIRE_VALUES_MAX)
-        return error_set(error, -E2BIG, "more than %d values", WIRE_VALUES_MAX);
+        return error_set(error, -E2BIG, "the body has more than %d values", WIRE_VALUES_MAX);
     return 0;
 }
 
@@ -77,11 +78,11 @@ json_t *wire_parse_bounded(const char *body, size_t length, size_t limit, struct
     body += mark;
     length -= mark;
     if (length > limit) {
-        error_set(error, -E2BIG, "a body is at most %zu bytes, not %zu", limit, length);
+        error_set(error, -E2BIG, "a body can have at most %zu bytes, not %zu", limit, length);
         return NULL;
     }
     if (length == 0) {
-        error_set(error, -EINVAL, "the body is empty: a JSON object is wanted");
+        error_set(error, -EINVAL, "the body is empty: expected a JSON object");
         return NULL;
     }
     struct outline outline = outline_of(body, length);
@@ -89,7 +90,8 @@ json_t *wire_parse_bounded(const char *body, size_t length, size_t limit, struct
         return NULL;
     if (outline.too_deep < length) {
         format_place(body, outline.too_deep, place, sizeof(place));
-        error_set_at(error, -EINVAL, place, "nested deeper than %d levels", WIRE_DEPTH_MAX);
+        error_set_at(error, -EINVAL, place, "the body is nested deeper than %d levels",
+                     WIRE_DEPTH_MAX);
         return NULL;
     }
     json_error_t why;
@@ -101,7 +103,7 @@ json_t *wire_parse_bounded(const char *body, size_t length, size_t limit, struct
     }
     if (!json_is_object(json)) {
         json_decref(json);
-        error_set_at(error, -EINVAL, "line 1, column 1", "an object is wanted here, not an array");
+        error_set_at(error, -EINVAL, "line 1, column 1", "expected an object, not an array");
         return NULL;
     }
     return json;

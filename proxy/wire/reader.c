@@ -20,7 +20,7 @@ const char *reader_type_name(const json_t *json)
     case JSON_ARRAY:
         return "an array";
     case JSON_STRING:
-        return "a text";
+        return "a string";
     case JSON_INTEGER:
     case JSON_REAL:
         return "a number";
@@ -60,7 +60,7 @@ static void refuse_key(struct reader *reader, const char *key, const char *const
     for (size_t i = 0; keys[i] && length < sizeof(allowed); i++)
         length += (size_t)snprintf(allowed + length, sizeof(allowed) - length, "%s%s",
                                    i > 0 ? ", " : "", keys[i]);
-    reader_fail(reader, key, "'%.64s' is not known here; allowed are %s", key, allowed);
+    reader_fail(reader, key, "unknown key '%.64s'; the allowed keys are %s", key, allowed);
 }
 
 void reader_open(struct reader *reader, json_t *json, const char *const *keys,
@@ -68,7 +68,7 @@ void reader_open(struct reader *reader, json_t *json, const char *const *keys,
 {
     *reader = (struct reader){.object = json, .error = error};
     if (!json_is_object(json)) {
-        reader_fail(reader, "", "an object is wanted here, not %s", reader_type_name(json));
+        reader_fail(reader, "", "expected an object, not %s", reader_type_name(json));
         return;
     }
     const char *key;
@@ -102,7 +102,7 @@ json_t *reader_array(struct reader *reader, const char *key)
 {
     json_t *value = get(reader, key, false);
     if (value && !json_is_array(value)) {
-        reader_fail(reader, key, "an array is wanted here, not %s", reader_type_name(value));
+        reader_fail(reader, key, "expected an array, not %s", reader_type_name(value));
         return NULL;
     }
     return value;
@@ -112,14 +112,14 @@ int reader_copy_text(json_t *json, const char *place, char *buffer, size_t size,
                      struct error *error)
 {
     if (!json_is_string(json))
-        return error_set_at(error, -EINVAL, place, "a text is wanted here, not %s",
+        return error_set_at(error, -EINVAL, place, "expected a string, not %s",
                             reader_type_name(json));
     size_t length = json_string_length(json);
     if (length >= size)
-        return error_set_at(error, -EINVAL, place, "a text of at most %zu bytes is wanted here",
+        return error_set_at(error, -EINVAL, place, "expected a string of at most %zu bytes",
                             size - 1);
     if (memchr(json_string_value(json), '\0', length))
-        return error_set_at(error, -EINVAL, place, "a text can't have a NUL in it");
+        return error_set_at(error, -EINVAL, place, "a string must not contain NUL");
     memset(buffer, 0, size);
     memcpy(buffer, json_string_value(json), length);
     return 0;
@@ -140,12 +140,12 @@ static bool read_integer(struct reader *reader, const char *key, json_t *json, i
         return true;
     }
     if (!json_is_real(json)) {
-        reader_fail(reader, key, "a whole number is wanted here, not %s", reader_type_name(json));
+        reader_fail(reader, key, "expected an integer, not %s", reader_type_name(json));
         return false;
     }
     double real = json_real_value(json);
     if (!(real >= -EXACT_MAX && real <= EXACT_MAX) || real != (double)(int64_t)real) {
-        reader_fail(reader, key, "a whole number is wanted here, not %g", real);
+        reader_fail(reader, key, "expected an integer, not %g", real);
         return false;
     }
     *value = (int64_t)real;
@@ -159,8 +159,7 @@ void reader_unsigned(struct reader *reader, const char *key, bool required, uint
     if (!json || !read_integer(reader, key, json, &number))
         return;
     if (number < 0)
-        reader_fail(reader, key, "a number of at least 0 is wanted here, not %lld",
-                    (long long)number);
+        reader_fail(reader, key, "expected a number of at least 0, not %lld", (long long)number);
     else
         *value = (uint64_t)number;
 }
@@ -179,7 +178,7 @@ void reader_bool(struct reader *reader, const char *key, bool *value)
     if (!json)
         return;
     if (!json_is_boolean(json))
-        reader_fail(reader, key, "true or false is wanted here, not %s", reader_type_name(json));
+        reader_fail(reader, key, "expected true or false, not %s", reader_type_name(json));
     else
         *value = json_is_true(json);
 }
@@ -191,7 +190,7 @@ void reader_probability(struct reader *reader, const char *key, bool required, u
         return;
     double value = json_number_value(json);
     if (!json_is_number(json) || !(value >= 0 && value <= 1))
-        reader_fail(reader, key, "a number from 0 to 1 is wanted here, such as 0.05 for 5%%");
+        reader_fail(reader, key, "expected a number from 0 to 1, such as 0.05 for 5%%");
     else
         *ppb = (uint32_t)(value * RANDOM_PPB_ONE + 0.5);
 }
@@ -204,7 +203,7 @@ void reader_enum(struct reader *reader, const char *key, bool required, reader_p
         return;
     struct error why = {0};
     if (!json_is_string(json))
-        reader_fail(reader, key, "a text is wanted here, not %s", reader_type_name(json));
+        reader_fail(reader, key, "expected a string, not %s", reader_type_name(json));
     else if (parse(json_string_value(json), value, &why) < 0)
         reader_fail(reader, key, "%s", why.message);
 }

@@ -48,7 +48,8 @@ static int judge_end(const struct stream *stream, CURLcode result, struct error 
         return 0;
     if (status == 0)
         return wire_client_explain(stream->client, result, error);
-    return error_set(error, -ECONNRESET, "severd at %s has gone in the middle of its answer",
+    return error_set(error, -ECONNRESET,
+                     "severd at %s closed the connection in the middle of its response",
                      stream->client->url);
 }
 
@@ -66,7 +67,7 @@ static int follow(struct stream *stream, CURLM *multi, struct error *error)
         if (code == CURLM_OK)
             code = curl_multi_poll(multi, NULL, 0, TURN_MS, NULL);
         if (code != CURLM_OK)
-            return error_set(error, -EIO, "waiting for what %s sends: %s", stream->client->url,
+            return error_set(error, -EIO, "cannot wait for data from %s: %s", stream->client->url,
                              curl_multi_strerror(code));
         uint64_t now_ns = monotonic_now_ns();
         if (now_ns - told_ns >= TURN_MS * NS_PER_MS) {
@@ -76,8 +77,8 @@ static int follow(struct stream *stream, CURLM *multi, struct error *error)
         }
         if (stream->silence_ns && now_ns - stream->heard_ns > stream->silence_ns)
             return error_set(error, -ETIMEDOUT,
-                             "nothing has come from severd at %s for %d s, no heartbeat either: "
-                             "look whether it is stopped",
+                             "severd at %s has sent nothing for %d s, not even a heartbeat: check "
+                             "whether it is stopped",
                              stream->client->url, (int)(stream->silence_ns / NS_PER_S));
     }
 }

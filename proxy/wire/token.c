@@ -23,7 +23,7 @@ int wire_token_take(const char *text, const char *place, char token[WIRE_TOKEN_M
         fine = text[i] > ' ' && text[i] < 0x7f;
     if (!fine)
         return error_set_at(error, -EINVAL, place,
-                            "a token is one line of 1 to %d visible ASCII characters",
+                            "a token must be one line of 1 to %d visible ASCII characters",
                             WIRE_TOKEN_MAX - 1);
     snprintf(token, WIRE_TOKEN_MAX, "%.*s", (int)length, text);
     return 0;
@@ -47,7 +47,7 @@ int wire_token_make(char token[WIRE_TOKEN_MAX], struct error *error)
 {
     uint8_t bytes[RANDOM_BYTES];
     if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t)sizeof(bytes))
-        return error_set(error, -EIO, "no random token: %s", strerror(errno));
+        return error_set(error, -EIO, "cannot generate a random token: %s", strerror(errno));
     for (size_t i = 0; i < sizeof(bytes); i++)
         snprintf(token + 2 * i, 3, "%02x", bytes[i]);
     return 0;

@@ -96,7 +96,7 @@ testSeverd('a cut by mouse stops real datagrams until it is healed', undefined, 
   const traffic = setInterval(send, 50, 'after it');
   await sees(page, card('n2'), /receives [1-9]/).finally(() => clearInterval(traffic));
   assert.equal(String((await first)[0]), 'after it');
-  await press(page, 'Heal all cuts');
+  await press(page, 'Heal all partitions');
   await seesCuts(page, 0);
 
   for (const delay of ['20 ms', '100 ms']) {
@@ -104,7 +104,7 @@ testSeverd('a cut by mouse stops real datagrams until it is healed', undefined, 
     await sees(page, cable('n1', 'n2'), new RegExp(`^latency ${delay}$`));
   }
   await choose(page, cable('n1', 'n2'), 'End them');
-  await sees(page, '#rules', 'Nothing');
+  await sees(page, '#rules', 'No partition');
   await choose(page, cable('n2', 'n3'), '30%');
   await sees(page, cable('n2', 'n3'), 'loss 30% (no effect)');
   await choose(page, server('n3'), '2 s behind');
@@ -115,7 +115,7 @@ testSeverd('a cut by mouse stops real datagrams until it is healed', undefined, 
   await sees(page, '#hint', '2 more nodes');
   await sees(page, cable('n2', 'n3'), 'loss 30%');
   severd.stop();
-  await sees(page, '#status', 'does not answer');
+  await sees(page, '#status', 'does not respond');
 });
 
 testSeverd('the token is in no address, and names stay text', TOKEN, async (severd) => {
@@ -134,7 +134,7 @@ testSeverd('the token is in no address, and names stay text', TOKEN, async (seve
   await sees(page, '#changes', name);
   await sees(page, '#rules', name);
   await expectFits(page);
-  await press(page, 'End');
+  await press(page, 'Remove');
   await seesCuts(page, 0);
   assert.ok(addresses.length > 0 && ![page.url(), ...addresses].join().includes(TOKEN));
 });
@@ -151,7 +151,7 @@ test('in a wrapped cluster, a capture has the packet that a dragged-out node los
     assert.equal(new URL(page.url()).hash, '');
     assert.equal(await page.locator('.server').count(), 3);
     await page.check('#clients input');
-    await sees(page, card('client-1'), 'whole');
+    await sees(page, card('client-1'), 'None of its links is cut');
     await choose(page, server('n1'), 'Capture');
     await sees(page, '#captures', /n1: \d+ B/);
     execFileSync(program('severctl'),

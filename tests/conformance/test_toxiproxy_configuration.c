@@ -117,8 +117,44 @@ static void what_is_shown_is_taken(void **state)
     server_ask(&server, "GET", "/proxies", "", NULL, &answer);
     assert_string_equal(answer.body, text_get(&shown));
     assert_non_null(strstr(answer.body, "\"distribution\":\"normal\""));
+    assert_null(strstr(text_get(&server.log), "ignoring"));
     server_stop(&server);
     text_free(&shown);
+}
+
+static void unknown_keys_get_a_warning_with_their_place(void **state)
+{
+    (void)state;
+    static const char *const expected[] = {
+        "proxy 2: ignoring the unknown key 'lis\\x0aten' (known: name, listen, upstream, enabled, "
+        "toxics)\n",
+        "proxy 2, toxic 1: ignoring the unknown attribute 'latancy' (known: latency, jitter)\n",
+        "proxy 2, toxic 2: ignoring the unknown key 'latency' (known: name, type, stream, "
+        "toxicity, attributes)\n",
+        "proxy 2, toxic 3: ignoring the unknown attribute 'x' (known: none)\n"};
+    const size_t count = sizeof(expected) / sizeof(expected[0]);
+    write_configuration(
+        "[{\"Name\": \"right\", \"UPSTREAM\": \"a:80\", \"enabled\": false, \"Logger\": {}, "
+        "\"toxics\": [{\"Type\": \"latency\", \"attributes\": {\"Latency\": 5}}]}, "
+        "{\"name\": \"typos\", \"lis\\nten\": 1, \"upstream\": \"a:80\", \"enabled\": false, "
+        "\"toxics\": [{\"type\": \"latency\", \"attributes\": {\"latancy\": 100, \"jitter\": 7}}, "
+        "{\"type\": \"latency\", \"stream\": \"upstream\", \"latency\": 100}, "
+        "{\"type\": \"noop\", \"attributes\": {\"x\": 1}}]}]");
+    start(NULL);
+    const char *log = text_get(&server.log);
+    for (size_t i = 0; i < count; i++) {
+        char line[PATH_MAX + 200];
+        snprintf(line, sizeof(line), " warn %s: %s", path, expected[i]);
+        if (!strstr(log, line))
+            fail_msg("the log lacks %s%s", line, log);
+    }
+    size_t warnings = 0;
+    for (const char *at = log; (at = strstr(at, "ignoring")) != NULL; at++)
+        warnings++;
+    assert_int_equal(warnings, count);
+    server_ask(&server, "GET", "/proxies/typos/toxics/latency_downstream", "", NULL, &answer);
+    assert_non_null(strstr(answer.body, "{\"latency\":0,\"jitter\":7}"));
+    server_stop(&server);
 }
 
 static void expect_toxic(const char *method, const char *where, const char *body,
@@ -228,6 +264,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_upstream_may_be_missing),
         cmocka_unit_test(what_is_shown_is_taken),
+        cmocka_unit_test(unknown_keys_get_a_warning_with_their_place),
         cmocka_unit_test(packet_loss),
         cmocka_unit_test(packet_loss_that_is_impossible),
         cmocka_unit_test(an_upstream_is_no_url),

@@ -89,7 +89,10 @@ static void try_config(const char *text, size_t size)
 {
     struct ruleset ruleset = {0};
     struct error error = {0};
-    int code = toxiproxy_decode_config(text, size, &ruleset, &error);
+    struct text warnings = {0};
+    int code = toxiproxy_decode_config(text, size, &ruleset, &warnings, &error);
+    require(warnings.length == 0 || warnings.data[warnings.length - 1] == '\n');
+    text_free(&warnings);
     if (code < 0)
         check_refusal(code, &error);
     else if (ruleset_check(&ruleset, &error) == 0)

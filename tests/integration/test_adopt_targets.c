@@ -146,19 +146,19 @@ static void all_is_adopted_or_nothing(void **state)
     (void)state;
     start_severd((const char *[]){"--adopt-by", "nftables", NULL});
     must("severctl nodes add host");
-    expect_script("severctl adopt a", 1, "can't be a member");
+    expect_script("severctl adopt a", 1, "cannot be a member");
     must("severctl nodes remove host");
     expect_script("severctl adopt a", 0, "eth1 10.1.0.2 fd01::2");
     expect_refusal("adopt b shop", MOCK_ENGINE ": No such file");
-    expect_refusal("adopt shop", "for a rootless engine, start severd as its user");
-    expect_refusal("adopt b n=/run/netns", "is no network namespace");
+    expect_refusal("adopt shop", "for a rootless container runtime, start severd as its user");
+    expect_refusal("adopt b n=/run/netns", "is not a network namespace");
     expect_refusal("adopt 9999999", "process 9999999");
-    expect_refusal("adopt n=host", "no network of its own");
-    expect_refusal("adopt n=a", "adopted already");
-    expect_refusal("adopt a=b", "the node 'a' is /run/netns/a");
-    expect_refusal("adopt world=b", "for what is not adopted");
-    expect_refusal("release b", "no node 'b' is adopted");
-    expect_refusal("nodes remove a", "until severctl release");
+    expect_refusal("adopt n=host", "shares severd's network namespace");
+    expect_refusal("adopt n=a", "already adopted");
+    expect_refusal("adopt a=b", "the node name 'a' is in use for /run/netns/a");
+    expect_refusal("adopt world=b", "addresses that are not adopted");
+    expect_refusal("release b", "no adopted node 'b'");
+    expect_refusal("nodes remove a", "only severctl release");
     expect_refusal("clock a +1s", "started under it");
     start_engine();
     tell_state(id_of(1), getpid());
@@ -192,12 +192,12 @@ static void a_project_is_adopted_as_it_grows_and_released_by_any_name(void **sta
     start_severd(NULL);
     add_service(list, "web", 1, A);
     add_service(list, "init", 1, HOME);
-    expect_script("severctl adopt app", 0, "init is left out: it has just ended");
-    expect_script("severctl adopt init", 1, "it has just ended");
+    expect_script("severctl adopt app", 0, "init was skipped: it has just exited");
+    expect_script("severctl adopt init", 1, "it has just exited");
     add_service(list, "web", 2, B);
     expect_nodes("adopt web", "[web web-2]");
     add_service(list, "world", 1, C);
-    expect_script("severctl adopt app", 1, "write NAME=app-world-1");
+    expect_script("severctl adopt app", 1, "choose another with NAME=app-world-1");
     expect_nodes("adopt app w=app-world-1", "[web web-2 w]");
     expect_nodes("adopt app", "[web web-2 w]");
     expect_nodes("release web app/world", "[web-2]");
@@ -220,7 +220,8 @@ static void a_sidecar_needs_no_files_of_its_own(void **state)
                words("{\"Id\":\"%064d\",\"Name\":\"/app-side-1\",\"State\":{\"Pid\":%d},"
                      "\"HostConfig\":{\"NetworkMode\":\"container:%064d\"}}",
                      id_of(HOME), idlers[A].pid, id_of(A)));
-    expect_script("severctl adopt app", 0, "side is left out: it has another container's network");
+    expect_script("severctl adopt app", 0,
+                  "side was skipped: it shares another container's network");
     expect_script("severctl release; severctl adopt side", 0, "10.1.0.2");
     json_decref(list);
 }
@@ -331,7 +332,7 @@ static void who_may_open_roots_engine_may_adopt(void **state)
     ask_as(MEMBER, "lab up n1", 1, "SEVER_TOKEN");
     for (size_t i = 0; i < sizeof(guarded) / sizeof(guarded[0]); i++) {
         json_int_t version = json_integer_value(get("/v1/status", "ruleset_version"));
-        ask_as(STRANGER, guarded[i], 1, "root's container engine, or with a token");
+        ask_as(STRANGER, guarded[i], 1, "root's container runtime, or use a token");
         assert_int_equal(json_integer_value(get("/v1/status", "ruleset_version")), version);
         ask_as(MEMBER, guarded[i], 0, "");
     }

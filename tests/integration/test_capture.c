@@ -505,7 +505,7 @@ static void a_killed_severd_leaves_a_whole_file(void **state)
     await_packets(fixture, "n1->n2 delivered ", 3);
     kill(fixture->severd.pid, SIGKILL);
     assert_int_equal(child_finish(&child, &output), 3);
-    assert_non_null(strstr(text_get(&output), "in the middle of its answer"));
+    assert_non_null(strstr(text_get(&output), "in the middle of its response"));
     assert_true(read_fates(fixture, &fates));
     assert_compare(count_of(&fates, "n1->n2 delivered "), >=, 3);
     text_free(&output);

@@ -78,8 +78,8 @@ static void test_without_a_usable_page_time_is_true(void **state)
     snprintf(other, sizeof(other), "%s=%s/none", CLOCK_PAGE_ENVIRONMENT, fixture->directory);
     const char *pages[] = {other, CLOCK_PAGE_ENVIRONMENT "=/dev/null", CLOCK_PAGE_ENVIRONMENT "=",
                            CLOCK_PAGE_ENVIRONMENT};
-    const char *reasons[] = {"can't open the page", "no clock page (size)", "can't open the page",
-                             "SEVER_CLOCK_PAGE is not set"};
+    const char *reasons[] = {"cannot open the clock file", "not a clock file (wrong size)",
+                             "cannot open the clock file", "SEVER_CLOCK_PAGE is not set"};
     for (size_t i = 0; i < 4; i++) {
         const char *environment[] = {fixture->preload, pages[i], CLOCK_DEBUG_ENVIRONMENT, NULL};
         struct expected real = {0};

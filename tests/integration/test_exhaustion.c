@@ -83,7 +83,7 @@ static void a_crowd_waits_for_descriptors(void **state)
         net_wait(clients[i], POLLOUT);
     }
     net_await(open_connections(&severd) == 16); /* half of 64 descriptors, two for each */
-    severd_await_log(&severd, "no descriptors are left for connections");
+    severd_await_log(&severd, "out of file descriptors for connections");
     for (int i = 0; i < 20; i++)
         check_api(&severd);
     assert_int_equal(open_connections(&severd), 16);

@@ -353,7 +353,7 @@ static void a_machine_without_ipv6_has_labs(void **state)
     severd_stop(&fixture->severd);
     launch(fixture, fixture->as_nobody ? become_nobody_without_ipv6 : become_one_without_ipv6);
     assert_int_equal(ctl(fixture, &output, "lab up 2 --subnet6 fd01::/64"), 1);
-    assert_non_null(strstr(text_get(&output), "has no IPv6"));
+    assert_non_null(strstr(text_get(&output), "IPv6 is missing"));
     if (ctl(fixture, &output, "lab up 2") || !strstr(text_get(&output), "IPv4 only"))
         fail_msg("lab up: %s", text_get(&output));
     assert_int_equal(ping(fixture, "n1", "n2"), 5);

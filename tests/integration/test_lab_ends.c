@@ -153,14 +153,14 @@ static void a_killed_keeper_is_told_and_leaves_nothing(void **state)
     struct text output = {0};
     start_busy_lab(fixture, &server, &client, &traces);
     assert_int_equal(kill(traces.keeper, SIGKILL), 0);
-    severd_await_log(&fixture->severd, "the lab's keeper has ended");
+    severd_await_log(&fixture->severd, "the lab's supervisor has exited");
     net_await(ctl(fixture, &output, "lab status") == 0 && strstr(text_get(&output), "ended") &&
               !strstr(text_get(&output), "running"));
     assert_int_equal(ctl(fixture, &output, "lab up 2"), 1);
     static const char *const refused[] = {"lab exec n1 -- true", "lab port n1 2379", "lab add n4"};
     for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
         assert_int_equal(ctl(fixture, &output, refused[i]), 1);
-        assert_non_null(strstr(text_get(&output), "severctl lab down, and up"));
+        assert_non_null(strstr(text_get(&output), "severctl lab down"));
     }
     begin_anew(fixture, &server, &client, &traces);
     text_free(&output);
@@ -174,13 +174,13 @@ static void a_killed_node_is_told_and_the_others_go_on(void **state)
     struct text output = {0};
     start_busy_lab(fixture, &server, &client, &traces);
     assert_int_equal(kill(traces.pids[2], SIGKILL), 0); /* n2 */
-    severd_await_log(&fixture->severd, "node n2 of the lab has ended");
+    severd_await_log(&fixture->severd, "lab node n2 has exited");
     child_finish(&server, NULL);
     child_kill(&client);
     assert_int_equal(ctl(fixture, &output, "lab status"), 0);
     assert_non_null(strstr(text_get(&output), "ended"));
     assert_int_equal(ctl(fixture, &output, "lab exec n2 -- true"), 1);
-    assert_non_null(strstr(text_get(&output), "has ended"));
+    assert_non_null(strstr(text_get(&output), "severctl lab remove n2"));
     assert_int_equal(ping(fixture, "n1", "n3"), 5);
     must(fixture, "lab remove n2");
     must(fixture, "lab add n2");
@@ -227,9 +227,9 @@ static void a_stopped_keeper_stops_nothing_else(void **state)
     }
     assert_compare(longest_ns, <, GIVEN_UP_NS - NS_PER_S);
     assert_true(child_read_line(&adding, told, sizeof(told)));
-    assert_non_null(strstr(told, "does not answer"));
+    assert_non_null(strstr(told, "does not respond"));
     assert_int_equal(child_finish(&adding, NULL), 1);
-    severd_await_log(&fixture->severd, "the lab's keeper has ended");
+    severd_await_log(&fixture->severd, "the lab's supervisor has exited");
     begin_anew(fixture, &server, &client, &traces);
     text_free(&output);
 }
@@ -269,7 +269,7 @@ static void a_killed_gateway_is_told_and_the_next_port_makes_one(void **state)
     pid_t gateway = find_gateway((pid_t)strtol(keeper + 9, NULL, 10));
     assert_compare(gateway, >, 0);
     assert_int_equal(kill(gateway, SIGKILL), 0);
-    severd_await_log(&fixture->severd, "node gateway of the lab has ended");
+    severd_await_log(&fixture->severd, "lab node gateway has exited");
     assert_int_equal(ctl(fixture, &output, "lab status"), 0);
     assert_non_null(strstr(text_get(&output), "ended"));
     assert_null(strstr(text_get(&output), "LISTEN")); /* no port any more */

@@ -184,7 +184,7 @@ static void listen_on_tcp(struct fixture *fixture, char port[6])
 
 static void a_node_is_not_severds_user_by_either_way(void **state)
 {
-    static const char refusal[] = "who asks can't be told";
+    static const char refusal[] = "cannot identify the caller";
     struct fixture *fixture = *state;
     char port[6];
     listen_on_tcp(fixture, port);
@@ -303,9 +303,10 @@ static void the_subnets_that_are_named_are_free(void **state)
     if (geteuid() != 0)
         skip();
     shell("for to in 10.0.0.0/8 fd77::/48 fd78::5; do ip route add $to dev lo proto 77; done");
-    expect(*state, 1,
-           "(fd77::/48 by lo): make the lab with free ones, --subnet 172.30.77.0/24,fd79::/64",
-           "lab up 1 --host --subnet 172.20.0.0/24");
+    expect(
+        *state, 1,
+        "(fd77::/48 on lo): create the lab with free addresses: --subnet 172.30.77.0/24,fd79::/64",
+        "lab up 1 --host --subnet 172.20.0.0/24");
     shell("ip route flush proto 77; ip -6 route flush proto 77; ! ip link | grep sever");
 }
 

@@ -129,7 +129,7 @@ static void folders_can_be_a_nodes_own(void **state)
     assert_int_equal(ctl(fixture, &output, "lab up 2 --private /nowhere"), 1);
     assert_non_null(strstr(text_get(&output), "/nowhere: No such file"));
     assert_int_equal(ctl(fixture, &output, "lab up 2 --private /etc"), 1);
-    assert_non_null(strstr(text_get(&output), "can't be without"));
+    assert_non_null(strstr(text_get(&output), "cannot be private"));
     assert_int_equal(rmdir(folder), 0);
     text_free(&output);
 }

@@ -292,7 +292,7 @@ static void nobody_of_a_user_namespace_is_anybody(void **state)
     start_in(OWNER, true, NULL, NULL);
     for (size_t i = 0; i < 2; i++) {
         assert_int_equal(ask_as(users[i], "PUT", "/v1/lab", "", "{\"nodes\":[]}"), 403);
-        assert_non_null(strstr(answer.body, "who asks can't be told here"));
+        assert_non_null(strstr(answer.body, "cannot identify the caller"));
     }
     server_stop(&server);
 }
@@ -336,7 +336,7 @@ static void the_unix_socket_is_its_users(void **state)
     files_find_built("bin/severd", program, sizeof(program));
     const char *const argv[] = {program, "--listen", listen, NULL};
     assert_int_equal(child_run(argv, NULL, NULL, &output), 1);
-    assert_non_null(strstr(text_get(&output), "another user's"));
+    assert_non_null(strstr(text_get(&output), "belongs to another user"));
     text_free(&output);
     assert_int_equal(connect_unix(ROOT, path), -ECONNREFUSED);
     start_as(OWNER, extra, NULL);
@@ -403,7 +403,7 @@ static void a_node_does_not_lift_its_own_cut(void **state)
     }
     assert_int_equal(severctl(cut, &output), 0);
     assert_int_not_equal(severctl(inside, &output), 0);
-    if (!strstr(text_get(&output), "a node of the lab can't drive severd"))
+    if (!strstr(text_get(&output), "a node of the lab cannot control severd"))
         fail_msg("%s", text_get(&output));
     assert_int_not_equal(severctl(deeper, &output), 0);
     assert_int_equal(ask_as(ROOT, "GET", "/v1/partitions", "", NULL), 200);
@@ -574,7 +574,7 @@ static void root_is_led_nowhere_by_another_users_severd(void **state)
                    "is this your severd?");
     if (has_lab)
         expect_refusal(url, (const char *const[]){"lab", "exec", "n2", "--", "true", NULL},
-                       "is of user 65533");
+                       "belongs to user 65533");
     server_stop(&server);
 }
 

@@ -63,18 +63,20 @@ static void of_a_connection_that_is_cut_and_healed(void **state)
     int far = net_accept(listener);
     net_round_trip(near, far);
     cut(severd);
-    check_story(severd, "meets a cut",
-                (const char *[]){"comes from 127.0.0.1:* by route r, n1 to n2", "dials 127.0.0.1:*",
-                                 "is open", "client to server meets a cut", NULL});
+    check_story(severd, "is affected by a partition",
+                (const char *[]){"accepted from 127.0.0.1:* on route r, n1 to n2",
+                                 "connecting to 127.0.0.1:*", "is open",
+                                 "client to server is affected by a partition", NULL});
     heal(severd);
     net_round_trip(near, far);
     shutdown(near, SHUT_WR);
     net_wait(far, POLLIN);
     close(far);
-    check_story(severd, "has ended",
-                (const char *[]){"client to server meets nothing any more", "client has sent FIN",
-                                 "server has got FIN", "server has sent FIN", "client has got FIN",
-                                 "has ended after *.* s: both ends are done", NULL});
+    check_story(severd, "ended",
+                (const char *[]){"client to server is affected by nothing", "client sent FIN",
+                                 "forwarded FIN to the server", "server sent FIN",
+                                 "forwarded FIN to the client",
+                                 "ended after *.* s: both sides have closed", NULL});
     close(near);
     close(listener);
 }
@@ -91,12 +93,12 @@ static void of_a_connection_that_faults_delay_and_end(void **state)
                 json_pack("{s:s, s:s, s:s, s:s, s:i}", "name", "gone", "type", "reset_peer",
                           "route", "r", "direction", "upstream", "timeout_ns", 500000000));
     int near = net_start_connect(route), far = net_accept(listener);
-    check_story(severd, "has ended",
-                (const char *[]){"comes from 127.0.0.1:* by route r, n1 to n2",
-                                 "client to server meets gone",
-                                 "is held for 0.020 s by accept_delay", "dials 127.0.0.1:*",
-                                 "is open", "fault 'gone' ends it", "is reset by a fault",
-                                 "has ended after *.* s: both ends are done", NULL});
+    check_story(severd, "ended",
+                (const char *[]){"accepted from 127.0.0.1:* on route r, n1 to n2",
+                                 "client to server is affected by gone",
+                                 "is held for 0.020 s by accept_delay", "connecting to 127.0.0.1:*",
+                                 "is open", "fault 'gone' is ending it", "is reset by a fault",
+                                 "ended after *.* s: both sides have closed", NULL});
     close(near);
     close(far);
     close(listener);
@@ -108,10 +110,11 @@ static void of_a_connection_whose_upstream_refuses(void **state)
     int port, listener = net_listen(4, &port);
     shutdown(listener, SHUT_RDWR); /* it keeps its port */
     int near = net_start_connect(severd_add_route(severd, "r", "tcp", port, "n1", "n2"));
-    check_story(severd, "has ended",
-                (const char *[]){"comes from 127.0.0.1:* by route r, n1 to n2", "dials 127.0.0.1:*",
-                                 "can't reach its upstream: Connection refused",
-                                 "has ended after *.* s: its upstream can't be reached", NULL});
+    check_story(severd, "ended",
+                (const char *[]){"accepted from 127.0.0.1:* on route r, n1 to n2",
+                                 "connecting to 127.0.0.1:*",
+                                 "cannot connect to its upstream: Connection refused",
+                                 "ended after *.* s: its upstream is unreachable", NULL});
     close(near);
     close(listener);
 }
@@ -128,14 +131,14 @@ static void of_a_session(void **state)
     address =
         net_address(severd_add_route(severd, "r", "udp", ntohs(address.sin_port), "n1", "n2"));
     assert_int_equal(sendto(near, "x", 1, 0, (struct sockaddr *)&address, sizeof(address)), 1);
-    severd_await_log(severd, "#1 comes from 127.0.0.1:");
+    severd_await_log(severd, "#1 started from 127.0.0.1:");
     cut(severd);
     heal(severd);
     severd_tell(severd, "DELETE", "/v1/routes/r", NULL);
-    check_story(severd, "has ended",
-                (const char *[]){"client to server meets a cut",
-                                 "client to server meets nothing any more",
-                                 "has ended after *.* s: its route has gone or changed", NULL});
+    check_story(severd, "ended",
+                (const char *[]){"client to server is affected by a partition",
+                                 "client to server is affected by nothing",
+                                 "ended after *.* s: its route was removed or changed", NULL});
     close(near);
     close(far);
 }
@@ -147,9 +150,9 @@ static void of_a_link_of_a_lab(void **state)
     cut(severd);
     heal(severd);
     severd_tell(severd, "DELETE", "/v1/lab", NULL);
-    check_story(severd, "has ended",
-                (const char *[]){"n1 to n2 meets a cut", "n1 to n2 meets nothing any more",
-                                 "has ended", NULL});
+    check_story(severd, "ended",
+                (const char *[]){"n1 to n2 is affected by a partition",
+                                 "n1 to n2 is affected by nothing", "ended", NULL});
 }
 
 static void send_in_lab(const struct severd *severd, const char *bytes)
@@ -171,10 +174,10 @@ static void of_a_packet(void **state)
     struct severd *severd = *state;
     severd_tell(severd, "PUT", "/v1/lab", json_pack("{s:[s,s]}", "nodes", "n1", "n2"));
     send_in_lab(severd, "100");
-    severd_await_log(severd, "a packet from n1 to n2, 142 bytes: delivered, ");
+    severd_await_log(severd, "packet from n1 to n2, 142 bytes: delivered, ");
     cut(severd);
     send_in_lab(severd, "200");
-    severd_await_log(severd, "a packet from n1 to n2, 242 bytes: dropped by cut, ");
+    severd_await_log(severd, "packet from n1 to n2, 242 bytes: dropped by cut, ");
     heal(severd);
     severd_tell(severd, "POST", "/v1/faults",
                 json_pack("{s:s, s:s, s:s, s:I}", "name", "long", "type", "latency", "link",

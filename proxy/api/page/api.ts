@@ -34,7 +34,7 @@ export async function get<T>(path: string): Promise<T> {
 
 export async function remove(collection: string, name: string): Promise<void> {
   if (name === '.' || name === '..') // a browser would make the path of something else of it
-    throw new Error(`A browser can't ask for the name "${name}": remove it with severctl.`);
+    throw new Error(`A browser cannot put the name "${name}" in a URL. Remove it with severctl.`);
   await request('DELETE', `${collection}/${encodeURIComponent(name)}`);
 }
 

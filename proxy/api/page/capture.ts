@@ -24,7 +24,7 @@ async function wholeBlocks(file: Blob): Promise<Blob> {
 
 export async function capture(name: string, query: string): Promise<void> {
   if (one('#captures').childElementCount >= CAPTURES_MAX)
-    throw new Error(`The page takes ${CAPTURES_MAX} captures at a time: stop one first.`);
+    throw new Error(`The page can run ${CAPTURES_MAX} captures at a time. Stop one first.`);
   const stop = new AbortController();
   const progress = html('span', {class: 'grow'}, name);
   const row = html('li', {}, progress, button('Stop and save', () => stop.abort()));
@@ -37,7 +37,7 @@ export async function capture(name: string, query: string): Promise<void> {
     size += piece.length;
     progress.textContent = `${name}: ${bytes(size)}`;
     if (size >= BYTES_MAX)
-      throw new Error(`The capture ended at ${bytes(BYTES_MAX)}: severctl capture has no limit.`);
+      throw new Error(`The capture stopped at ${bytes(BYTES_MAX)}. Use severctl capture for more.`);
   }).catch((error) => stop.signal.aborted || notify(error));
   stop.abort();
   row.remove();

@@ -30,9 +30,10 @@ function animate(): void {
 }
 
 function hint({nodes, leftOut}: Snapshot): string {
-  if (nodes.length === 0) return 'No nodes yet. "severctl lab up 3" makes three.';
-  return 'These cables are real. Draw across one to cut it, drag a node out, or click either.' +
-    (leftOut > 0 ? ` Not drawn, counted or cut here: ${count(leftOut, 'more node')}.` : '');
+  if (nodes.length === 0) return 'There are no nodes yet. "severctl lab up 3" creates three.';
+  return 'These links carry real traffic. Draw across a link to cut it, drag a node out to ' +
+    'isolate it, or click either for more faults.' +
+    (leftOut > 0 ? ` This page does not draw, count or cut ${count(leftOut, 'more node')}.` : '');
 }
 
 function show(snapshot: Snapshot): void {
@@ -84,7 +85,7 @@ async function refresh(): Promise<void> {
     one('main').inert = true;
     if (error instanceof Refusal && error.status === 401) await askForToken();
     else setText(one('#status'),
-      error instanceof Refusal ? error.message : 'severd does not answer. Trying again…');
+      error instanceof Refusal ? error.message : 'severd does not respond. Trying again…');
   }
 }
 

@@ -42,7 +42,7 @@ async function clear(cable: Cable): Promise<void> {
   await request('DELETE', `faults${linkQuery(cable)}`);
   const [left] = (await getList('links', `?node=${cable[0]}`))
     .filter(({link}) => touches([parseLink(link)], cable)).flatMap((link) => link.faults);
-  if (left) throw new Error(`${left} is on more than this cable: end it under "In force".`);
+  if (left) throw new Error(`${left} also affects other links. Remove it under "Active faults".`);
 }
 
 export function liveSource(isInLab: (node: string) => boolean): Source {

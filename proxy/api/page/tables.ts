@@ -23,7 +23,7 @@ function describeLinks(links: string[]): string {
 }
 
 function origin({name, set_by, left_ns}: Rule): string {
-  return `${name}, by ${set_by}${left_ns ? `, ends in ${span(left_ns / 1e6)}` : ''}`;
+  return `${name}, set by ${set_by}${left_ns ? `, expires in ${span(left_ns / 1e6)}` : ''}`;
 }
 
 function showRules({partitions, faults, clocks}: Snapshot): void {
@@ -38,10 +38,11 @@ function showRules({partitions, faults, clocks}: Snapshot): void {
   ];
   // Notes count down, and must not take a button away from under a finger.
   update(one('#rules'), rules.map((rule) => ({...rule, note: ''})), () => rules.length === 0
-    ? [html('li', {}, 'Nothing: no cut, no fault, no shifted clock.')]
+    ? [html('li', {}, 'No partition, fault or clock skew is active.')]
     : rules.map(({collection, name, text}) => html('li', {},
       html('span', {class: 'grow'}, text, html('span', {class: 'quiet'})),
-      button('End', () => attempt(remove(collection, name)), {'aria-label': `End ${name}`}))));
+      button('Remove', () => attempt(remove(collection, name)),
+        {'aria-label': `Remove ${name}`}))));
   all('#rules .quiet').forEach((note, i) => setText(note, rules[i].note));
 }
 
@@ -60,6 +61,6 @@ export function showTables(snapshot: Snapshot, rates: Rates): void {
       Object.entries(dropped).flatMap(([cause, n]) => n ? [`${n} by ${cause}`] : []).join(', '),
       held_bytes ? bytes(held_bytes) : '',
     ]));
-  showTable('#routes', 'Routes', ['route', 'listens on', 'leads to'], snapshot.routes.map((route) =>
+  showTable('#routes', 'Routes', ['route', 'listens on', 'upstream'], snapshot.routes.map((route) =>
     [`${route.name} (${route.protocol})`, route.listening ?? 'nothing', route.upstream]));
 }

@@ -43,7 +43,7 @@ function serverOf(node: Node, snapshot: Snapshot, cuts: Link[], rates: Rates): L
     name,
     look: node.kind === 'client' ? 'client' : ended ? 'down' : 'plain',
     badge: ended ? 'ended' : node.kind === 'client' ? 'client' : node.addresses[0] ?? 'member',
-    words: lost.length > 0 ? `Cut off from ${list(lost)}.` : 'Its cables here are whole.',
+    words: lost.length > 0 ? `Cut off from ${list(lost)}.` : 'None of its links is cut.',
     notes: [
       `sends ${total((other) => `${name}->${other}`)}`,
       `receives ${total((other) => `${other}->${name}`)}`,

@@ -15,14 +15,14 @@
 static const struct clock_page *map_file(long fd, const void *place, const char **reason)
 {
     uint64_t magic = 0;
-    *reason = "the file is no clock page (size)";
+    *reason = "the file is not a clock file (wrong size)";
     if (kernel_call(SYS_lseek, fd, 0, SEEK_END, 0, 0, 0) != CLOCK_PAGE_SIZE)
         return NULL;
-    *reason = "the file is no clock page (magic)";
+    *reason = "the file is not a clock file (wrong magic number)";
     kernel_call(SYS_pread64, fd, (long)&magic, sizeof(magic), 0, 0, 0);
     if (magic != CLOCK_PAGE_MAGIC)
         return NULL;
-    *reason = "can't map the page";
+    *reason = "cannot map the clock file";
     long page = kernel_call(CALL_MMAP, (long)place, CLOCK_PAGE_SIZE, PROT_READ,
                             MAP_SHARED | (place ? MAP_FIXED : 0), fd, 0);
     return page < 0 && page > -4096 ? NULL : (const struct clock_page *)page;
@@ -32,7 +32,7 @@ const struct clock_page *preload_map_page(const char *path, const void *place, c
 {
     long fd =
         kernel_call(SYS_openat, AT_FDCWD, (long)path, O_RDONLY | O_CLOEXEC | O_NONBLOCK, 0, 0, 0);
-    *reason = "can't open the page";
+    *reason = "cannot open the clock file";
     if (fd < 0)
         return NULL;
     const struct clock_page *page = map_file(fd, place, reason);

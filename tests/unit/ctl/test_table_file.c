@@ -87,7 +87,7 @@ static void bad_files_are_told_by_line(void **state)
     expect_refused("empty.dist", "# nothing\n", "at least two numbers");
     /* a NUL doesn't end a file early */
     assert_null(table_file_parse(TABLE_TEXT_TRACE, "1\n2\0003\n", 6, "nul", NULL, &error));
-    assert_string_equal(error.message, "line 2: write whole numbers, as text");
+    assert_string_equal(error.message, "line 2: expected integers in a text file");
     assert_null(table_file_read(TABLE_TEXT_TRACE, "/no/such/file", NULL, &error));
     assert_int_equal(error.code, -ENOENT);
     assert_null(table_file_read(TABLE_TEXT_TRACE, folder, NULL, &error));

@@ -109,9 +109,9 @@ static void what_is_ambiguous_is_refused_with_what_to_write(void **state)
 {
     (void)state;
     assert_string_equal(choose("", "db"),
-                        "the projects shop and blog have such a service: write shop/db");
+                        "the projects shop and blog both have this service: write shop/db");
     assert_string_equal(choose("n1", "blog"),
-                        "several services can't be one node: write n1=blog/db");
+                        "several services cannot be one node: write n1=blog/db");
 }
 
 static void what_does_not_run_is_left_out_and_named(void **state)
@@ -132,7 +132,7 @@ static void nodes_are_bounded(void **state)
     choose("", "big");
     assert_int_equal(targets.count, 125);
     add_service("big", "n", 126, "False");
-    assert_string_equal(choose("", "big"), "at most 125 nodes are adopted");
+    assert_string_equal(choose("", "big"), "at most 125 nodes can be adopted");
 }
 
 static void pids_and_paths_need_no_engine(void **state)

@@ -33,7 +33,7 @@ static void the_whole_ruleset(void **state)
     assert_has(
         "{\"name\":\"q\",\"links\":[\"n2->n1\"],\"set_by\":\"test\",\"set_at_ns\":1760000000}");
     assert_int_equal(ask("PUT", "/v1/ruleset", "{\"version\":2}"), -ESTALE);
-    assert_has("version: the ruleset has moved on to version 3");
+    assert_has("version: the ruleset has changed to version 3");
     assert_int_equal(ask("PUT", "/v1/ruleset", "{\"nodes\":[{\"name\":\"a\"},{\"name\":\"a\"}]}"),
                      -EINVAL);
     assert_has("nodes[1].name");
@@ -107,7 +107,7 @@ static void nodes(void **state)
     assert_int_equal(ask("POST", "/v1/partitions", "{\"isolate\":\"n6\"}"), 0);
     assert_int_equal(ask("DELETE", "/v1/nodes/n6", NULL), -EINVAL);
     assert_has("partitions[0].links[0]");
-    assert_has("partition 'isolate-1' names node 'n6': remove that first");
+    assert_has("partition 'isolate-1' refers to node 'n6': remove it first");
     assert_int_equal(ask("DELETE", "/v1/partitions/isolate-1", NULL), 0);
     static const struct {
         const char *path, *body, *removed, *wanted;
@@ -115,12 +115,13 @@ static void nodes(void **state)
         {"/v1/routes",
          "{\"name\":\"db\",\"listen\":\"127.0.0.1:0\",\"upstream\":\"127.0.0.1:1\",\"from\":"
          "\"n6\"}",
-         "/v1/routes/db", "routes[0].from: route 'db' names node 'n6': remove that first"},
+         "/v1/routes/db", "routes[0].from: route 'db' refers to node 'n6': remove it first"},
         {"/v1/routes",
          "{\"name\":\"db\",\"listen\":\"127.0.0.1:0\",\"upstream\":\"127.0.0.1:1\",\"to\":\"n6\"}",
-         "/v1/routes/db", "routes[0].to: route 'db' names node 'n6': remove that first"},
+         "/v1/routes/db", "routes[0].to: route 'db' refers to node 'n6': remove it first"},
         {"/v1/faults", "{\"type\":\"loss\",\"link\":\"n1->n6\",\"probability\":1}",
-         "/v1/faults/loss-1", "faults[0].link: fault 'loss-1' names node 'n6': remove that first"},
+         "/v1/faults/loss-1",
+         "faults[0].link: fault 'loss-1' refers to node 'n6': remove it first"},
     };
     for (size_t i = 0; i < sizeof(uses) / sizeof(uses[0]); i++) {
         assert_int_equal(ask("POST", uses[i].path, uses[i].body), 0);
@@ -130,7 +131,7 @@ static void nodes(void **state)
     }
     assert_int_equal(ask("PUT", "/v1/clocks/n6", "{\"offset_ns\":5}"), 0);
     assert_int_equal(ask("DELETE", "/v1/nodes/n6", NULL), -EINVAL);
-    assert_has("clocks[0].node: clock 'n6' names node 'n6': remove that first");
+    assert_has("clocks[0].node: clock 'n6' refers to node 'n6': remove it first");
     assert_int_equal(ask("DELETE", "/v1/clocks/n6", NULL), 0);
     assert_int_equal(ask("DELETE", "/v1/nodes/n6", NULL), 0);
     assert_string_equal(text_get(&text), "");
@@ -161,7 +162,7 @@ static void links(void **state)
     assert_int_equal(ask("GET", "/v1/links?node=n9", NULL), -ENOENT);
     assert_has("(nodes: n1, n2, n3, c1)");
     assert_int_equal(ask("GET", "/v1/links?nod=n1", NULL), -EINVAL);
-    assert_has("'nod' is not known here");
+    assert_has("unknown query key 'nod'");
     assert_int_equal(ask("GET", "/v1/links?node=n1&node=n2", NULL), -EINVAL);
     assert_int_equal(ask("GET", "/v1/links?node=%4", NULL), -EINVAL);
     assert_int_equal(ask("GET", "/v1/status", NULL), 0);
@@ -189,9 +190,9 @@ static void routes(void **state)
     assert_int_equal(ask("PATCH", path, "{\"upstream\":\"127.0.0.1:2\",\"enabled\":true}"), 0);
     assert_has("\"upstream\":\"127.0.0.1:2\"");
     assert_int_equal(ask("PATCH", path, "{\"listen\":\"127.0.0.1:2\"}"), -EINVAL);
-    assert_has("listen: only upstream and enabled can change");
+    assert_has("listen: only upstream and enabled can be changed");
     assert_int_equal(ask("PATCH", path, "{\"sisten\":1}"), -EINVAL);
-    assert_has("sisten: 'sisten' is not known here");
+    assert_has("sisten: unknown key 'sisten'");
     json_t *reported = NULL; /* what was read can be written back */
     assert_int_equal(wire_client_request(fixture->client, "GET", path, NULL, &reported, NULL), 0);
     assert_int_equal(wire_client_request(fixture->client, "PATCH", path, reported, NULL, NULL), 0);
@@ -203,8 +204,8 @@ static void routes(void **state)
     ask("POST", "/v1/faults",
         "{\"type\":\"rate\",\"route\":\"n2 \xe2\x86\x92 50%/x?\",\"bytes_per_s\":1}");
     assert_int_equal(ask("DELETE", path, NULL), -EINVAL);
-    assert_has(
-        "faults[0].route: fault 'rate-1' is on route 'n2 \xe2\x86\x92 50%/x?': remove that first");
+    assert_has("faults[0].route: fault 'rate-1' is on route 'n2 \xe2\x86\x92 50%/x?': remove the "
+               "fault first");
     assert_int_equal(ask("DELETE", "/v1/faults/rate-1", NULL), 0);
     assert_int_equal(ask("DELETE", path, NULL), 0);
     assert_int_equal(ask("GET", path, NULL), -ENOENT);
@@ -284,7 +285,7 @@ static void faults(void **state)
                          "{\"type\":\"latency\",\"link\":\"n1->n2\","
                          "\"delay_ns\":3600000000001}"),
                      -EINVAL);
-    assert_has("delay_ns: a delay is at most one hour");
+    assert_has("delay_ns: a delay must be at most one hour");
     assert_int_equal(ask("PATCH", "/v1/faults/latency-1", "{\"delay_ns\":7}"), 0);
     assert_has("\"delay_ns\":7,");
     assert_int_equal(ask("PATCH", "/v1/faults/latency-1", "{\"type\":\"loss\"}"), -EINVAL);

@@ -139,9 +139,9 @@ static void what_is_refused(void **state)
         {"?snaplen=x", "400", "\"place\":\"snaplen\""},
         {"?filter=a%00b", "400", "\"place\":\"filter\""},
         {"?filter=a%0Ab", "400", "\"place\":\"filter\""},
-        {"?filter=tcp&filter=udp", "400", "there twice"},
-        {"?nodes=n1", "400", "the query may have node, link, filter, snaplen"},
-        {"?filter=", "400", "a value is wanted"},
+        {"?filter=tcp&filter=udp", "400", "given twice"},
+        {"?nodes=n1", "400", "the allowed keys are node, link, filter, snaplen"},
+        {"?filter=", "400", "the value is missing"},
     };
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         char path[128], status[16];

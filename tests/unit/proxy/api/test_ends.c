@@ -76,10 +76,10 @@ static void a_time_has_its_range(void **state)
     assert_int_equal(
         ask("POST", "/v1/partitions", "{\"isolate\":\"n1\",\"for_ns\":31536000000000001}"),
         -EINVAL);
-    assert_has("for_ns: for_ns is at most a year");
+    assert_has("for_ns: for_ns must be at most one year");
     assert_int_equal(ask("POST", "/v1/partitions", "{\"isolate\":\"n1\",\"for_ns\":\"30s\"}"),
                      -EINVAL);
-    assert_has("for_ns: a whole number is wanted here");
+    assert_has("for_ns: expected an integer");
     assert_int_equal(fixture->ruleset.partition_count, 0);
 }
 

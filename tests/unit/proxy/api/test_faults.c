@@ -142,7 +142,7 @@ static void thousands_of_names_are_chosen_at_once(void **state)
     (void)state;
     wire_client_set_timeout(fixture->client, 30 * NS_PER_S);
     assert_int_equal(add_unnamed(RULESET_FAULTS_MAX + 1), -EINVAL);
-    assert_has("faults: at most 16384 are possible, not 16385");
+    assert_has("faults: at most 16384 entries are allowed, not 16385");
     assert_int_equal(add_unnamed(4096), 0);
     assert_has("\"noop-4096\"");
 }
@@ -165,7 +165,7 @@ static void tables_come_and_go(void **state)
     assert_int_equal(ask("GET", "/v1/tables/lte%2F4", NULL), 0);
     assert_has("\"values\":[0,3,3],\"used_by\":[\"t\"]}");
     assert_int_equal(ask("DELETE", "/v1/tables/lte%2F4", NULL), -EINVAL);
-    assert_has("faults[0].table: fault 't' draws from it");
+    assert_has("faults[0].table: fault 't' uses this table");
     assert_int_equal(ask("DELETE", "/v1/faults/t", NULL), 0);
     assert_int_equal(ask("DELETE", "/v1/tables/lte%2F4", NULL), 0);
     assert_int_equal(ask("DELETE", "/v1/tables/lte%2F4", NULL), -ENOENT);
@@ -180,7 +180,7 @@ static void tables_are_refused_with_their_place(void **state)
     assert_int_equal(ask("POST", "/v1/tables", "{\"name\":\"t\",\"values\":[2]}"), -EEXIST);
     assert_has("name: the name 't' is taken");
     assert_int_equal(ask("POST", "/v1/tables", "{\"name\":\"u\",\"values\":[]}"), -EINVAL);
-    assert_has("values: a table has at least one value");
+    assert_has("values: a table needs at least one value");
     assert_int_equal(ask("POST", "/v1/tables", "{\"name\":\"u\",\"values\":[1,\"2\"]}"), -EINVAL);
     assert_has("values[1]: ");
     assert_int_equal(ask("POST", "/v1/tables", "{\"name\":\"-u\",\"values\":[1]}"), -EINVAL);

@@ -224,7 +224,7 @@ static void a_huge_body_is_refused_and_answered(void **state)
         fixture_send(fd, chunk, 1 << 20);
     fixture_receive(fd, &text);
     assert_non_null(strstr(text_get(&text), "HTTP/1.1 413"));
-    assert_non_null(strstr(text_get(&text), "a body is at most 33554432 bytes"));
+    assert_non_null(strstr(text_get(&text), "a request body can have at most 33554432 bytes"));
     close(fd);
     free(chunk);
     assert_int_equal(fixture->ruleset.version, 1);
@@ -318,7 +318,7 @@ static void deep_and_odd_bodies(void **state)
     memcpy(deep, "{\"nodes\":", 9);
     deep[sizeof(deep) - 1] = '\0';
     assert_int_equal(raw("PUT /v1/ruleset", "Host: localhost\r\n", deep), 400);
-    assert_non_null(strstr(text_get(&text), "nested deeper than 16 levels"));
+    assert_non_null(strstr(text_get(&text), "the body is nested deeper than 16 levels"));
     assert_int_equal(raw("PUT /v1/ruleset", "Host: localhost\r\n", "[]"), 400);
     assert_int_equal(raw("PUT /v1/ruleset", "Host: localhost\r\n", "{\"a\":1,\"a\":2}"), 400);
     assert_non_null(strstr(text_get(&text), "duplicate"));

@@ -60,11 +60,11 @@ static void what_is_asked_for_is_checked(void **state)
 {
     (void)state;
     assert_string_equal(expect(-EINVAL, "PUT", "/v1/lab", "{}"),
-                        "nodes: a lab has at least one node");
+                        "nodes: a lab needs at least one node");
     assert_string_equal(expect(-EINVAL, "PUT", "/v1/lab", "{\"nodes\":[\"a\",{}]}"),
                         "nodes[1].name: 'name' is missing");
     assert_string_equal(expect(-ENOENT, "PUT", "/v1/labs", "{}"),
-                        "there is no /v1/labs; the closest is /v1/lab");
+                        "there is no endpoint /v1/labs; the closest is /v1/lab");
 }
 
 /* What the machine refuses is neither the request's fault nor who asks'. */
@@ -88,8 +88,8 @@ static void nodes_come_and_go(void **state)
         strstr(expect(0, "POST", "/v1/lab/nodes", "{\"name\":\"m6\"}"), "\"number\":3"));
     expect(-EEXIST, "POST", "/v1/lab/nodes", "{\"name\":\"m6\"}");
     assert_string_equal(expect(-EINVAL, "DELETE", "/v1/nodes/m6", NULL),
-                        "node 'm6' is in the lab: severctl lab remove m6 takes it out, severctl "
-                        "lab down ends the lab");
+                        "node 'm6' is in the lab: remove it with severctl lab remove m6, or stop "
+                        "the lab with severctl lab down");
     expect(0, "DELETE", "/v1/lab/nodes/m6", NULL);
     expect(-ENOENT, "DELETE", "/v1/lab/nodes/m6", NULL);
 }

@@ -196,14 +196,15 @@ static void arrays_are_bounded(void **state)
     free(proxies);
     json = toxiproxy_parse(text_get(&more), more.length, &error);
     assert_int_equal(toxiproxy_decode_proxies(json, &proxies, &count, &error), -EINVAL);
-    assert_non_null(strstr(error.message, "at most 4096 proxies are possible, not 4097"));
+    assert_non_null(strstr(error.message, "at most 4096 proxies are allowed, not 4097"));
     json_decref(json);
     text_clear(&more);
     for (int i = 0; i < WIRE_CONTAINERS_MAX; i++)
         text_append(&more, i ? ",{}" : "[{}");
     text_append(&more, "]");
     assert_null(toxiproxy_parse(text_get(&more), more.length, &error));
-    assert_string_equal(error.message, "bad request body: more than 131072 objects and arrays");
+    assert_string_equal(error.message,
+                        "bad request body: the body has more than 131072 objects and arrays");
     text_free(&body);
     text_free(&more);
 }

@@ -117,18 +117,18 @@ static void rules_are_written_back(void **state)
 static void what_makes_no_sense_is_refused(void **state)
 {
     static const char *const cases[][2] = {
-        {"strobe 1s", "go together"},
-        {"after 1s", "go together"},
+        {"strobe 1s", "given together"},
+        {"after 1s", "given together"},
         {"drift 3x", "0x to 2x"},
         {"freeze drift 1ppm", "twice"},
-        {"reset freeze", "out of place"},
-        {"+1s +2s", "out of place"},
-        {"drift", "out of place"},
-        {"slew -1ppm", "without a sign"},
+        {"reset freeze", "unexpected"},
+        {"+1s +2s", "unexpected"},
+        {"drift", "unexpected"},
+        {"slew -1ppm", "unsigned"},
         {"+40000d", "100 years"},
-        {"+36525d step +1ns after 1s", "together are at most"},
-        {"-36525d strobe 1ns every 1s step +1s after 1s", "together are at most"},
-        {"+36525d strobe 36525d every 1s step +36525d after 1s", "together are at most"},
+        {"+36525d step +1ns after 1s", "must add up to at most"},
+        {"-36525d strobe 1ns every 1s step +1s after 1s", "must add up to at most"},
+        {"+36525d strobe 36525d every 1s step +36525d after 1s", "must add up to at most"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -124,7 +124,7 @@ static void no_link_of_another_user_is_followed_to_a_folder(void **state)
         skip();
     assert_int_equal(symlink("folder", "link") || lchown("link", OTHER, OTHER), 0);
     assert_int_equal(make_folder("link", &made, &error), -EPERM);
-    assert_non_null(strstr(error.message, "link of another user"));
+    assert_non_null(strstr(error.message, "another user's symbolic link"));
     assert_int_equal(make_folder("link/new", &made, &error), -EPERM);
     assert_int_equal(access("folder/new", F_OK), -1);
 }

@@ -107,7 +107,7 @@ static void a_pipe_that_is_not_read_stops_nobody(void **state)
     assert_compare(written, <, LINES);
     log_info("the next one");
     const char *text = read_all();
-    assert_int_equal(sscanf(text, "(%u lines of the log were lost)", &lost), 1);
+    assert_int_equal(sscanf(text, "(%u log lines were lost)", &lost), 1);
     assert_int_equal(lost, LINES - written);
     assert_non_null(strstr(text, "the next one\n"));
 }
@@ -123,7 +123,7 @@ static void a_full_disk_stops_nobody(void **state)
     dup2(ends[1], STDERR_FILENO);
     close(full);
     log_info("written");
-    assert_non_null(strstr(read_all(), "(2 lines of the log were lost)\n"));
+    assert_non_null(strstr(read_all(), "(2 log lines were lost)\n"));
 }
 
 int main(void)

@@ -72,7 +72,7 @@ static void utf16_is_told_as_what_it_is(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct text content = {0};
         assert_int_equal(read_bytes(cases[i].bytes, cases[i].length, &content), -EINVAL);
-        assert_string_equal(error.message, "is UTF-16 text: save it as UTF-8");
+        assert_string_equal(error.message, "the file is UTF-16 text: save it as UTF-8");
     }
 }
 
@@ -86,7 +86,7 @@ static void what_cannot_be_read_is_told_with_its_path(void **state)
     assert_int_equal(content.length, LIMIT);
     text_free(&content);
     assert_int_equal(read_bytes(large, LIMIT + 1, &content), -E2BIG);
-    assert_string_equal(error.message, "a file is at most 100000 bytes here");
+    assert_string_equal(error.message, "the file is larger than the limit of 100000 bytes");
     free(large);
     assert_int_equal(text_file_read("/no/such/file", LIMIT, &content, &error), -ENOENT);
     assert_int_equal(text_file_read("/tmp", LIMIT, &content, &error), -EISDIR);

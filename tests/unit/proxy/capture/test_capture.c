@@ -483,7 +483,7 @@ static void loss_is_counted_and_told(void **state)
     size_t length = capture_read(capture, monotonic_now_ns() + NS_PER_S, buffer, sizeof(buffer));
     if (length) { /* else it was told above */
         assert_int_equal(u32(buffer), 5);
-        snprintf(wanted, sizeof(wanted), "%lu packets are not here", (unsigned long)FLOOD - seen);
+        snprintf(wanted, sizeof(wanted), "%lu packets are missing", (unsigned long)FLOOD - seen);
         assert_memory_equal(buffer + 24, wanted, strlen(wanted));
     }
     captures_end(rig->captures);

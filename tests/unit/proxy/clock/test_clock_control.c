@@ -312,7 +312,7 @@ static void test_another_users_page_is_refused(void **state)
         skip();
     assert_int_equal(chown(fixture->path, 65534, 65534), 0);
     assert_int_equal(clock_page_create(AT_FDCWD, fixture->path, &file, &error), -EEXIST);
-    assert_non_null(strstr(error.message, "another user's"));
+    assert_non_null(strstr(error.message, "belongs to another user"));
     assert_int_equal(chown(fixture->path, 0, 0), 0);
     snprintf(path, sizeof(path), "%s/linked", fixture->directory);
     assert_int_equal(link(fixture->path, path), 0);

@@ -335,7 +335,7 @@ static void a_node_that_is_killed_is_told_and_can_be_removed(void **state)
     assert_false(rig.api.lab.waits(rig.backend));
     assert_int_equal(kill(wire_lab_find_node(look(), "n2")->pid, SIGKILL), 0);
     await_news(text);
-    assert_non_null(strstr(text, "node n2 of the lab has ended"));
+    assert_non_null(strstr(text, "lab node n2 has exited"));
     assert_false(wire_lab_find_node(look(), "n2")->running);
     assert_true(wire_lab_find_node(look(), "n1")->running);
     assert_true(has_address("n2", "10.77.0.2")); /* until it is removed */
@@ -358,7 +358,7 @@ static void a_keeper_that_is_killed_ends_every_node(void **state)
     assert_int_equal(kill(look()->keeper, SIGKILL), 0);
     do
         await_news(text);
-    while (!strstr(text, "keeper"));
+    while (!strstr(text, "supervisor"));
     assert_true(look()->up);
     for (size_t i = 0; i < rig.lab.node_count; i++)
         assert_false(rig.lab.nodes[i].running);
@@ -387,9 +387,9 @@ static void a_keeper_that_is_stopped_is_given_up(void **state)
     assert_int_equal(await_event(text), API_LAB_ENDED);
     change = *rig.api.lab.ended(rig.backend);
     assert_int_equal(change.result, -ETIMEDOUT);
-    assert_non_null(strstr(change.error.message, "does not answer"));
+    assert_non_null(strstr(change.error.message, "does not respond"));
     await_news(text);
-    assert_non_null(strstr(text, "keeper has ended"));
+    assert_non_null(strstr(text, "supervisor has exited"));
     down();
     assert_int_equal(kill(keeper, 0), -1);
     UP("n1");
@@ -505,7 +505,7 @@ static void a_gateway_that_is_killed_is_told_and_made_anew(void **state)
     pid_t pid = wire_lab_find_node(look(), LAB_GATEWAY)->pid;
     assert_int_equal(kill(pid, SIGKILL), 0);
     await_news(text);
-    assert_non_null(strstr(text, "node gateway of the lab has ended"));
+    assert_non_null(strstr(text, "lab node gateway has exited"));
     assert_false(wire_lab_find_node(look(), LAB_GATEWAY)->running);
     assert_int_equal(rig.lab.port_count, 0);
     assert_int_equal(try_port(&port, &error), 0);

@@ -42,7 +42,7 @@ static void a_given_one_is_absolute_and_had_by_one(void **state)
     assert_non_null(strstr(one.path, parent));
     assert_int_equal(directory_open(&other, "./run/", &error), -EBUSY);
     assert_string_equal(error.place, "--run-dir");
-    assert_non_null(strstr(error.message, "another severd uses"));
+    assert_non_null(strstr(error.message, "another severd is using"));
     assert_int_equal(access("run", F_OK), 0);
     directory_close(&one);
     assert_int_equal(access("run", F_OK), -1);
@@ -66,7 +66,7 @@ static void one_that_others_can_write_to_is_refused(void **state)
     assert_int_equal(chmod(parent, 0777), 0);
     assert_int_equal(directory_open(&directory, parent, &error), -EPERM);
     assert_string_equal(error.place, "--run-dir");
-    assert_non_null(strstr(error.message, "other users can write to it: chmod go-w"));
+    assert_non_null(strstr(error.message, "other users can write to it: run chmod go-w"));
     assert_int_equal(chmod(parent, 0755), 0);
     if (geteuid() == 0) {
         assert_int_equal(chown(parent, 65534, 65534), 0);

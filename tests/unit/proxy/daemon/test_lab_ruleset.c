@@ -115,7 +115,7 @@ static void what_it_loses_is_missed(void **state)
     struct error error = {0};
     (void)state;
     assert_int_equal(lab_ruleset_check(&ruleset, &node, &error), -EINVAL);
-    assert_non_null(strstr(error.message, "can't be left out"));
+    assert_non_null(strstr(error.message, "must include it"));
     join(&node, false);
     ruleset_find_node(&ruleset, "n1")->address_count = 1;
     assert_int_equal(lab_ruleset_check(&ruleset, &node, &error), -EINVAL);

@@ -235,7 +235,7 @@ static void there_are_two_ways_to_adopt(void **state)
     assert_null(options.adopt_by);
     assert_int_equal(parse(other, &options, &error), -EINVAL);
     assert_string_equal(error.place, "--adopt-by");
-    assert_string_equal(error.message, "write ebpf or nftables");
+    assert_string_equal(error.message, "expected ebpf or nftables");
 }
 
 int main(void)

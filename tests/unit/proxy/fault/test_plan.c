@@ -98,7 +98,7 @@ static void names_keep_their_slots(void **state)
     char place[FAULT_PLACE_MAX];
     assert_string_equal(fault_plan_place(plan, r2, n1, n2, place), "route r2, n1 to n2");
     assert_string_equal(fault_plan_place(plan, FAULT_NO_ROUTE, FAULT_NO_NODE, n3, place),
-                        "no node to n3");
+                        "an unknown node to n3");
 
     ruleset_remove_route(&ruleset, "r1");
     ruleset_remove_node(&ruleset, "n1");

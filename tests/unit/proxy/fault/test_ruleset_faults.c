@@ -80,7 +80,7 @@ static void a_rate_is_shared_on_a_route_of_one_worker(void **state)
     expect_fault(fault, "tcp", "", "");
     expect_fault(fault, "udp", "", "");
     expect_fault(fault, "spread", "faults[0].shared", "spread");
-    expect_fault(fault, "n1->n2", "faults[0].shared", "on a route");
+    expect_fault(fault, "n1->n2", "faults[0].shared", "needs a route");
 }
 
 static void a_queue_in_packets_is_one_flows_and_has_packets(void **state)
@@ -92,7 +92,7 @@ static void a_queue_in_packets_is_one_flows_and_has_packets(void **state)
     expect_fault(fault, "udp", "", "");
     expect_fault(fault, "tcp", place, "a stream has no packets");
     fault.rate.shared = true;
-    expect_fault(fault, "udp", place, "a shared rate is in bytes");
+    expect_fault(fault, "udp", place, "a shared rate must be given in bytes");
     fault = (struct ruleset_fault){.type = RULESET_RATE, .rate = {.queue_packets = 1000001}};
     expect_fault(fault, "udp", place, "10^6");
 }
@@ -135,7 +135,7 @@ static void the_reach_has_ranges(void **state)
     expect_fault(fault, "tcp", "", "");
     struct ruleset_fault spoiled = fault;
     spoiled.spared_ppb++;
-    expect_fault(spoiled, "tcp", "faults[0].toxicity", "0 to 1");
+    expect_fault(spoiled, "tcp", "faults[0].toxicity", "between 0 and 1");
     spoiled = fault;
     spoiled.first_connections++;
     expect_fault(spoiled, "tcp", "faults[0].first_connections", "10^9");
@@ -167,7 +167,7 @@ static void a_latency_names_a_table_with_that_distribution_only(void **state)
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_LATENCY,
                                   .latency = {.jitter_ns = 1, .distribution = RULESET_TABLE}};
-    expect_fault(fault, "tcp", "faults[0].table", "only then");
+    expect_fault(fault, "tcp", "faults[0].table", "if and only if");
     put(fault.latency.table, "nothing");
     expect_fault(fault, "tcp", "faults[0].table", "there is no table 'nothing'");
     memset(fault.latency.table, 'x', RULESET_NAME_MAX);
@@ -175,7 +175,7 @@ static void a_latency_names_a_table_with_that_distribution_only(void **state)
     put(fault.latency.table, random_distribution_table);
     expect_fault(fault, "tcp", "", "");
     fault.latency.distribution = RULESET_NORMAL;
-    expect_fault(fault, "tcp", "faults[0].table", "only then");
+    expect_fault(fault, "tcp", "faults[0].table", "if and only if");
 }
 
 /* A table of these values, named by a latency or by a trace. */
@@ -204,7 +204,7 @@ static void values_are_what_their_use_can_take(void **state)
     expect_values(RULESET_TRACE, trace, 3, "", "");
     expect_values(RULESET_TRACE, falls, 3, use, "value 2 is 4");
     expect_values(RULESET_TRACE, past, 2, use, "value 0 is -1");
-    expect_values(RULESET_TRACE, nothing, 2, use, "at least a millisecond");
+    expect_values(RULESET_TRACE, nothing, 2, use, "at least one millisecond");
     expect_values(RULESET_LATENCY, jitter, 2, "", "");
     expect_values(RULESET_LATENCY, jitter, 1, use, "at least two values");
     expect_values(RULESET_LATENCY, low, 2, use, "value 1 is -32769");
@@ -223,7 +223,7 @@ static void tables_are_bounded_and_named(void **state)
     assert_string_equal(error.place, "tables");
     ruleset.tables[1].count = 4;
     put(ruleset.tables[1].name, "-t");
-    expect(&ruleset, "tables[1].name", "does not begin with -");
+    expect(&ruleset, "tables[1].name", "must not begin with -");
     put(ruleset.tables[1].name, random_distribution_table);
     assert_int_equal(ruleset_check(&ruleset, &error), -EEXIST);
     assert_string_equal(error.place, "tables[1].name");
@@ -247,7 +247,7 @@ static void a_unix_socket_is_not_spread(void **state)
     (void)state;
     struct ruleset ruleset = base();
     snprintf(ruleset.routes[1].listen, RULESET_ADDRESS_MAX, "unix:/run/x.sock");
-    expect(&ruleset, "routes[1].spread", "one worker");
+    expect(&ruleset, "routes[1].spread", "cannot be spread");
     ruleset.routes[1].spread = false;
     expect(&ruleset, "", "");
     ruleset_free(&ruleset);

@@ -91,7 +91,7 @@ static void what_is_refused_sets_nothing(void **state)
         const char *name, *text, *message;
     } cases[] = {
         {RULESET_LATENCY, "delay", "80", "not a duration"},
-        {RULESET_LATENCY, "delay", "2h", "out of range: a delay is at most one hour"},
+        {RULESET_LATENCY, "delay", "2h", "out of range: a delay must be at most one hour"},
         {RULESET_LATENCY, "reorder", "1", "true or false"},
         {RULESET_LATENCY, "distribution", "flat", "must be one of"},
         {RULESET_LOSS, "model", "odd", "must be one of"},

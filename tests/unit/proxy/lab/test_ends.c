@@ -380,7 +380,7 @@ static void a_keeper_that_dies_is_told(void **state)
     assert_string_equal(lab_check(lab), "");
     assert_null(lab_check(lab));
     assert_int_equal(lab_add_node(lab, "n2", &n2, &error), -EIO);
-    assert_non_null(strstr(error.message, "the lab is gone"));
+    assert_non_null(strstr(error.message, "the lab's supervisor"));
     rig_close(&n1);
     lab_destroy(lab);
 }

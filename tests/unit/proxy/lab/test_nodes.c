@@ -548,7 +548,7 @@ static void a_small_network_is_full_soon(void **state)
     rig_add(lab, "n1", &n1);
     rig_add(lab, "n2", &n2);
     assert_int_equal(lab_add_node(lab, "n3", &n3, &error), -ENOSPC);
-    assert_non_null(strstr(error.message, "no address for a 3. node"));
+    assert_non_null(strstr(error.message, "no address for node number 3"));
     assert_int_equal(rig_run(&n2, describe, NULL, seen, sizeof(seen)), 0);
     assert_string_equal(seen, "lo 00:00:00:00:00:00\neth0 02:5e:00:00:00:02\n"
                               "lo 127.0.0.1\neth0 10.77.0.6\nlo ::1\n"
@@ -574,7 +574,7 @@ static void without_descriptors_there_is_an_error(void **state)
     int result = lab_add_node(lab, "n1", &node, &error);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
     assert_int_equal(result, -EMFILE);
-    assert_non_null(strstr(error.message, "raise the limit of open files"));
+    assert_non_null(strstr(error.message, "raise the limit on open files"));
     rig_add(lab, "n1", &node);
     assert_int_equal(node.number, 1);
     rig_close(&node);

@@ -48,13 +48,13 @@ static void others_are_refused_with_the_reason(void **state)
 {
     (void)state;
     refuses("", AF_INET, "write one such as 10.77.0.0/24");
-    refuses("10.77.0.0", AF_INET, "is no network");
+    refuses("10.77.0.0", AF_INET, "is not a subnet");
     refuses("10.77.0.0/", AF_INET, "prefix length");
     refuses("10.77.0.0/31", AF_INET, "not a valid prefix length");
     refuses("10.0.0.0/7", AF_INET, "prefix length");
     refuses("10.77.0.0/24x", AF_INET, "prefix length");
-    refuses("10.77.0/24", AF_INET, "is no IPv4 network");
-    refuses("fd77::/64", AF_INET, "is no IPv4 network");
+    refuses("10.77.0/24", AF_INET, "is not an IPv4 subnet");
+    refuses("fd77::/64", AF_INET, "is not an IPv4 subnet");
     refuses("10.77.0.1/24", AF_INET, "first address");
     refuses("127.0.0.0/24", AF_INET, "loopback");
     refuses("0.0.0.0/8", AF_INET, "this network");
@@ -67,7 +67,8 @@ static void others_are_refused_with_the_reason(void **state)
     refuses("fe80::/64", AF_INET6, "link-local");
     refuses("ff02::/64", AF_INET6, "multicast");
     refuses("::/96", AF_INET6, "unspecified");
-    refuses("ffffffffffffffffffffffffffffffffffffffffffffffffffffff/64", AF_INET6, "is no network");
+    refuses("ffffffffffffffffffffffffffffffffffffffffffffffffffffff/64", AF_INET6,
+            "is not a subnet");
 }
 
 int main(void)

@@ -284,7 +284,7 @@ static void errors_are_libpcaps(void **state)
         struct match_program *program = NULL;
         struct error error = {0};
         assert_int_equal(match_compile(wrong[i], &program, &error), -EINVAL);
-        assert_null(strstr(error.message, "no name is looked up"));
+        assert_null(strstr(error.message, "names are not resolved"));
         assert_string_not_equal(error.message, "");
     }
 }
@@ -297,7 +297,7 @@ static void what_is_of_frames_is_said_to_be(void **state)
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         struct error error = {0};
         assert_int_equal(match_compile(wrong[i], &(struct match_program *){NULL}, &error), -EINVAL);
-        assert_non_null(strstr(error.message, "a filter sees IP packets only"));
+        assert_non_null(strstr(error.message, "a filter sees only IP packets"));
     }
 }
 

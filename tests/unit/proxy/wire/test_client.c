@@ -212,7 +212,7 @@ static void refusals_are_mapped(void **state)
         {"404 x\r\n\r\n", -EPROTO, "", "does not speak"},
         {"302 x\r\nLocation: /\r\n\r\n", -EPROTO, "", "does not speak"},
         {"200 x\r\n\r\n<html>", -EPROTO, "line 1, column 1", "does not speak"},
-        {"200 x\r\nContent-Length: 99\r\n\r\n{", -EPROTO, "", "in the middle"},
+        {"200 x\r\nContent-Length: 99\r\n\r\n{", -EPROTO, "", "unexpectedly"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct server server;

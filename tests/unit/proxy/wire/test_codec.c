@@ -182,24 +182,25 @@ static void random_rulesets_survive_the_round_trip(void **state)
 static const struct {
     const char *json, *place, *message;
 } refusals[] = {
-    {"{\"node\":[]}", "node", "allowed are version, seed, nodes, routes, partitions, faults, "},
+    {"{\"node\":[]}", "node",
+     "the allowed keys are version, seed, nodes, routes, partitions, faults, "},
     {"{\"version\":-1}", "version", "at least 0"},
-    {"{\"version\":\"1\"}", "version", "a whole number is wanted here, not a text"},
-    {"{\"version\":1.5}", "version", "whole number"},
+    {"{\"version\":\"1\"}", "version", "expected an integer, not a string"},
+    {"{\"version\":1.5}", "version", "integer"},
     {"{\"seed\":\"18446744073709551616\"}", "seed", "2^64 - 1"},
     {"{\"seed\":\"\"}", "seed", "2^64 - 1"},
     {"{\"seed\":\"1x\"}", "seed", "2^64 - 1"},
-    {"{\"seed\":1e300}", "seed", "whole number"},
-    {"{\"nodes\":{}}", "nodes", "an array is wanted here, not an object"},
-    {"{\"nodes\":[1]}", "nodes[0]", "an object is wanted here, not a number"},
+    {"{\"seed\":1e300}", "seed", "integer"},
+    {"{\"nodes\":{}}", "nodes", "expected an array, not an object"},
+    {"{\"nodes\":[1]}", "nodes[0]", "expected an object, not a number"},
     {"{\"version\":4611686018427387905}", "version", "at most 2^62"},
     {"{\"version\":9223372036854775807}", "version", "at most 2^62"},
     {"{\"nodes\":[{}]}", "nodes[0].name", "'name' is missing"},
-    {"{\"nodes\":[{\"name\":1}]}", "nodes[0].name", "a text is wanted here"},
+    {"{\"nodes\":[{\"name\":1}]}", "nodes[0].name", "expected a string"},
     {"{\"nodes\":[{\"name\":\"a\"},{\"name\":\"b\",\"kind\":\"x\"}]}", "nodes[1].kind",
      "member, client"},
     {"{\"nodes\":[{\"name\":\"a\",\"addresses\":[\"1\",2]}]}", "nodes[0].addresses[1]",
-     "a text is wanted here, not a number"},
+     "expected a string, not a number"},
     {"{\"nodes\":[{\"name\":\"a\",\"addresses\":[\"1\",\"2\",\"3\",\"4\",\"5\"]}]}",
      "nodes[0].addresses", "at most 4"},
     {"{\"nodes\":[{\"name\":\"0123456789012345678901234567890123456789012345678901234567890123"
@@ -207,7 +208,7 @@ static const struct {
      "nodes[0].name", "at most 63 bytes"},
     {"{\"routes\":[{\"name\":\"a\",\"listen\":\"x\"}]}", "routes[0].upstream", "missing"},
     {"{\"routes\":[{\"name\":\"a\",\"listen\":\"x\",\"upstream\":\"y\",\"enabled\":1}]}",
-     "routes[0].enabled", "true or false is wanted here, not a number"},
+     "routes[0].enabled", "expected true or false, not a number"},
     {"{\"routes\":[{\"name\":\"a\",\"listen\":\"x\",\"upstream\":\"y\",\"protocol\":\"sctp\"}]"
      "}",
      "routes[0].protocol", "tcp, udp"},
@@ -221,10 +222,10 @@ static const struct {
      "faults[0].link", "n1->n2 or n1<->n2"},
     {"{\"faults\":[{\"name\":\"f\",\"type\":\"loss\",\"link\":\"a->b\",\"route\":\"r\","
      "\"probability\":1}]}",
-     "faults[0].link", "not on both"},
+     "faults[0].link", "not both"},
     {"{\"faults\":[{\"name\":\"f\",\"type\":\"loss\",\"link\":\"a->b\",\"direction\":\"both\","
      "\"probability\":1}]}",
-     "faults[0].direction", "belongs to a route"},
+     "faults[0].direction", "only a fault on a route"},
     {"{\"faults\":[{\"name\":\"f\",\"type\":\"loss\",\"route\":\"r\",\"direction\":\"up\","
      "\"probability\":1}]}",
      "faults[0].direction", "both, upstream, downstream"},
@@ -248,13 +249,14 @@ static const struct {
     {"{\"faults\":[{\"name\":\"f\",\"type\":\"rate\",\"link\":\"a->b\"}]}", "faults[0].bytes_per_s",
      "missing"},
     {"{\"routes\":[{\"name\":\"a\",\"listen\":\"x\",\"upstream\":\"y\",\"spread\":\"yes\"}]}",
-     "routes[0].spread", "true or false is wanted here, not a text"},
+     "routes[0].spread", "expected true or false, not a string"},
     {"{\"tables\":[{\"values\":[]}]}", "tables[0].name", "missing"},
     {"{\"tables\":[{\"name\":\"t\",\"values\":{}}]}", "tables[0].values", "an array"},
-    {"{\"tables\":[{\"name\":\"t\",\"values\":[1,2.5]}]}", "tables[0].values[1]", "32 bits"},
-    {"{\"tables\":[{\"name\":\"t\",\"values\":[2147483648]}]}", "tables[0].values[0]", "32 bits"},
+    {"{\"tables\":[{\"name\":\"t\",\"values\":[1,2.5]}]}", "tables[0].values[1]", "32-bit"},
+    {"{\"tables\":[{\"name\":\"t\",\"values\":[2147483648]}]}", "tables[0].values[0]", "32-bit"},
     {"{\"tables\":[{\"name\":\"t\"},{\"name\":\"t\"}]}", "tables[1].name", "taken"},
-    {"{\"tables\":[{\"name\":\"t\",\"value\":[]}]}", "tables[0].value", "allowed are name, values"},
+    {"{\"tables\":[{\"name\":\"t\",\"value\":[]}]}", "tables[0].value",
+     "the allowed keys are name, values"},
     {"{\"partitions\":[{\"name\":\"p\"}]}", "partitions[0].links", "missing"},
     {"{\"partitions\":[{\"links\":[\"a->b\"]}]}", "partitions[0].name", "missing"},
     {"{\"partitions\":[{\"name\":\"p\",\"links\":[\"a->b\",\"c\"]}]}", "partitions[0].links[1]",
@@ -262,13 +264,13 @@ static const struct {
     {"{\"partitions\":[{\"name\":\"p\",\"links\":[\"a->b\",null]}]}", "partitions[0].links[1]",
      "not null"},
     {"{\"partitions\":[{\"name\":\"p\",\"isolate\":\"a\"}]}", "partitions[0].isolate",
-     "allowed are name, links"},
+     "the allowed keys are name, links"},
     {"{\"clocks\":[{\"offset_ns\":1}]}", "clocks[0].node", "missing"},
     {"{\"clocks\":[{\"node\":\"a\",\"offset_ns\":1},{\"node\":\"a\",\"offset_ns\":2}]}",
      "clocks[1].node", "already"},
-    {"{\"clocks\":[{\"node\":\"a\",\"offset_ns\":true}]}", "clocks[0].offset_ns", "whole number"},
+    {"{\"clocks\":[{\"node\":\"a\",\"offset_ns\":true}]}", "clocks[0].offset_ns", "integer"},
     {"{\"clocks\":[{\"node\":\"a\",\"drift_ns\":1}]}", "clocks[0].drift_ns",
-     "allowed are node, offset_ns, drift_ppb"},
+     "the allowed keys are node, offset_ns, drift_ppb"},
 };
 
 static void refusals_name_the_place(void **state)
@@ -350,7 +352,7 @@ static void values_are_bounded(void **state)
         body[i] = "0,"[i % 2];
     assert_int_equal(wire_check_counts(body, length, &error), 0);
     assert_int_equal(wire_check_counts(body, length + 2, &error), -E2BIG);
-    assert_string_equal(error.message, "more than 5242880 values");
+    assert_string_equal(error.message, "the body has more than 5242880 values");
     free(body);
 }
 

@@ -137,17 +137,17 @@ static void each_number_has_its_range(void **state)
 static void expect_types_refused(const struct ruleset_parameter *row,
                                  const struct ruleset_fault *fault)
 {
-    expect_refusal(row, fault, json_array(), "wanted here");
+    expect_refusal(row, fault, json_array(), "expected ");
     if (row->kind != RULESET_PARAMETER_FLAG)
-        expect_refusal(row, fault, json_true(), "wanted here");
+        expect_refusal(row, fault, json_true(), "expected ");
     if (is_number(row) || row->kind == RULESET_PARAMETER_FLAG)
-        expect_refusal(row, fault, json_string("1"), "wanted here");
+        expect_refusal(row, fault, json_string("1"), "expected ");
     else
-        expect_refusal(row, fault, json_integer(1), "a text is wanted here");
+        expect_refusal(row, fault, json_integer(1), "expected a string");
     if (row->kind == RULESET_PARAMETER_DISTRIBUTION || row->kind == RULESET_PARAMETER_LOSS_MODEL)
         expect_refusal(row, fault, json_string("odd"), "must be one of");
     if (is_number(row) && row->kind != RULESET_PARAMETER_PROBABILITY)
-        expect_refusal(row, fault, json_real(1.5), "whole number");
+        expect_refusal(row, fault, json_real(1.5), "integer");
 }
 
 static void another_type_of_json_is_refused(void **state)
@@ -184,7 +184,7 @@ static void expect_unknown_elsewhere(const struct ruleset_parameter *row,
     (void)fault;
     assert_int_equal(decode_with(&other, row->key, json_integer(1), &out, &error), -EINVAL);
     assert_string_equal(error.place, row->key);
-    assert_non_null(strstr(error.message, "is not known here"));
+    assert_non_null(strstr(error.message, "unknown key"));
 }
 
 /* A row of one loss model is no row of another. */
@@ -196,7 +196,7 @@ static void expect_other_model_refuses(const struct ruleset_parameter *row,
         while ((int)other.loss.model != model)
             other = on_link(random_fault_of(&dice, RULESET_LOSS, true));
         if (!ruleset_parameter_is_there(row, &other))
-            expect_refusal(row, &other, json_integer(1), "does not belong to the model");
+            expect_refusal(row, &other, json_integer(1), "is not a parameter of the model");
     }
 }
 
@@ -251,8 +251,8 @@ static void the_reach_is_told_when_there_is_one(void **state)
         {"toxicity", "\"1\"", "0 to 1"},
         {"first_connections", "-1", "at least 0"},
         {"first_connections", "1000000001", "10^9"},
-        {"after_ns", "true", "whole number"},
-        {"match", "5", "a text is wanted"},
+        {"after_ns", "true", "integer"},
+        {"match", "5", "expected a string"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         json_t *value = json_loads(cases[i].value, JSON_DECODE_ANY, NULL);

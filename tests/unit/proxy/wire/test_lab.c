@@ -73,23 +73,21 @@ static void what_is_no_lab_is_refused_with_its_place(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"{}", "nodes: a lab has at least one node"},
-        {"{\"nodes\":[]}", "nodes: a lab has at least one node"},
-        {"{\"nodes\":3}", "nodes: an array is wanted here, not a number"},
-        {"{\"nodes\":[\"n1\",3]}", "nodes[1]: an object is wanted here, not a number"},
+        {"{}", "nodes: a lab needs at least one node"},
+        {"{\"nodes\":[]}", "nodes: a lab needs at least one node"},
+        {"{\"nodes\":3}", "nodes: expected an array, not a number"},
+        {"{\"nodes\":[\"n1\",3]}", "nodes[1]: expected an object, not a number"},
         {"{\"nodes\":[{\"kind\":\"member\"}]}", "nodes[0].name: 'name' is missing"},
         {"{\"nodes\":[{\"name\":\"n1\",\"pid\":1}]}",
-         "nodes[0].pid: 'pid' is not known here; allowed are name, kind, host"},
-        {"{\"nodes\":[\"n1\"],\"mtu\":-1}", "mtu: a number of at least 0 is wanted here, not -1"},
+         "nodes[0].pid: unknown key 'pid'; the allowed keys are name, kind, host"},
+        {"{\"nodes\":[\"n1\"],\"mtu\":-1}", "mtu: expected a number of at least 0, not -1"},
         {"{\"nodes\":[\"n1\"],\"mtu\":5000000000}",
-         "mtu: a number of at most 4294967295 is wanted here, not 5000000000"},
+         "mtu: expected a number of at most 4294967295, not 5000000000"},
         {"{\"nodes\":[\"n1\"],\"subnets\":[]}",
-         "subnets: 'subnets' is not known here; allowed are nodes, subnet, subnet6, mtu, "
+         "subnets: unknown key 'subnets'; the allowed keys are nodes, subnet, subnet6, mtu, "
          "ring_bytes, private, shared"},
-        {"{\"nodes\":[\"n1\"],\"private\":[\"/run\",\"a\\nb\"]}",
-         "private[1]: a path is wanted here"},
-        {"{\"nodes\":[\"n1\"],\"private\":\"/run\"}",
-         "private: an array is wanted here, not a text"},
+        {"{\"nodes\":[\"n1\"],\"private\":[\"/run\",\"a\\nb\"]}", "private[1]: expected a path"},
+        {"{\"nodes\":[\"n1\"],\"private\":\"/run\"}", "private: expected an array, not a string"},
     };
     memset(&wanted, 0x5a, sizeof(wanted));
     struct wire_lab_wanted before = wanted;
@@ -106,7 +104,7 @@ static void no_more_nodes_than_fit(void **state)
     for (int i = 0; i <= WIRE_LAB_NODES_MAX; i++)
         json_array_append_new(nodes, json_sprintf("n%d", i));
     assert_int_equal(wire_decode_lab_wanted(json, &wanted, &error), -EINVAL);
-    assert_string_equal(error.message, "a lab has at most 128 nodes");
+    assert_string_equal(error.message, "a lab can have at most 128 nodes");
     json_array_remove(nodes, 0);
     assert_int_equal(wire_decode_lab_wanted(json, &wanted, &error), 0);
     assert_int_equal(wanted.node_count, WIRE_LAB_NODES_MAX);
@@ -258,9 +256,9 @@ static void the_host_is_the_client_gateway(void **state)
     expect_text(wire_encode_lab_member(&wanted.nodes[0]),
                 "{\"name\":\"gateway\",\"kind\":\"client\",\"host\":true}");
     assert_string_equal(decode_wanted("{\"nodes\":[{\"host\":true,\"name\":\"h\"}]}"),
-                        "nodes[0].name: only \"gateway\" can stand here: leave it out");
+                        "nodes[0].name: the only allowed value is \"gateway\": omit the key");
     assert_string_equal(decode_wanted("{\"nodes\":[{\"host\":true,\"kind\":\"member\"}]}"),
-                        "nodes[0].kind: the host is a client: leave it out");
+                        "nodes[0].kind: the host is always a client: omit the key");
 }
 
 static void a_port_that_leads_out_is_the_gateways(void **state)

@@ -372,7 +372,9 @@ static int refuse(pid_t pid)
     if (lab_entry_join(pid, &error) != -EPERM || lab_entry_use_network(pid, &error) != -EPERM ||
         lab_entry_enter(pid, &error) != -EPERM)
         return 1;
-    return strstr(error.message, "of user 65534") ? 0 : strstr(error.message, "no node") ? 2 : 3;
+    return strstr(error.message, "belongs to user 65534") ? 0
+           : strstr(error.message, "not in a lab node")   ? 2
+                                                          : 3;
 }
 
 /* A server's word is enough to lead root into a place that another user has furnished. */
