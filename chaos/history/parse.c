@@ -14,6 +14,7 @@
 
 #include "chaos/history/flight.h"
 #include "chaos/history/history.h"
+#include "chaos/history/reads.h"
 #include "chaos/history/scan.h"
 
 struct parser {
@@ -22,6 +23,7 @@ struct parser {
     uint64_t time_ns; /* of the line before */
     struct history *history;
     struct flight flight;
+    struct tally difference_lines; /* maps the index of a read to the line of its "difference" */
     struct error *error;
 };
 
@@ -138,6 +140,60 @@ static int read_answer(const struct parser *parser, const json_t *value,
                          polls ? "poll" : "read", polls ? "[offset, message]" : "whole numbers");
 }
 
+static bool read_numbers(const json_t *list, int64_t *numbers)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!read_number(json_array_get(list, i), false, &numbers[i]))
+            return false;
+    return json_is_array(list);
+}
+
+/* Reads an answer that is given as a difference from an earlier one (reads.h). */
+static int read_difference(struct parser *parser, const json_t *line,
+                           struct history_operation *read)
+{
+    const json_t *difference = json_object_get(line, "difference");
+    const json_t *added = json_object_get(difference, "added");
+    const json_t *removed = json_object_get(difference, "removed");
+    const json_t *size = json_object_get(difference, "size");
+    if (read->function != HISTORY_READ || json_object_get(line, "value"))
+        return refuse(parser, "only an ok read without a \"value\" can have a \"difference\"");
+    struct reads_answer answer = {.size = (size_t)json_integer_value(size),
+                                  .added_count = json_array_size(added),
+                                  .removed_count = json_array_size(removed)};
+    int64_t *numbers =
+        memory_allocate_zeroed(answer.added_count + answer.removed_count + 1, sizeof(*numbers));
+    bool fine = json_is_integer(size) && json_integer_value(size) >= 0 &&
+                json_integer_value(size) <= INT32_MAX && read_numbers(added, numbers) &&
+                read_numbers(removed, numbers + answer.added_count);
+    if (fine) {
+        answer.added = numbers;
+        answer.removed = numbers + answer.added_count;
+        read->function = HISTORY_LIST;
+        read->expected = reads_store(parser->history, &answer);
+        tally_add(&parser->difference_lines, read - parser->history->operations,
+                  (int64_t)parser->line);
+    }
+    free(numbers);
+    return fine ? 0
+                : refuse(parser, "a \"difference\" must have a \"size\", and the lists \"added\" "
+                                 "and \"removed\" of whole numbers");
+}
+
+static int check_differences(struct parser *parser)
+{
+    struct reads_walk walk;
+    reads_walk_open(&walk, parser->history);
+    while (!walk.broken && reads_walk_next(&walk))
+        continue;
+    reads_walk_close(&walk);
+    if (!walk.broken)
+        return 0;
+    parser->line = (size_t)tally_get(&parser->difference_lines, (int64_t)walk.index);
+    return refuse(parser, "this \"difference\" does not fit the previous read of the same client, "
+                          "node and key; a line may be missing");
+}
+
 static int read_function(const struct parser *parser, const json_t *line,
                          enum history_function *function)
 {
@@ -247,7 +303,8 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
     bool has_value = known || (value && !json_is_null(value)); /* An "info" may omit it. */
     int result = check_same(parser, line, operation, has_value && !told);
     if (!result && ok)
-        result = read_answer(parser, value, operation);
+        result = json_object_get(line, "difference") ? read_difference(parser, line, operation)
+                                                     : read_answer(parser, value, operation);
     if (!result && reason && !json_is_string(reason))
         return refuse(parser, "\"error\" must be a text");
     if (result)
@@ -417,6 +474,9 @@ int history_parse(const char *text, size_t length, const char *file, struct hist
         result = parse_line(&parser, text + at, here);
         at += here + 1;
     }
+    if (!result && parser.difference_lines.count > 0)
+        result = check_differences(&parser);
+    tally_free(&parser.difference_lines);
     flight_free(&parser.flight);
     if (result)
         history_free(history);

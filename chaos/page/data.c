@@ -201,6 +201,17 @@ static void keep_last_elements(json_t *line)
     json_object_set_new(line, "value", last);
 }
 
+/* A large read of a set lists only what changed. The page shows its size and its new elements. */
+static void take_difference(struct page_operation *operation, json_t *line)
+{
+    const json_t *difference = json_object_get(line, "difference");
+    json_t *added = json_object_get(difference, "added");
+    operation->found = PAGE_FOUND_SET;
+    operation->total = (double)json_integer_value(json_object_get(difference, "size"));
+    json_object_set(line, "value", added);
+    json_object_del(line, "difference");
+}
+
 static void on_end(struct reader *reader, json_t *line, json_int_t process, double at)
 {
     const struct open *open = reader->open_size ? find_open(reader, process) : NULL;
@@ -214,7 +225,9 @@ static void on_end(struct reader *reader, json_t *line, json_int_t process, doub
                          : strcmp(type, "info") == 0 ? PAGE_UNKNOWN
                                                      : PAGE_OK; /* another value is an answer */
     operation->reason = page_string(line, "error");
-    if (strcmp(type, "ok") == 0)
+    if (json_object_get(line, "difference"))
+        take_difference(operation, line);
+    else if (strcmp(type, "ok") == 0)
         set_found(reader, operation, json_object_get(line, "value"));
     if (operation->found == PAGE_FOUND_SET)
         keep_last_elements(line);

@@ -60,7 +60,8 @@ void page_append_label(const struct page_operation *operation, struct text *out)
         json_decref(steps);
     else if (operation->found == PAGE_FOUND_SET && operation->total > PAGE_ELEMENTS_MAX &&
              operation->value)
-        text_append(&label, ": %.0f elements, [...,%s", operation->total, operation->value + 1);
+        text_append(&label, ": %.0f elements, [...%s%s", operation->total,
+                    strcmp(operation->value, "[]") == 0 ? "" : ",", operation->value + 1);
     else if (operation->value && strcmp(operation->value, "null") != 0)
         text_append(&label, ": %s", operation->value);
     else if (operation->outcome == PAGE_OK)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/history/reads.h"
 #include "chaos/history/txn.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
@@ -201,14 +202,12 @@ void recording_tell_messages(const struct recording *recording, uint64_t from_ns
 
 static int64_t value_of(const struct history *history, const struct history_operation *operation)
 {
-    size_t count = 0;
     if (operation->function == HISTORY_TXN || operation->function == HISTORY_GET ||
         (history_reads(operation->function) && operation->outcome != HISTORY_OK))
         return HISTORY_NIL;
     if (operation->function != HISTORY_LIST)
         return operation->value;
-    history_list(history, operation, &count);
-    return (int64_t)count;
+    return (int64_t)reads_answer_of(history, operation).size;
 }
 
 void recording_tell_operation(const struct recording *recording, size_t index, struct text *out)
