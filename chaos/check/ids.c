@@ -1,7 +1,8 @@
-/* Identifiers that are given twice; and echoes that aren't. */
+/* Checks that no identifier is given out twice, and that each echo returns what was sent. */
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/check/collections.h"
 #include "chaos/check/judge.h"
 #include "proxy/base/text.h"
 
@@ -18,7 +19,7 @@ static int compare_given(const void *left, const void *right)
     return (a->operation > b->operation) - (a->operation < b->operation);
 }
 
-/* As it was told: a text has its hash for a number. */
+/* An identifier that is a string has its hash as the value and the string as the reason. */
 static void append_id(const struct history_operation *operation, struct text *out)
 {
     if (operation->reason[0])
@@ -29,31 +30,38 @@ static void append_id(const struct history_operation *operation, struct text *ou
 
 void check_unique(const struct history *history, struct check_result *result)
 {
+    if (!check_understands(history, CHECK_FUNCTION(HISTORY_GENERATE), false, "a generator of ids",
+                           result))
+        return;
     struct judge judge = {.result = result};
     struct given *given = memory_allocate_zeroed(history->count + 1, sizeof(*given));
-    struct text told = {0};
+    struct text shown = {0};
     size_t count = 0, twice = 0;
     for (size_t i = 0; i < history->count; i++)
-        if (history->operations[i].function == HISTORY_GENERATE &&
-            history->operations[i].outcome == HISTORY_OK)
+        if (history->operations[i].outcome == HISTORY_OK)
             given[count++] = (struct given){history->operations[i].value, i};
     qsort(given, count, sizeof(*given), compare_given);
     for (size_t i = 1; i < count; i++) {
         if (given[i].id != given[i - 1].id)
             continue;
         if (twice++ == 0)
-            append_id(&history->operations[given[i].operation], &told);
+            append_id(&history->operations[given[i].operation], &shown);
         judge_add_evidence(&judge, given[i - 1].operation);
         judge_add_evidence(&judge, given[i].operation);
     }
-    if (twice > 0)
+    if (count > 0 && given[0].id == HISTORY_NIL) {
+        result->evidence_count = 0;
+        judge_add_evidence(&judge, given[0].operation);
+        judge_conclude(&judge, CHECK_FAIL, "a request was acknowledged without an id");
+    } else if (twice > 0) {
         judge_conclude(&judge, CHECK_FAIL, "%zu of %zu ids had been given before, such as %.100s",
-                       twice, count, text_get(&told));
-    else if (count < 2)
-        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: %zu ids were given", count);
-    else
-        judge_conclude(&judge, CHECK_PASS, "%zu ids, none twice", count);
-    text_free(&told);
+                       twice, count, text_get(&shown));
+    } else if (count < 2) {
+        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: fewer than two ids were given");
+    } else {
+        judge_conclude(&judge, CHECK_PASS, "%zu ids were given, none twice", count);
+    }
+    text_free(&shown);
     free(given);
 }
 
@@ -64,23 +72,23 @@ void judge_unique(struct judge *judge)
 
 void check_echoes(const struct history *history, struct check_result *result)
 {
+    if (!check_understands(history, CHECK_FUNCTION(HISTORY_ECHO), false, "an echo service", result))
+        return;
     struct judge judge = {.result = result};
     size_t answered = 0, wrong = 0;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         bool other = operation->outcome == HISTORY_MISMATCH;
-        if (operation->function != HISTORY_ECHO || (!other && operation->outcome != HISTORY_OK))
-            continue;
-        answered++;
+        answered += other || operation->outcome == HISTORY_OK;
         wrong += other;
         if (other)
             judge_add_evidence(&judge, i);
     }
     if (answered == 0)
-        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: nothing was answered");
+        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: no request was answered");
     else
         judge_conclude(&judge, wrong ? CHECK_FAIL : CHECK_PASS,
-                       "%zu of %zu answers were not what was said", wrong, answered);
+                       "%zu of %zu responses differed from their request", wrong, answered);
 }
 
 void judge_echoes(struct judge *judge)

@@ -1,42 +1,54 @@
-/* Theory of operation. All that was told of where a message stands, by its sender's acknowledgement
- * or by a poll, is a place: log, offset, message. Sorted by offset they show who disagrees, and
- * what a poll has passed over; sorted by message, what stands twice. Where messages were sent again
- * nobody knows which is which: then the order in time is not judged. */
+/* Checks logs, one key at a time. An acknowledgement or a poll reports an entry: an offset and its
+ * message. The history passes if one log explains all reports:
+ *   - Each offset has one message, and a message has at most as many entries as it had sends that
+ *     did not fail. Two sends of one message may share an entry, as with an idempotent producer.
+ *   - Entries were created in the order of their offsets. An entry was created after the first send
+ *     of its message began, and before any operation ended that reports it.
+ *   - A poll has all entries from the offset that it asked for to the last one that it returned.
+ *     It may end early, so an empty poll is always right.
+ *   - An acknowledged send has an entry. If the server did not say where, the entry may be at any
+ *     offset from 0 on that no report covers. Such an offset may hide any number of entries. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/collections.h"
 #include "chaos/check/judge.h"
 #include "proxy/base/text.h"
 
-struct place {
-    const char *log; /* borrowed */
-    int64_t offset, message;
-    size_t operation;
+typedef const struct history_operation *operation_ref;
+
+struct message {
+    int64_t value;
+    size_t sends;           /* that did not fail */
+    operation_ref first;    /* of those to begin; NULL if there is none */
+    operation_ref unplaced; /* the first to be acknowledged without an offset, or NULL */
+    size_t acknowledged, entries;
+    struct entry *entry; /* the one with the lowest offset */
+    bool polled;
 };
 
-struct sent {
-    const char *log;
-    int64_t message;
-    size_t operation;
-    bool refused;
-    bool seen; /* in a poll */
+struct entry {
+    int64_t offset, value;
+    operation_ref report; /* After merge_entries, this is the one that ended first. */
+    struct message *message;
+    uint64_t begun_ns; /* The latest start of a message up to this entry, */
+    uint64_t done_ns;  /* and the earliest end of a report from this entry on. */
 };
 
-/* The youngest message that a poll of the whole log has. */
-struct whole {
-    const char *log;
-    uint64_t sent_ns;
-    size_t operation;
+struct range { /* of offsets, with both ends */
+    int64_t first, last;
 };
 
-struct checking {
-    const struct history *history;
-    struct judge judge;
-    struct place *places;
-    size_t place_count;
-    struct sent *sent; /* by log and message, refused ones behind others */
-    size_t sent_count, polled;
+struct log {
+    struct judge *judge;
+    const char *name;
+    const operation_ref *operations;
+    size_t count;
+    struct message *messages; /* sorted by value */
+    struct entry *entries;    /* sorted by offset */
+    struct range *covered;    /* by reports; sorted, and not adjacent */
+    size_t message_count, entry_count, covered_count;
 };
 
 static int compare(int64_t a, int64_t b)
@@ -44,339 +56,360 @@ static int compare(int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
+static int by_key_and_value(const void *left, const void *right)
+{
+    operation_ref a = *(const operation_ref *)left, b = *(const operation_ref *)right;
+    int order = strcmp(a->key, b->key);
+    order = order ? order : compare(a->value, b->value);
+    return order ? order : (a > b) - (a < b);
+}
+
+static int by_value(const void *left, const void *right)
+{
+    return compare(((const struct message *)left)->value, ((const struct message *)right)->value);
+}
+
 static int by_offset(const void *left, const void *right)
 {
-    const struct place *a = left, *b = right;
-    int order = strcmp(a->log, b->log);
-    if (!order)
-        order = compare(a->offset, b->offset);
-    return order ? order : compare(a->message, b->message);
+    const struct entry *a = left, *b = right;
+    int order = compare(a->offset, b->offset);
+    order = order ? order : compare(a->value, b->value);
+    return order ? order : (a->report > b->report) - (a->report < b->report);
 }
 
-static int by_message(const void *left, const void *right)
+static int by_first(const void *left, const void *right)
 {
-    const struct place *a = left, *b = right;
-    int order = strcmp(a->log, b->log);
-    return order ? order : compare(a->message, b->message);
+    return compare(((const struct range *)left)->first, ((const struct range *)right)->first);
 }
 
-static int by_sent(const void *left, const void *right)
+/* Returns the pairs of offset and message that an operation polled, and how many numbers that is. */
+static const int64_t *polled_by(const struct log *log, operation_ref poll, size_t *count)
 {
-    const struct sent *a = left, *b = right;
-    int order = strcmp(a->log, b->log);
-    if (!order)
-        order = compare(a->message, b->message);
-    return order ? order : a->refused - b->refused;
+    *count = 0;
+    return poll->function == HISTORY_POLL && poll->outcome == HISTORY_OK
+               ? history_list(log->judge->history, poll, count)
+               : NULL;
 }
 
-static size_t count_places(const struct history *history)
+static void add_send(struct log *log, operation_ref send)
 {
-    size_t total = 0, count;
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *operation = &history->operations[i];
-        total += operation->function == HISTORY_SEND;
-        if (operation->function != HISTORY_POLL || operation->outcome != HISTORY_OK)
-            continue;
-        history_list(history, operation, &count);
-        total += count / 2;
+    if (log->message_count == 0 || log->messages[log->message_count - 1].value != send->value)
+        log->messages[log->message_count++].value = send->value;
+    struct message *message = &log->messages[log->message_count - 1];
+    if (send->outcome == HISTORY_FAIL)
+        return;
+    if (message->sends++ == 0 || send->invoke_ns < message->first->invoke_ns)
+        message->first = send;
+    if (send->outcome != HISTORY_OK)
+        return;
+    message->acknowledged++;
+    if (send->expected != HISTORY_NIL)
+        log->entries[log->entry_count++] =
+            (struct entry){.offset = send->expected, .value = send->value, .report = send};
+    else if (!message->unplaced || send->return_ns < message->unplaced->return_ns)
+        message->unplaced = send;
+}
+
+static void collect(struct log *log)
+{
+    size_t room = log->count, count;
+    for (size_t i = 0; i < log->count; i++) {
+        polled_by(log, log->operations[i], &count);
+        room += count / 2;
     }
-    return total;
-}
-
-static void collect(struct checking *self)
-{
-    const struct history *history = self->history;
-    self->places = memory_allocate_zeroed(count_places(history) + 1, sizeof(*self->places));
-    self->sent = memory_allocate_zeroed(history->count + 1, sizeof(*self->sent));
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *operation = &history->operations[i];
-        bool ok = operation->outcome == HISTORY_OK;
-        if (operation->function == HISTORY_SEND) {
-            self->sent[self->sent_count++] = (struct sent){
-                operation->key, operation->value, i, operation->outcome == HISTORY_FAIL, false};
-            if (ok && operation->expected != HISTORY_NIL)
-                self->places[self->place_count++] =
-                    (struct place){operation->key, operation->expected, operation->value, i};
-        } else if (operation->function == HISTORY_POLL && ok) {
-            size_t count;
-            const int64_t *list = history_list(history, operation, &count);
-            for (size_t k = 0; k < count; k += 2)
-                self->places[self->place_count++] =
-                    (struct place){operation->key, list[k], list[k + 1], i};
-            self->polled += count / 2;
-        }
+    log->messages = memory_allocate_zeroed(log->count, sizeof(*log->messages));
+    log->entries = memory_allocate_zeroed(room, sizeof(*log->entries));
+    for (size_t i = 0; i < log->count; i++) {
+        operation_ref operation = log->operations[i];
+        const int64_t *list = polled_by(log, operation, &count);
+        if (operation->function == HISTORY_SEND)
+            add_send(log, operation);
+        for (size_t k = 0; k < count; k += 2)
+            log->entries[log->entry_count++] =
+                (struct entry){.offset = list[k], .value = list[k + 1], .report = operation};
     }
-    qsort(self->sent, self->sent_count, sizeof(*self->sent), by_sent);
-    qsort(self->places, self->place_count, sizeof(*self->places), by_offset);
+    qsort(log->entries, log->entry_count, sizeof(*log->entries), by_offset);
 }
 
-/* One that was not refused, if there is one. */
-static struct sent *find_sent(struct checking *self, const char *log, int64_t message)
+/* Adds one or two operations to the evidence, and returns the judge. */
+static struct judge *blame(const struct log *log, operation_ref one, operation_ref other)
 {
-    struct sent wanted = {.log = log, .message = message};
-    struct sent *sent =
-        bsearch(&wanted, self->sent, self->sent_count, sizeof(*self->sent), by_sent);
-    wanted.refused = true;
-    return sent ? sent
-                : bsearch(&wanted, self->sent, self->sent_count, sizeof(*self->sent), by_sent);
+    judge_add_evidence(log->judge, (size_t)(one - log->judge->history->operations));
+    if (other && other != one)
+        judge_add_evidence(log->judge, (size_t)(other - log->judge->history->operations));
+    return log->judge;
 }
 
-/* ---- what can be wrong: each false when it has concluded so ------------------------------------
- */
+/* ---- The rules. Each function returns false after it has reported a failure. ---- */
 
-static bool is_sent(struct checking *self)
+static bool were_sent(struct log *log)
 {
-    for (size_t i = 0; i < self->place_count; i++) {
-        const struct place *place = &self->places[i];
-        struct sent *sent = find_sent(self, place->log, place->message);
-        if (sent && !sent->refused) {
-            sent->seen |= self->history->operations[place->operation].function == HISTORY_POLL;
-            continue;
+    for (struct entry *entry = log->entries; entry < log->entries + log->entry_count; entry++) {
+        entry->message = bsearch(&(struct message){.value = entry->value}, log->messages,
+                                 log->message_count, sizeof(*log->messages), by_value);
+        if (!entry->message || !entry->message->first ||
+            entry->report->return_ns < entry->message->first->invoke_ns) {
+            judge_conclude(blame(log, entry->report, NULL), CHECK_FAIL,
+                           "offset %" PRId64 " of %s has %" PRId64 ", which was %s", entry->offset,
+                           log->name, entry->value,
+                           !entry->message         ? "never sent"
+                           : entry->message->first ? "only sent later"
+                                                   : "refused");
+            return false;
         }
-        judge_add_evidence(&self->judge, place->operation);
-        judge_conclude(&self->judge, CHECK_FAIL,
-                       "offset %" PRId64 " of %s has %" PRId64 ", which was %s", place->offset,
-                       place->log, place->message, sent ? "refused" : "never sent");
-        return false;
+        entry->message->polled |= entry->report->function == HISTORY_POLL;
     }
     return true;
 }
 
-static bool agrees(struct checking *self)
+/* Keeps one entry for each offset. */
+static bool merge_entries(struct log *log)
 {
-    for (size_t i = 1; i < self->place_count; i++) {
-        const struct place *one = &self->places[i - 1], *other = &self->places[i];
-        if (one->offset != other->offset || one->message == other->message ||
-            strcmp(one->log, other->log) != 0)
-            continue;
-        judge_add_evidence(&self->judge, one->operation);
-        judge_add_evidence(&self->judge, other->operation);
-        judge_conclude(&self->judge, CHECK_FAIL,
-                       "offset %" PRId64 " of %s is %" PRId64 " on %s and %" PRId64 " on %s",
-                       one->offset, one->log, one->message,
-                       self->history->operations[one->operation].node, other->message,
-                       self->history->operations[other->operation].node);
-        return false;
+    size_t kept = 0;
+    for (size_t i = 0; i < log->entry_count; i++) {
+        struct entry *entry = &log->entries[i], *last = &log->entries[kept ? kept - 1 : 0];
+        if (kept == 0 || entry->offset != last->offset) {
+            log->entries[kept++] = *entry;
+        } else if (entry->value != last->value) {
+            judge_conclude(blame(log, last->report, entry->report), CHECK_FAIL,
+                           "offset %" PRId64 " of %s is %" PRId64 " on %s and %" PRId64 " on %s",
+                           entry->offset, log->name, last->value, last->report->node, entry->value,
+                           entry->report->node);
+            return false;
+        } else if (entry->report->return_ns < last->report->return_ns) {
+            last->report = entry->report;
+        }
     }
+    log->entry_count = kept;
     return true;
 }
 
-/* What many were told is one place from here on. */
-static void merge_places(struct checking *self)
+/* Returns the index of the first entry for which `reached` holds. It must hold for all after it. */
+static size_t find_entry(const struct log *log, const struct entry *limit,
+                         bool (*reached)(const struct entry *entry, const struct entry *limit))
 {
-    size_t kept = self->place_count > 0;
-    for (size_t i = 1; i < self->place_count; i++) {
-        const struct place *place = &self->places[i], *last = &self->places[kept - 1];
-        if (place->offset != last->offset || strcmp(place->log, last->log) != 0)
-            self->places[kept++] = *place;
-    }
-    self->place_count = kept;
-}
-
-/* The first place of this log from this offset on. */
-static size_t find_place(const struct checking *self, const char *log, int64_t offset)
-{
-    struct place wanted = {.log = log, .offset = offset, .message = INT64_MIN};
-    size_t low = 0, high = self->place_count;
+    size_t low = 0, high = log->entry_count;
     while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (by_offset(&self->places[middle], &wanted) < 0)
-            low = middle + 1;
-        else
+        size_t middle = low + (high - low) / 2;
+        if (reached(&log->entries[middle], limit))
             high = middle;
+        else
+            low = middle + 1;
     }
     return low;
 }
 
-/* A poll has each message from where it began to the last one that it tells. */
-static bool is_whole(struct checking *self, size_t index)
+static bool is_at_or_after(const struct entry *entry, const struct entry *limit)
 {
-    const struct history_operation *poll = &self->history->operations[index];
-    size_t count, next = 0;
-    const int64_t *list = history_list(self->history, poll, &count);
-    for (size_t i = 2; i < count; i += 2) {
-        if (list[i] > list[i - 2])
-            continue;
-        judge_add_evidence(&self->judge, index);
-        judge_conclude(&self->judge, CHECK_FAIL,
-                       "a poll of %s on %s has offset %" PRId64 " behind %" PRId64, poll->key,
-                       poll->node, list[i], list[i - 2]);
-        return false;
-    }
-    for (size_t at = find_place(self, poll->key, poll->value);
-         count > 0 && at < self->place_count && strcmp(self->places[at].log, poll->key) == 0 &&
-         self->places[at].offset <= list[count - 2];
-         at++) {
-        const struct place *place = &self->places[at];
-        while (next < count && list[next] < place->offset)
-            next += 2;
-        if (next < count && list[next] == place->offset)
-            continue;
-        judge_add_evidence(&self->judge, index);
-        judge_add_evidence(&self->judge, place->operation);
-        judge_conclude(&self->judge, CHECK_FAIL,
-                       "a poll of %s on %s passed over %" PRId64 " at offset %" PRId64, poll->key,
-                       poll->node, place->message, place->offset);
-        return false;
+    return entry->offset >= limit->offset;
+}
+
+static bool began_after(const struct entry *entry, const struct entry *limit)
+{
+    return entry->begun_ns > limit->done_ns;
+}
+
+static bool may_follow(const struct entry *entry, const struct entry *limit)
+{
+    return entry->done_ns >= limit->begun_ns;
+}
+
+static bool is_complete(const struct log *log, operation_ref poll)
+{
+    size_t count, at = find_entry(log, &(struct entry){.offset = poll->value}, is_at_or_after);
+    const int64_t *list = polled_by(log, poll, &count);
+    for (size_t i = 2; i < count; i += 2)
+        if (list[i] <= list[i - 2]) {
+            judge_conclude(blame(log, poll, NULL), CHECK_FAIL,
+                           "a poll of %s on %s returned offset %" PRId64 " after offset %" PRId64,
+                           log->name, poll->node, list[i], list[i - 2]);
+            return false;
+        }
+    for (size_t i = 0; i < count; i += 2) {
+        if (list[i] < poll->value)
+            continue; /* A server may start earlier than it was asked to. */
+        const struct entry *entry = &log->entries[at++];
+        if (entry->offset != list[i]) {
+            judge_conclude(blame(log, poll, entry->report), CHECK_FAIL,
+                           "a poll of %s on %s skipped %" PRId64 " at offset %" PRId64, log->name,
+                           poll->node, entry->value, entry->offset);
+            return false;
+        }
     }
     return true;
 }
 
-static bool are_whole(struct checking *self)
+static bool are_complete(const struct log *log)
 {
-    for (size_t i = 0; i < self->history->count; i++)
-        if (self->history->operations[i].function == HISTORY_POLL &&
-            self->history->operations[i].outcome == HISTORY_OK && !is_whole(self, i))
+    for (size_t i = 0; i < log->count; i++)
+        if (!is_complete(log, log->operations[i]))
             return false;
     return true;
 }
 
-/* A message that was acknowledged before another was sent stands before it. Places are in order of
- * offsets: no earlier one may have been sent after this one was there. */
-static bool keeps_time(struct checking *self)
+static bool are_not_duplicated(struct log *log)
 {
-    const char *log = "";
-    uint64_t latest_ns = 0;
-    size_t latest = 0;
-    for (size_t i = 0; i < self->place_count; i++) {
-        const struct place *place = &self->places[i];
-        size_t index = find_sent(self, place->log, place->message)->operation;
-        const struct history_operation *send = &self->history->operations[index];
-        if (strcmp(place->log, log) != 0)
-            latest_ns = 0;
-        log = place->log;
-        if (send->return_ns < latest_ns) {
-            judge_add_evidence(&self->judge, index);
-            judge_add_evidence(&self->judge, latest);
-            judge_conclude(&self->judge, CHECK_FAIL,
-                           "in %s %" PRId64 " stands behind %" PRId64
-                           ", which was sent when it was there already",
-                           log, send->value, self->history->operations[latest].value);
+    for (struct entry *entry = log->entries; entry < log->entries + log->entry_count; entry++) {
+        struct message *message = entry->message;
+        if (message->entries++ == 0)
+            message->entry = entry;
+        if (message->entries > message->sends) {
+            judge_conclude(blame(log, message->entry->report, entry->report), CHECK_FAIL,
+                           "%s has %" PRId64 " more often than it was sent: at offsets %" PRId64
+                           " and %" PRId64,
+                           log->name, entry->value, message->entry->offset, entry->offset);
             return false;
         }
-        if (send->invoke_ns > latest_ns) {
-            latest_ns = send->invoke_ns;
-            latest = index;
+    }
+    return true;
+}
+
+/* Returns the first operation to end that shows that the entry existed. */
+static operation_ref first_proof(const struct entry *entry)
+{
+    const struct message *message = entry->message;
+    bool is_there = message->unplaced && message->entries == message->sends &&
+                    entry == message->entry; /* The message has no hidden entry. */
+    return is_there && message->unplaced->return_ns < entry->report->return_ns ? message->unplaced
+                                                                               : entry->report;
+}
+
+static bool are_in_order(struct log *log)
+{
+    operation_ref latest = NULL;
+    for (struct entry *entry = log->entries; entry < log->entries + log->entry_count; entry++) {
+        if (!latest || entry->message->first->invoke_ns > latest->invoke_ns)
+            latest = entry->message->first;
+        entry->begun_ns = latest->invoke_ns;
+        entry->done_ns = first_proof(entry)->return_ns;
+        if (entry->done_ns < entry->begun_ns) {
+            judge_conclude(blame(log, first_proof(entry), latest), CHECK_FAIL,
+                           "%s has %" PRId64 " after %" PRId64
+                           ", although it was there before %" PRId64 " was sent",
+                           log->name, entry->value, latest->value, latest->value);
+            return false;
+        }
+    }
+    for (size_t i = log->entry_count; i-- > 1;)
+        if (log->entries[i].done_ns < log->entries[i - 1].done_ns)
+            log->entries[i - 1].done_ns = log->entries[i].done_ns;
+    return true;
+}
+
+static void collect_covered(struct log *log)
+{
+    struct range *ranges = memory_allocate_zeroed(log->entry_count + log->count, sizeof(*ranges));
+    size_t count = 0, length, kept = 0;
+    for (size_t i = 0; i < log->entry_count; i++)
+        ranges[count++] = (struct range){log->entries[i].offset, log->entries[i].offset};
+    for (size_t i = 0; i < log->count; i++) {
+        const int64_t *list = polled_by(log, log->operations[i], &length);
+        if (length > 0 && log->operations[i]->value <= list[length - 2])
+            ranges[count++] = (struct range){log->operations[i]->value, list[length - 2]};
+    }
+    qsort(ranges, count, sizeof(*ranges), by_first);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || (__int128)ranges[i].first > (__int128)ranges[kept - 1].last + 1)
+            ranges[kept++] = ranges[i];
+        else if (ranges[i].last > ranges[kept - 1].last)
+            ranges[kept - 1].last = ranges[i].last;
+    }
+    log->covered = ranges;
+    log->covered_count = kept;
+}
+
+/* Returns whether reports cover all offsets from `first` to `last`. */
+static bool is_covered(const struct log *log, int64_t first, int64_t last)
+{
+    size_t low = 0, high = log->covered_count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (log->covered[middle].first <= first)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return first > last || (low > 0 && log->covered[low - 1].last >= last);
+}
+
+/* A message that was acknowledged without an offset must fit between the entries that existed
+ * before it was sent and those that were sent after it was acknowledged. */
+static bool are_not_lost(struct log *log)
+{
+    collect_covered(log);
+    for (size_t i = 0; i < log->message_count; i++) {
+        const struct message *message = &log->messages[i];
+        if (!message->unplaced)
+            continue;
+        struct entry times = {.begun_ns = message->first->invoke_ns,
+                              .done_ns = message->unplaced->return_ns};
+        size_t from = find_entry(log, &times, may_follow),
+               to = find_entry(log, &times, began_after);
+        if (to == log->entry_count || (message->entry && message->entry < &log->entries[to]))
+            continue;
+        int64_t first = from > 0 ? log->entries[from - 1].offset : 0;
+        if (is_covered(log, first > 0 ? first : 0, log->entries[to].offset)) {
+            judge_conclude(
+                blame(log, message->unplaced, log->entries[to].message->first), CHECK_FAIL,
+                "%s lacks %" PRId64 ", which was acknowledged before %" PRId64 " was sent",
+                log->name, message->value, log->entries[to].value);
+            return false;
         }
     }
     return true;
 }
 
-static int by_age(const void *left, const void *right)
-{
-    const struct whole *a = left, *b = right;
-    int order = strcmp(a->log, b->log);
-    return order ? order : (a->sent_ns < b->sent_ns) - (a->sent_ns > b->sent_ns);
-}
+struct totals {
+    size_t acknowledged, unpolled;
+    bool tested; /* A poll returned a message that was acknowledged. */
+};
 
-/* For each log the youngest first. */
-static struct whole *collect_wholes(struct checking *self, size_t *count)
+static bool check_log(struct log *log, struct totals *totals)
 {
-    const struct history *history = self->history;
-    struct whole *wholes = memory_allocate_zeroed(history->count + 1, sizeof(*wholes));
-    *count = 0;
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *poll = &history->operations[i];
-        struct whole whole = {.log = poll->key};
-        size_t length;
-        if (poll->function != HISTORY_POLL || poll->outcome != HISTORY_OK || poll->value > 0)
-            continue;
-        const int64_t *list = history_list(history, poll, &length);
-        for (size_t k = 0; k < length; k += 2) {
-            size_t index = find_sent(self, poll->key, list[k + 1])->operation;
-            if (history->operations[index].invoke_ns >= whole.sent_ns)
-                whole = (struct whole){poll->key, history->operations[index].invoke_ns, index};
-        }
-        if (length > 0)
-            wholes[(*count)++] = whole;
+    collect(log);
+    bool right = were_sent(log) && merge_entries(log) && are_complete(log) &&
+                 are_not_duplicated(log) && are_in_order(log) && are_not_lost(log);
+    for (size_t i = 0; i < log->message_count; i++) {
+        const struct message *message = &log->messages[i];
+        totals->acknowledged += message->acknowledged;
+        totals->unpolled += message->polled ? 0 : message->acknowledged;
+        totals->tested |= message->polled && message->acknowledged > 0;
     }
-    if (*count)
-        qsort(wholes, *count, sizeof(*wholes), by_age);
-    return wholes;
-}
-
-/* Of messages whose offset nobody was told: who polls a log from its beginning finds them before
- * those that were sent later. */
-static bool has_all(struct checking *self)
-{
-    size_t count, at = 0;
-    struct whole *wholes = collect_wholes(self, &count);
-    bool fine = true;
-    for (size_t i = 0; i < self->sent_count && fine; i++) {
-        const struct sent *sent = &self->sent[i];
-        const struct history_operation *send = &self->history->operations[sent->operation];
-        while (at < count && strcmp(wholes[at].log, sent->log) < 0)
-            at++;
-        fine = sent->seen || send->outcome != HISTORY_OK || send->expected != HISTORY_NIL ||
-               at == count || strcmp(wholes[at].log, sent->log) != 0 ||
-               send->return_ns >= wholes[at].sent_ns;
-        if (fine)
-            continue;
-        judge_add_evidence(&self->judge, sent->operation);
-        judge_add_evidence(&self->judge, wholes[at].operation);
-        judge_conclude(&self->judge, CHECK_FAIL,
-                       "%s lacks %" PRId64 ", which was acknowledged before %" PRId64 " was sent",
-                       sent->log, sent->message,
-                       self->history->operations[wholes[at].operation].value);
-    }
-    free(wholes);
-    return fine;
-}
-
-static bool stands_once(struct checking *self)
-{
-    qsort(self->places, self->place_count, sizeof(*self->places), by_message);
-    for (size_t i = 1; i < self->place_count; i++) {
-        const struct place *one = &self->places[i - 1], *other = &self->places[i];
-        if (one->message != other->message || one->offset == other->offset ||
-            strcmp(one->log, other->log) != 0)
-            continue;
-        judge_add_evidence(&self->judge, one->operation);
-        judge_add_evidence(&self->judge, other->operation);
-        judge_conclude(&self->judge, CHECK_FAIL,
-                       "%" PRId64 " was sent once, and stands at offsets %" PRId64 " and %" PRId64
-                       " of %s",
-                       one->message, one->offset, other->offset, one->log);
-        return false;
-    }
-    return true;
-}
-
-static bool is_sent_again(const struct checking *self)
-{
-    for (size_t i = 1; i < self->sent_count; i++)
-        if (self->sent[i].message == self->sent[i - 1].message &&
-            strcmp(self->sent[i].log, self->sent[i - 1].log) == 0)
-            return true;
-    return false;
+    free(log->messages);
+    free(log->entries);
+    free(log->covered);
+    return right;
 }
 
 void check_offsets(const struct history *history, struct check_result *result)
 {
-    struct checking self = {.history = history, .judge = {.result = result}};
-    size_t acknowledged = 0, unseen = 0;
-    collect(&self);
-    bool fine = is_sent(&self) && agrees(&self);
-    if (fine) {
-        merge_places(&self);
-        fine = are_whole(&self);
+    if (!check_understands(history, CHECK_FUNCTION(HISTORY_SEND) | CHECK_FUNCTION(HISTORY_POLL),
+                           false, "a log", result))
+        return;
+    struct judge judge = {.history = history, .result = result};
+    struct totals totals = {0};
+    operation_ref *sorted = memory_allocate_zeroed(history->count + 1, sizeof(*sorted));
+    bool right = true;
+    for (size_t i = 0; i < history->count; i++)
+        sorted[i] = &history->operations[i];
+    qsort(sorted, history->count, sizeof(*sorted), by_key_and_value);
+    for (size_t first = 0, end = 0; first < history->count && right; first = end) {
+        struct log log = {
+            .judge = &judge, .name = sorted[first]->key, .operations = sorted + first};
+        while (end < history->count && strcmp(sorted[end]->key, log.name) == 0)
+            end++;
+        log.count = end - first;
+        right = check_log(&log, &totals);
     }
-    if (fine && !is_sent_again(&self))
-        fine = keeps_time(&self) && has_all(&self) && stands_once(&self);
-    for (size_t i = 0; i < self.sent_count; i++) {
-        bool ok = history->operations[self.sent[i].operation].outcome == HISTORY_OK;
-        acknowledged += ok;
-        unseen += ok && !self.sent[i].seen;
-    }
-    if (fine && (acknowledged == 0 || self.polled == 0))
-        judge_conclude(&self.judge, CHECK_UNKNOWN, "not tested: %s",
-                       acknowledged ? "no poll found anything" : "nothing was acknowledged");
-    else if (fine)
-        judge_conclude(&self.judge, CHECK_PASS,
-                       "%zu messages in one order; acknowledged, but never polled: %zu",
-                       acknowledged, unseen);
-    free(self.places);
-    free(self.sent);
+    free(sorted);
+    if (right && !totals.tested)
+        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: %s",
+                       totals.acknowledged ? "no poll returned an acknowledged message"
+                                           : "no send was acknowledged");
+    else if (right)
+        judge_conclude(&judge, CHECK_PASS,
+                       "%zu acknowledged messages are in one order; %zu of them were never polled",
+                       totals.acknowledged, totals.unpolled);
 }
 
 void judge_offsets(struct judge *judge)

@@ -32,9 +32,9 @@ static void right_ones_pass_and_wrong_ones_fail(void **state)
     } kinds[] = {
         {"set", ", mix: {add: 50, read: 50}", "elements seen within 0s", "lacked what was"},
         {"queue", "", "messages arrive once", "were delivered again"},
-        {"log", ", keys: 2", "offsets agree", "passed over"},
+        {"log", ", keys: 2", "offsets agree", "skipped"},
         {"unique-ids", "", "ids are unique", "had been given before, such as \"id "},
-        {"echo", "", "echoes match", "were not what was said"},
+        {"echo", "", "echoes match", "differed from their request"},
         {"bank", ", keys: 5", "balances add up", "did not find 500 in all"},
         {"rw-register", ", keys: 2", "transactions fit serializable", "contradicts what it had"},
         {"kv", ", keys: 2, mix: {read: 50, append: 50}", "linearizable",

@@ -38,25 +38,31 @@ static void a_log_has_one_order(void **state)
     static const struct expected cases[] = {
         {{SENT, "1 > poll k1 0", "1 < poll k1 [[0,5],[1,6],[2,7]]"},
          CHECK_PASS,
-         "3 messages in one order; acknowledged, but never polled: 0"},
+         "3 acknowledged messages are in one order; 0 of them were never polled"},
         {{SENT, "1 > poll k1 1", "1 < poll k1 [[1,6]]"}, /* part of it */
          CHECK_PASS,
-         "3 messages in one order; acknowledged, but never polled: 2"},
+         "3 acknowledged messages are in one order; 2 of them were never polled"},
         {{SENT, "1 > poll k1 0", "1 < poll k1 [[0,5],[2,7]]"},
          CHECK_FAIL,
-         "a poll of k1 on n1 passed over 6 at offset 1"},
+         "a poll of k1 on n1 skipped 6 at offset 1"},
         {{SENT, "1 > poll k1 0", "1 < poll k1 [[1,6]]"},
          CHECK_FAIL,
-         "a poll of k1 on n1 passed over 5 at offset 0"},
+         "a poll of k1 on n1 skipped 5 at offset 0"},
         {{SENT, "1 > poll k1 0", "1 < poll k1 [[0,6]]"},
          CHECK_FAIL,
          "offset 0 of k1 is 5 on n0 and 6 on n1"},
         {{SENT, "1 > poll k1 0", "1 < poll k1 [[1,6],[0,5]]"},
          CHECK_FAIL,
-         "a poll of k1 on n1 has offset 0 behind 1"},
+         "a poll of k1 on n1 returned offset 0 after offset 1"},
         {{SENT, "1 > poll k1 3", "1 < poll k1 [[3,5]]"},
          CHECK_FAIL,
-         "in k1 5 stands behind 7, which was sent when it was there already"},
+         "k1 has 5 more often than it was sent: at offsets 0 and 3"},
+        {{"0 > send k1 5", "0 < send k1 [1,5]", "0 > send k1 7", "0 < send k1 [0,7]"},
+         CHECK_FAIL,
+         "k1 has 5 after 7, although it was there before 7 was sent"},
+        {{"1 > poll k1 0", "1 < poll k1 [[0,5]]", SENT},
+         CHECK_FAIL,
+         "offset 0 of k1 has 5, which was only sent later"},
         {{SENT, "1 > poll k1 3", "1 < poll k1 [[3,9]]"},
          CHECK_FAIL,
          "offset 3 of k1 has 9, which was never sent"},
@@ -65,18 +71,18 @@ static void a_log_has_one_order(void **state)
          "offset 0 of k1 has 5, which was refused"},
         {{"0 > send k1 5", "1 > poll k1 0", "1 < poll k1 [[0,5],[1,5]]", "0 ? send k1 5"},
          CHECK_FAIL,
-         "5 was sent once, and stands at offsets 0 and 1 of k1"},
+         "k1 has 5 more often than it was sent: at offsets 0 and 1"},
         {{"0 > send k1 5", "0 < send k1 [0,5]", "1 > poll k2 0", "1 < poll k2 [[0,5]]"},
          CHECK_FAIL,
          "offset 0 of k2 has 5, which was never sent"},
         {{"0 > send k1 5", "0 < send k1 [1,5]", "0 > send k2 5", "0 < send k2 [0,5]",
           "1 > poll k2 0", "1 < poll k2 [[0,5]]"}, /* one of each log */
          CHECK_PASS,
-         "2 messages in one order; acknowledged, but never polled: 1"},
+         "2 acknowledged messages are in one order; 1 of them were never polled"},
         {{"0 > send k1 5", "0 < send k1 [0,5]", "0 > send k1 5", "0 < send k1 [1,5]",
           "1 > poll k1 0", "1 < poll k1 [[0,5],[1,5]]"},
          CHECK_PASS,
-         "2 messages in one order; acknowledged, but never polled: 1"},
+         "2 acknowledged messages are in one order; 0 of them were never polled"},
         {{"0 > send k1 5", "0 < send k1 [null,5]", "0 > send k1 6", "0 < send k1 [null,6]",
           "1 > poll k1 0", "1 < poll k1 [[0,6]]"},
          CHECK_FAIL,
@@ -84,10 +90,10 @@ static void a_log_has_one_order(void **state)
         {{"0 > send k1 5", "0 < send k1 [null,5]", "0 > send k1 6", "0 < send k1 [null,6]",
           "1 > poll k1 1", "1 < poll k1 [[1,6]]"}, /* 5 may be before it */
          CHECK_PASS,
-         "2 messages in one order; acknowledged, but never polled: 1"},
+         "2 acknowledged messages are in one order; 1 of them were never polled"},
         {{"0 > send k1 5", "0 < send k1 [null,5]", "1 > poll k2 0", "1 < poll k2 []"},
          CHECK_UNKNOWN,
-         "not tested: no poll found anything"},
+         "not tested: no poll returned an acknowledged message"},
     };
     EXPECT(cases, check_offsets);
 }
@@ -103,7 +109,8 @@ static void polls_of_one_message_over_and_over(void **state)
     struct check_result result = {0};
     struct history_operation send = {
         .function = HISTORY_SEND, .key = "k1", .value = 5, .return_ns = 1};
-    struct history_operation poll = {.function = HISTORY_POLL, .key = "k1", .invoke_ns = 2};
+    struct history_operation poll = {
+        .function = HISTORY_POLL, .key = "k1", .invoke_ns = 2, .return_ns = 3};
     history_add(&history, &send);
     for (size_t i = 0; i < POLLS; i++) {
         poll.expected = history_add_list(&history, message, 2);
@@ -111,7 +118,7 @@ static void polls_of_one_message_over_and_over(void **state)
     }
     check_offsets(&history, &result);
     assert_string_equal(result.summary,
-                        "1 messages in one order; acknowledged, but never polled: 0");
+                        "1 acknowledged messages are in one order; 0 of them were never polled");
     history_free(&history);
 }
 
@@ -121,13 +128,13 @@ static void ids_are_given_once(void **state)
     static const struct expected cases[] = {
         {{"0 > generate k null", "0 < generate k 5", "0 > generate k null", "0 < generate k 6"},
          CHECK_PASS,
-         "2 ids, none twice"},
+         "2 ids were given, none twice"},
         {{"0 > generate k null", "0 < generate k 5", "1 > generate k null", "1 < generate k 5"},
          CHECK_FAIL,
          "1 of 2 ids had been given before, such as 5"},
         {{"0 > generate k null", "0 ? generate k null"},
          CHECK_UNKNOWN,
-         "not tested: 0 ids were given"},
+         "not tested: fewer than two ids were given"},
     };
     EXPECT(cases, check_unique);
 }
@@ -136,9 +143,13 @@ static void echoes_are_what_was_said(void **state)
 {
     (void)state;
     static const struct expected cases[] = {
-        {{"0 > echo k 5", "0 < echo k 5"}, CHECK_PASS, "0 of 1 answers were not what was said"},
-        {{"0 > echo k 5", "0 ~ echo k 5"}, CHECK_FAIL, "1 of 1 answers were not what was said"},
-        {{"0 > echo k 5", "0 ! echo k 5"}, CHECK_UNKNOWN, "not tested: nothing was answered"},
+        {{"0 > echo k 5", "0 < echo k 5"},
+         CHECK_PASS,
+         "0 of 1 responses differed from their request"},
+        {{"0 > echo k 5", "0 ~ echo k 5"},
+         CHECK_FAIL,
+         "1 of 1 responses differed from their request"},
+        {{"0 > echo k 5", "0 ! echo k 5"}, CHECK_UNKNOWN, "not tested: no request was answered"},
     };
     EXPECT(cases, check_echoes);
 }

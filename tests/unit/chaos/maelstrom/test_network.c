@@ -65,7 +65,7 @@ static void in_a_ring_each_reaches_a_majority_but_not_all(void **state)
 static void a_duplicate_arrives_twice(void **state)
 {
     (void)state;
-    expect(MAELSTROM_INVALID, "was sent once, and stands at",
+    expect(MAELSTROM_INVALID, "more often than it was sent",
            "-w kafka --bin right --nemesis duplicate");
     assert_int_equal(rig.test->nemeses[0].touched,
                      rig.test->of_servers.received - rig.test->of_servers.sent);

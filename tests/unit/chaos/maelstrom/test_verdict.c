@@ -128,7 +128,7 @@ static void polls_may_be_short_but_must_go_on_from_their_offset(void **state)
            "-w kafka --bin trickles --max-writes-per-key 3" SMALL);
     expect(MAELSTROM_VALID, "", "-w kafka --bin trickles --latency 100 --nemesis partition" SMALL);
     expect(MAELSTROM_INVALID, "goes back to 0", "-w kafka --bin rewinds" SMALL);
-    expect(MAELSTROM_INVALID, "passed over", "-w kafka --bin skips" SMALL);
+    expect(MAELSTROM_INVALID, "skipped", "-w kafka --bin skips" SMALL);
     lie = (struct lie){"poll", "\"msgs\":{}", 50, SIZE_MAX};
     expect(MAELSTROM_INVALID, "no poll found message", "-w kafka" ALONE);
     lie = (struct lie){"poll", "", 50, SIZE_MAX};
