@@ -82,7 +82,7 @@ static int by_first(const void *left, const void *right)
     return compare(((const struct range *)left)->first, ((const struct range *)right)->first);
 }
 
-/* Returns the pairs of offset and message that an operation polled, and how many numbers that is. */
+/* Returns the pairs of offset and message that an operation polled. *count is in numbers. */
 static const int64_t *polled_by(const struct log *log, operation_ref poll, size_t *count)
 {
     *count = 0;

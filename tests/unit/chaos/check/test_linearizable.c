@@ -1,5 +1,5 @@
-/* The linearizability checker against the plainest judge there is (every order, on thousands of
- * small histories), recorded histories with known verdicts, and large generated ones. */
+/* Tests the linearizability checker on recorded and large histories, and at its limits.
+ * test_oracle_register.c compares it with a search through every order. */
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -9,8 +9,6 @@
 #include "proxy/base/monotonic.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
-enum { SMALL_HISTORIES = 30000 };
-
 static enum check_verdict verdict_of(const struct history *history)
 {
     struct check_linearizable result;
@@ -18,177 +16,6 @@ static enum check_verdict verdict_of(const struct history *history)
     enum check_verdict verdict = result.verdict;
     check_linearizable_free(&result);
     return verdict;
-}
-
-/* A few operations without rhyme or reason: mostly wrong. Times collide often. */
-static void scatter(struct random_stream *random, struct history *history)
-{
-    size_t count = 1 + below(random, 7);
-    for (size_t i = 0; i < count; i++) {
-        enum history_function function = (enum history_function)below(random, 3);
-        uint64_t invoke_ns = below(random, 14), return_ns = invoke_ns + below(random, 8);
-        int64_t value = (int64_t)below(random, 3), expected = (int64_t)below(random, 3);
-        uint64_t dice = below(random, 10);
-        enum history_outcome outcome = dice == 0   ? HISTORY_FAIL
-                                       : dice <= 2 ? HISTORY_UNKNOWN
-                                                   : HISTORY_OK;
-        if (function == HISTORY_READ && value == 0)
-            value = HISTORY_NIL;
-        if (function == HISTORY_CAS && dice >= 7)
-            outcome = HISTORY_MISMATCH;
-        if (expected == 0)
-            expected = HISTORY_NIL;
-        add(history, (uint32_t)i, function, outcome, expected, value, invoke_ns, return_ns);
-    }
-    history_sort(history);
-}
-
-/* A small history that is right, or right but for one value. */
-static void nearly_right(struct random_stream *random, uint64_t seed, struct history *history)
-{
-    struct generator generator = {.clients = 2 + (unsigned)below(random, 3),
-                                  .operations = 3 + (unsigned)below(random, 6),
-                                  .values = below(random, 3) ? 3 : 0, /* 0: each once */
-                                  .unknown_percent = 25,
-                                  .cas_percent = 30,
-                                  .read_percent = 40,
-                                  .length_ns = 8,
-                                  .gap_ns = 3};
-    generate(&generator, seed, history);
-    if (below(random, 2)) {
-        struct history_operation *operation = &history->operations[below(random, history->count)];
-        operation->value = 1 + (int64_t)below(random, generator.values ? 3 : 9);
-    }
-}
-
-/* May `change` be the last change before `operation`? As shrink.c has it, word by word. */
-static bool may_depend(const struct history *history, size_t operation, size_t change)
-{
-    struct register_operation seen, made, other;
-    if (operation == change ||
-        !register_operation_of(&history->operations[operation], operation, &seen) ||
-        !register_operation_of(&history->operations[change], change, &made) ||
-        made.kind == REGISTER_READ || made.kind == REGISTER_MISMATCH ||
-        made.invoke_ns > seen.return_ns || seen.kind == REGISTER_WRITE)
-        return false;
-    bool fits = seen.kind == REGISTER_READ  ? seen.value == made.value
-                : seen.kind == REGISTER_CAS ? seen.expected == made.value
-                                            : seen.expected != made.value;
-    for (size_t i = 0; i < history->count && fits; i++)
-        if (register_operation_of(&history->operations[i], i, &other) && !other.optional &&
-            (other.kind == REGISTER_WRITE || other.kind == REGISTER_CAS) &&
-            other.invoke_ns > made.return_ns && other.return_ns < seen.invoke_ns)
-            fits = false;
-    return fits;
-}
-
-/* Are all writes of what the operation saw, one at least, among the gone? As shrink.c has it. */
-static bool is_orphan(const struct history *history, size_t operation, uint64_t gone)
-{
-    struct register_operation seen, made;
-    bool any = false;
-    if (!register_operation_of(&history->operations[operation], operation, &seen) ||
-        (seen.kind != REGISTER_READ && seen.kind != REGISTER_CAS))
-        return false;
-    int64_t value = seen.kind == REGISTER_READ ? seen.value : seen.expected;
-    for (size_t i = 0; i < history->count; i++) {
-        if (i == operation || !register_operation_of(&history->operations[i], i, &made) ||
-            (made.kind != REGISTER_WRITE && made.kind != REGISTER_CAS) || made.value != value ||
-            made.invoke_ns > seen.return_ns)
-            continue;
-        if (!(gone >> i & 1))
-            return false;
-        any = true;
-    }
-    return any;
-}
-
-/* The core can't be ordered; what its operations may have seen is in it; and it is minimal. */
-static void check_core(const struct history *history, const struct check_linearizable *result)
-{
-    uint64_t core = 0;
-    assert_compare(result->core_count, >, 0);
-    for (size_t i = 0; i < result->core_count; i++) {
-        assert_compare(result->core[i], <, history->count);
-        assert_true(i == 0 || history->operations[result->core[i - 1]].invoke_ns <=
-                                  history->operations[result->core[i]].invoke_ns);
-        core |= UINT64_C(1) << result->core[i];
-    }
-    assert_false(oracle(history, core));
-    for (size_t i = 0; i < result->core_count; i++)
-        assert_false(is_orphan(history, result->core[i], ~core));
-    struct history piece = {0};
-    for (size_t i = 0; i < result->core_count; i++)
-        history_add(&piece, &history->operations[result->core[i]]);
-    for (size_t i = 0; i < piece.count; i++) {
-        uint64_t gone = UINT64_C(1) << i;
-        for (bool more = true; more;) { /* with what may have seen it, and so on */
-            more = false;
-            for (size_t j = 0; j < piece.count; j++)
-                for (size_t k = 0; k < piece.count; k++)
-                    if (gone >> k & 1 && !(gone >> j & 1) &&
-                        (may_depend(&piece, j, k) || is_orphan(&piece, j, gone))) {
-                        gone |= UINT64_C(1) << j;
-                        more = true;
-                    }
-        }
-        assert_true(oracle(&piece, ((UINT64_C(1) << piece.count) - 1) & ~gone));
-    }
-    history_free(&piece);
-}
-
-/* Is there an acknowledged change, and another answer that could have shown it? */
-static bool puts_to_the_test(const struct history *history)
-{
-    for (size_t i = 0; i < history->count; i++)
-        for (size_t j = 0; j < history->count; j++) {
-            struct register_operation change, look;
-            if (i != j && register_operation_of(&history->operations[i], i, &change) &&
-                register_operation_of(&history->operations[j], j, &look) && !change.optional &&
-                !look.optional && (change.kind == REGISTER_WRITE || change.kind == REGISTER_CAS) &&
-                look.kind != REGISTER_WRITE && look.return_ns >= change.invoke_ns)
-                return true;
-        }
-    return false;
-}
-
-static void agrees_with_every_order(void **state)
-{
-    (void)state;
-    struct random_stream random = {.key = 7};
-    size_t verdicts[2] = {0}, largest = 0;
-    for (uint64_t seed = 0; seed < SMALL_HISTORIES; seed++) {
-        struct history history = {0};
-        struct check_linearizable result;
-        if (seed % 2)
-            scatter(&random, &history);
-        else
-            nearly_right(&random, seed, &history);
-        if (below(&random, 4) == 0)
-            history_begin_with(&history, 1);
-        bool right = oracle(&history, (UINT64_C(1) << history.count) - 1);
-        check_linearizable(&history, NULL, &result);
-        bool tested = puts_to_the_test(&history);
-        enum check_verdict expected = !right ? CHECK_FAIL : tested ? CHECK_PASS : CHECK_UNKNOWN;
-        if (result.verdict != expected) {
-            struct text text = {0};
-            history_write(&history, &text);
-            print_message("seed %llu\n%s", (unsigned long long)seed, text_get(&text));
-            text_free(&text);
-        }
-        assert_int_equal(result.verdict, expected);
-        assert_true(!right || result.tested == tested);
-        verdicts[right]++;
-        if (!right)
-            check_core(&history, &result);
-        largest = result.core_count > largest ? result.core_count : largest;
-        check_linearizable_free(&result);
-        history_free(&history);
-    }
-    print_message("%zu linearizable, %zu not, largest core %zu\n", verdicts[1], verdicts[0],
-                  largest);
-    assert_compare(verdicts[0], >, SMALL_HISTORIES / 10);
-    assert_compare(verdicts[1], >, SMALL_HISTORIES / 10);
 }
 
 /* ---- recorded ----------------------------------------------------------------------------------
@@ -592,7 +419,6 @@ static void what_is_done_to_no_register_takes_no_part(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(agrees_with_every_order),
         cmocka_unit_test(recorded_histories),
         cmocka_unit_test(large_histories_in_bounded_time),
         cmocka_unit_test(a_failure_without_its_core),

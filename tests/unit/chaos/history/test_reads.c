@@ -117,7 +117,7 @@ static void a_growing_set_needs_linear_space(void **state)
 
 #define LINE(type, rest)                                                                           \
     "{\"time_ns\":1,\"process\":0,\"type\":\"" type "\",\"f\":\"read\",\"key\":\"set\"," rest "}"  \
-                                                                                              "\n"
+    "\n"
 #define READ(answer) LINE("invoke", "\"value\":null") LINE("ok", answer)
 #define WHOLE READ("\"value\":[1,2]")
 #define DIFFERENCE(size, added, removed)                                                           \
