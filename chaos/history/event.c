@@ -1,72 +1,177 @@
+/* Events that are written as EDN maps or JSON objects, one after the other or all in one list. */
 #include "chaos/history/event.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-enum event_notation event_notation(const char *text, size_t length)
+/* Jepsen, its tests and Sever attach these fields to operations. None changes what was asked. */
+static const char *const harmless_fields[] = {
+    "node",     "client",     "thread",    "worker",       "exception", "debug",
+    "comment",  "note",       "message",   "trace",        "latency",   "retries",
+    "op-index", "sub-index",  "final?",    "end-process?", "txn-id",    "request-id",
+    "op_index", "request_id", "wall-time", "timeout",      "host",      "final"};
+
+void event_set_error(const struct event_source *source, size_t line, const char *format, ...)
 {
-    struct edn_reader edn = {.text = text, .length = length};
-    if (!edn_skip(&edn)) /* comments, too */
-        return EVENT_NONE;
-    if (strchr("[(", text[edn.at])) {
-        edn.at++;
-        if (!edn_skip(&edn))
-            return EVENT_NONE;
-    }
-    if (text[edn.at] == '#')
-        return EVENT_EDN; /* a tagged map */
-    if (text[edn.at] != '{')
-        return EVENT_NONE;
-    do /* EDN has keywords there */
-        edn.at++;
-    while (edn.at < length && text[edn.at] && strchr(" \t\r\n", text[edn.at]));
-    return edn.at < length && text[edn.at] == '"' ? EVENT_JSON : EVENT_EDN;
+    char place[ERROR_PLACE_MAX], message[ERROR_MESSAGE_MAX];
+    va_list args;
+    snprintf(place, sizeof(place), "%.200s:%zu", source->name, line);
+    va_start(args, format);
+    vsnprintf(message, sizeof(message), format, args);
+    va_end(args);
+    error_fill(source->error, -EINVAL, place, "%s", message);
 }
 
-json_t *event_read(struct edn_reader *reader, bool json)
+bool event_is_nemesis(struct edn process)
 {
-    json_error_t cause;
-    if (!json)
-        return edn_read(reader);
-    json_t *event = json_loadb(reader->text + reader->at, reader->length - reader->at,
-                               JSON_DISABLE_EOF_CHECK, &cause);
-    reader->at += event ? (size_t)cause.position : 0;
-    return event;
+    static const char prefix[] = "nemesis";
+    struct edn name = edn_name(process);
+    return name.length >= strlen(prefix) && memcmp(name.at, prefix, strlen(prefix)) == 0;
 }
 
-json_t *event_member(const json_t *event, const char *name)
+enum event_notation event_notation(const struct event_source *source)
 {
-    json_t *value = json_object_get(event, name + 1);
-    return value ? value : json_object_get(event, name);
+    struct edn_reader reader = {.at = source->text, .end = source->text + source->length};
+    while (edn_skip(&reader) && reader.at < reader.end && (*reader.at == '[' || *reader.at == '('))
+        if (++reader.at < reader.end && (*reader.at == ']' || *reader.at == ')'))
+            return EVENT_EDN; /* an empty list */
+    if (reader.end - reader.at < 2)
+        return EVENT_LINES;
+    if (*reader.at == '#') /* A tagged map begins like this, and so does a comment on a log. */
+        return reader.at[1] == ' ' ? EVENT_LINES : EVENT_EDN;
+    if (*reader.at++ != '{')
+        return EVENT_LINES;
+    struct edn name;
+    return edn_read(&reader, &name) && name.type == EDN_STRING ? EVENT_JSON : EVENT_EDN;
 }
 
-const char *event_word(const json_t *json)
+static bool is_among(struct edn name, const char *const *names, size_t count)
 {
-    const char *text = json_string_value(json);
-    return !text ? "" : text[0] == ':' ? text + 1 : text;
-}
-
-static bool refuse(char reason[EVENT_REASON_MAX], const char *text)
-{
-    snprintf(reason, EVENT_REASON_MAX, "%s", text);
+    for (size_t i = 0; i < count; i++)
+        if (edn_is_named(name, names[i]))
+            return true;
     return false;
 }
 
-bool event_take_time(struct event_clock *clock, const json_t *event, char reason[EVENT_REASON_MAX])
+static struct edn *find_slot(struct event *event, struct edn name)
 {
-    const json_t *time_ns = event_member(event, ":time_ns");
-    bool timed = time_ns != NULL;
-    if (clock->count++ > 0 && timed != clock->timed)
-        return refuse(reason, "\"time_ns\" must stand in all events, or in none");
-    clock->timed = timed;
-    if (timed && (!json_is_integer(time_ns) || json_integer_value(time_ns) < 0))
-        return refuse(reason, "\"time_ns\" must be a whole number, 0 or more");
-    uint64_t time = timed ? (uint64_t)json_integer_value(time_ns) : clock->count;
-    if (time < clock->time) {
-        snprintf(reason, EVENT_REASON_MAX, "time runs backwards: %llu after %llu",
-                 (unsigned long long)time, (unsigned long long)clock->time);
-        return false;
+    const struct {
+        const char *name;
+        struct edn *slot;
+    } slots[] = {
+        {"process", &event->process}, {"type", &event->type}, {"f", &event->function},
+        {"value", &event->value},     {"key", &event->key},   {"error", &event->error},
+        {"index", &event->index},     {"time", &event->time}, {"time_ns", &event->time_ns}};
+    for (size_t i = 0; i < sizeof(slots) / sizeof(slots[0]); i++)
+        if (edn_is_named(name, slots[i].name))
+            return slots[i].slot;
+    return NULL;
+}
+
+static int read_fields(const struct event_source *source, struct edn map, struct event *event,
+                       struct event_field *unknown)
+{
+    struct edn_reader reader = edn_elements(map);
+    struct edn names[EVENT_FIELDS_MAX], key, value;
+    for (size_t count = 0; edn_read(&reader, &key) && edn_read(&reader, &value); count++) {
+        struct edn name = edn_name(key);
+        if (count == EVENT_FIELDS_MAX)
+            return event_refuse(source, event->line, "an event may have at most %d fields",
+                                EVENT_FIELDS_MAX);
+        if (name.length == 0)
+            return event_refuse(source, event->line, "%.*s is not the name of a field",
+                                EVENT_QUOTE(key));
+        for (size_t i = 0; i < count; i++)
+            if (names[i].length == name.length && memcmp(names[i].at, name.at, name.length) == 0)
+                return event_refuse(source, event->line, "the field %.*s appears twice",
+                                    EVENT_QUOTE(key));
+        names[count] = name;
+        if (is_among(key, source->ignored_fields, source->ignored_count))
+            continue;
+        struct edn *slot = find_slot(event, key);
+        if (slot)
+            *slot = value;
+        else if (!is_among(key, harmless_fields, sizeof(harmless_fields) / sizeof(char *)))
+            unknown[event->unknown_count++] = (struct event_field){name, value};
     }
-    clock->time = time;
+    return 0;
+}
+
+struct maps {
+    const struct event_source *source;
+    struct edn_reader reader;
+    const char *counted; /* The lines before this byte have been counted. */
+    size_t line;
+};
+
+/* Moves to the next value and counts the lines up to it. Returns false at the end of the text. */
+static bool advance(struct maps *maps)
+{
+    if (!edn_skip(&maps->reader))
+        return false;
+    for (const char *next;
+         (next = memchr(maps->counted, '\n', (size_t)(maps->reader.at - maps->counted)));) {
+        maps->line++;
+        maps->counted = next + 1;
+    }
+    maps->counted = maps->reader.at;
     return true;
+}
+
+static bool is_next(const struct maps *maps, char byte)
+{
+    return maps->reader.at < maps->reader.end && *maps->reader.at == byte;
+}
+
+static int read_map(struct maps *maps, uint64_t position, event_fn take, void *context)
+{
+    struct event_field unknown[EVENT_FIELDS_MAX];
+    struct event event = {.line = maps->line, .position = position, .unknown = unknown};
+    struct edn map;
+    if (!edn_read(&maps->reader, &map))
+        return event_refuse(maps->source, maps->line, "this event is %s",
+                            maps->reader.at == maps->reader.end
+                                ? "incomplete: the file seems to be truncated"
+                            : maps->reader.json ? "not valid JSON"
+                                                : "not valid EDN");
+    if (map.type != EDN_MAP)
+        return event_refuse(maps->source, maps->line,
+                            "expected an event, which is %s with a process, type, f and value",
+                            maps->reader.json ? "an object" : "a map");
+    int result = read_fields(maps->source, map, &event, unknown);
+    return result ? result : take(context, &event);
+}
+
+int event_read_all(const struct event_source *source, event_fn take, void *context)
+{
+    enum event_notation notation = event_notation(source);
+    if (notation == EVENT_LINES)
+        return event_read_lines(source, take, context);
+    struct maps maps = {.source = source,
+                        .reader = {.at = source->text,
+                                   .end = source->text + source->length,
+                                   .json = notation == EVENT_JSON},
+                        .counted = source->text,
+                        .line = 1};
+    advance(&maps);
+    const char *closer = is_next(&maps, '[') ? "]" : is_next(&maps, '(') ? ")" : NULL;
+    maps.reader.at += closer != NULL;
+    for (uint64_t position = 1; advance(&maps); position++) {
+        if (closer && is_next(&maps, *closer)) {
+            maps.reader.at++;
+            return advance(&maps) ? event_refuse(source, maps.line,
+                                                 "there is more text after the list of events; a "
+                                                 "file must contain exactly one history")
+                                  : 0;
+        }
+        int result = read_map(&maps, position, take, context);
+        if (result)
+            return result;
+    }
+    return closer ? event_refuse(source, maps.line,
+                                 "the list of events has no closing '%s': the file seems to be "
+                                 "truncated",
+                                 closer)
+                  : 0;
 }

@@ -1,31 +1,58 @@
-/* The events of histories, each a map of EDN or an object of JSON. A member is named as EDN has it,
- * ":process", which JSON has without the colon. */
+/* The first step in reading a Jepsen history: from text to events, whatever the notation is.
+ *
+ * An event is the invocation or the completion of an operation. It is an EDN map, a JSON object,
+ * or a line of history.txt or jepsen.log. */
 #ifndef SEVER_CHAOS_HISTORY_EVENT_H
 #define SEVER_CHAOS_HISTORY_EVENT_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include <errno.h>
 
 #include "chaos/history/edn.h"
+#include "proxy/base/error.h"
 
-enum event_notation { EVENT_NONE, EVENT_EDN, EVENT_JSON };
-/* By how the text begins, be it with a list of events. */
-enum event_notation event_notation(const char *text, size_t length);
+enum { EVENT_FIELDS_MAX = 64 };
 
-/* The next element, as edn_read. */
-json_t *event_read(struct edn_reader *reader, bool json);
-json_t *event_member(const json_t *event, const char *name);
-/* The word without its colon; "" when it is none. */
-const char *event_word(const json_t *json);
-
-enum { EVENT_REASON_MAX = 100 };
-struct event_clock { /* zeroed */
-    uint64_t count;  /* of events */
-    uint64_t time;   /* of the last one */
-    bool timed;      /* by ":time_ns"; else its number stands for it */
+struct event_source {
+    const char *name; /* of the file, for messages */
+    const char *text;
+    size_t length;
+    const char *const *ignored_fields; /* The user says that these mean nothing. */
+    size_t ignored_count;
+    struct error *error;
 };
-/* Goes on to the next event, whose time is then clock->time. False, with the reason, when its time
- * makes no sense. */
-bool event_take_time(struct event_clock *clock, const json_t *event, char reason[EVENT_REASON_MAX]);
+
+struct event_field {
+    struct edn name, value;
+};
+
+struct event { /* A field that the event lacks is absent. */
+    size_t line;
+    uint64_t position; /* The number of the map or of the line, from 1. */
+    struct edn process, type, function, value, key, error, index, time, time_ns;
+    /* The fields that are neither one of the above nor known to be harmless. */
+    const struct event_field *unknown;
+    size_t unknown_count;
+};
+
+enum event_notation { EVENT_LINES, EVENT_EDN, EVENT_JSON };
+/* Determines the notation from the first value of the text. */
+enum event_notation event_notation(const struct event_source *source);
+
+/* Returns 0 to go on. Any other result ends the reading, which then returns it. */
+typedef int (*event_fn)(void *context, const struct event *event);
+/* Passes on every event of the text. Returns -EINVAL if the text contains anything else, apart from
+ * comments and from the other messages of a log. */
+int event_read_all(const struct event_source *source, event_fn take, void *context);
+int event_read_lines(const struct event_source *source, event_fn take, void *context);
+/* Returns true for the process of a nemesis. */
+bool event_is_nemesis(struct edn process);
+
+/* Sets the source's error, with "file:line" as the place, and yields -EINVAL. */
+#define event_refuse(source, line, ...) (event_set_error(source, line, __VA_ARGS__), -EINVAL)
+void event_set_error(const struct event_source *source, size_t line, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* The arguments with which "%.*s" prints the beginning of a value. */
+#define EVENT_QUOTE(value)                                                                         \
+    (int)((value).length < 40 ? (value).length : 40), (value).at ? (value).at : ""
 
 #endif

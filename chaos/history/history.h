@@ -161,11 +161,7 @@ void history_write(const struct history *history, struct text *out);
  * backwards. The result is in invocation order. */
 int history_parse(const char *text, size_t length, const char *file, struct history *history,
                   struct error *error);
-/* Reads what Jepsen leaves of a test of registers, a lock, counter, set, queue or bank: its log,
- * history.txt, history.edn or that as JSON, told apart by how they begin (jepsen.c has the
- * layouts). Only a bank has `txns`: what was answered. Numbers of operations stand for time. Lines
- * that are about no operation are skipped; one that is and isn't understood is refused, as is a
- * text without any operation. */
+/* Reads a history of registers in any notation (see file.h). Errors are as for history_parse. */
 int history_parse_jepsen(const char *text, size_t length, const char *file, struct history *history,
                          struct error *error);
 

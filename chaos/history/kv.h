@@ -39,13 +39,8 @@ void kv_add(struct kv_history *history, const struct kv_operation *operation);
 /* Takes over a string's bytes. */
 struct kv_string kv_keep(struct kv_history *history, const char *bytes, size_t length);
 
-/* Whether a text seems to be such a history: its first client calls a get, put or append. */
-bool kv_is_history(const char *text, size_t length);
-/* Reads maps of EDN, one after the other or all in a vector:
- *   {:process 3, :type :invoke, :f :append, :key "0", :value "x 3 0 y"}
- * and so on with :type :ok, :fail (did not happen) or :info (may yet); or the same of our own lines
- * (history.h), where "time_ns" says when. What has no end is unknown.
- * -EINVAL with place "file:line"; *history is then empty. */
+/* Reads a history of gets, puts and appends in any notation (see file.h). Returns 0, or -EINVAL
+ * with the place "file:line"; *history is then empty. */
 int kv_parse(const char *text, size_t length, const char *file, struct kv_history *history,
              struct error *error);
 

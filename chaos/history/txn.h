@@ -83,24 +83,8 @@ void txn_write(const struct txn_history *history, size_t index, bool called, str
 /* Puts transactions in the order in which they were called; equal ones stay as they are. */
 void txn_sort(struct txn_history *history);
 
-/* Whether a text seems to be a history of transactions, of any form that txn_parse reads. */
-bool txn_is_history(const char *text, size_t length);
-/* Reads, told apart by how the text begins:
- *   our JSON lines     {"time_ns":12,"process":3,"type":"invoke","f":"txn",
- *                      "value":[["append","x",1],["r","y",null]]}, and so on with "type" ok, fail
- *                      or info; where "time_ns" is absent the number of the event stands for it, as
- *                      in elle-cli's JSON lists
- *   Jepsen's EDN       {:process 3, :type :invoke, :f :txn, :value [[:append :x 1] [:r :y nil]]},
- *                      a map after the other or all in a vector
- *   AWDIT's tests      "w KEY VALUE" and "r KEY VALUE", transactions apart by a line of '-',
- *                      sessions by one of '='
- *   PolySI's, Plume's  "r(KEY,VALUE,SESSION,TRANSACTION)" and "w(...)"; a read of 0 found nothing
- *   dbcop's bincode    as PolySI's benchmarks have it; likewise
- *   dbcop's JSON       [[{"events":[{"Read":{"variable":0,"version":1}}],"committed":true}]], alone
- *                      or as "data"; a read of 0 found nothing, unless 0 was written
- * Completions without invocations are taken where no transaction has one: those are ordered by
- * their process alone. -EINVAL with place "file:line", or "file" where the message tells the place;
- * *history is then empty. */
+/* Reads a history of transactions in any notation (see file.h). Returns 0, or -EINVAL with the
+ * place "file:line" or "file"; *history is then empty. */
 int txn_parse(const char *text, size_t length, const char *file, struct txn_history *history,
               struct error *error);
 /* Adds one of Cobra's logs to the history (zeroed before the first), which is the caller's to free

@@ -47,17 +47,18 @@ int txn_parse_cobra(const char *text, size_t length, const char *file, uint32_t 
         if (count == 0)
             return refuse(&reader, "must begin with S, W, R or C");
         if (length - reader.at <= 8 * count)
-            return refuse(&reader, "ends too soon");
+            return refuse(&reader, "is truncated");
         if (letter != 'S' && !open)
             return refuse(&reader, "is outside of a transaction");
         memcpy(numbers, text + reader.at + 1, 8 * count);
         uint64_t first = be64toh(numbers[0]);
         if (letter == 'S') {
             txn_begin_untimed(&reader, session, HISTORY_UNKNOWN);
+            history->txns[history->count - 1].reads_known = true;
             started = first;
         } else if (letter == 'C') {
             if (first != started)
-                return refuse(&reader, "commits another transaction than was started");
+                return refuse(&reader, "commits a transaction that is not the current one");
             history->txns[history->count - 1].outcome = HISTORY_OK;
         } else {
             txn_add_numbered(&reader, letter == 'W', (int64_t)be64toh(numbers[count - 2]),

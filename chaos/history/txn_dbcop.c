@@ -56,9 +56,9 @@ int txn_parse_bincode(struct txn_reader *reader)
             take_transaction(reader, session);
     if (reader->at == reader->length)
         return 0;
-    const char *what = reader->at > reader->length ? "ends too soon" : "goes on behind its end";
+    const char *what = reader->at > reader->length ? "is truncated" : "has bytes after its end";
     reader->at = 0; /* it has no lines */
-    return txn_refuse(reader, "as dbcop's bincode it %s", what);
+    return txn_refuse(reader, "this file in dbcop's bincode %s", what);
 }
 
 /* ---- JSON: a list of sessions, alone or as "data"; each is a list of transactions ---- */
@@ -74,7 +74,7 @@ static bool take_event(struct txn_reader *reader, json_t *event)
             return false;
     } else {
         kind = json_object_get(event, "Write") ? "w" : "r";
-        if (json_unpack(event, "{s{sIso}!}", kind[0] == 'w' ? "Write" : "Read", "variable", &key,
+        if (json_unpack(event, "{s{sIso!}!}", kind[0] == 'w' ? "Write" : "Read", "variable", &key,
                         "version", &version))
             return false;
     }
@@ -93,10 +93,11 @@ static int take_session(struct txn_reader *reader, const json_t *session, size_t
     for (size_t i = 0; i < json_array_size(session); i++) {
         const json_t *events = json_object_get(json_array_get(session, i), "events");
         const json_t *committed = json_object_get(json_array_get(session, i), "committed");
-        if (!json_is_array(events) || !json_is_boolean(committed))
+        if (!json_is_array(events) || !json_is_boolean(committed) ||
+            json_object_size(json_array_get(session, i)) != 2)
             return error_set_at(reader->error, -EINVAL, reader->file,
-                                "session %zu, transaction %zu must have a list of \"events\", and "
-                                "\"committed\": true or false",
+                                "session %zu, transaction %zu must have exactly two fields: a "
+                                "list of \"events\", and \"committed\": true or false",
                                 number + 1, i + 1);
         txn_begin_untimed(reader, (uint32_t)number,
                           json_is_true(committed) ? HISTORY_OK : HISTORY_FAIL);
@@ -104,7 +105,7 @@ static int take_session(struct txn_reader *reader, const json_t *session, size_t
             if (!take_event(reader, json_array_get(events, j)))
                 return error_set_at(reader->error, -EINVAL, reader->file,
                                     "session %zu, transaction %zu, event %zu must be a \"Read\" or "
-                                    "\"Write\" with whole numbers as \"variable\" and \"version\"",
+                                    "\"Write\" with integers as \"variable\" and \"version\"",
                                     number + 1, i + 1, j + 1);
     }
     return 0;
@@ -130,7 +131,7 @@ int txn_parse_dbcop(struct txn_reader *reader)
     json_t *all = json_loadb(reader->text, reader->length, JSON_REJECT_DUPLICATES, &cause);
     if (!all) {
         reader->at = (size_t)cause.position;
-        return txn_refuse(reader, "it can't be read as JSON: %s", cause.text);
+        return txn_refuse(reader, "the file is not valid JSON: %s", cause.text);
     }
     const json_t *sessions = json_is_object(all) ? json_object_get(all, "data") : all;
     int result = json_is_array(sessions)

@@ -1,249 +1,157 @@
-/* Theory of operation. An event is a map: of EDN, or of JSON. Its invocation appends a transaction
- * with its operations, whose reads found nothing yet; its completion fills them in. `flight` knows
- * what each process has in flight, so that a second call and a completion of nothing are refused.
+/* Converts calls whose values are lists of micro-operations, [F KEY VALUE], into transactions.
  *
- * Histories made by hand often have completions alone. Those are taken where no transaction has an
- * invocation; nobody knows then when one began, so that none is before another but by its process.
- *
- * An event whose process is a keyword, as Jepsen's nemesis, is no client's and is passed over. One
- * without a process belongs to a process of its own kind, which has one transaction at a time. What
- * has a list of operations is a transaction by any name: tests for long forks say "read". */
-#include <errno.h>
-#include <jansson.h>
+ * The invocation says what the transaction does, and the completion must repeat it. The results of
+ * the reads come from the completion, even if its type is :info. If a history has only completions,
+ * nobody knows when a transaction began, so only the order within each process holds. */
 #include <stdlib.h>
-#include <string.h>
 
-#include "chaos/history/event.h"
-#include "chaos/history/flight.h"
-#include "chaos/history/txn_reader.h"
+#include "chaos/history/jepsen.h"
 
-struct events {
-    struct txn_reader *reader;
-    struct flight flight;
-    struct event_clock clock;
-    bool invoked, completed_alone;
-    int64_t *elements; /* of the list being read */
+/* What the keys of a history are. Each micro-operation rules out some of these. */
+enum { REGISTERS = 1, LISTS = 2, ACCOUNTS = 4 };
+
+struct builder {
+    struct history_file *file;
+    struct txn_history *txns;
+    unsigned types;
+    size_t line;
+    int64_t *elements; /* of the list that is being read */
     size_t element_capacity;
 };
 
-static int take_key(struct events *events, const json_t *json, uint32_t *key)
+struct step {
+    unsigned writes; /* The type of key that it writes to, or 0 for a read. */
+    struct edn key, value;
+};
+
+#define REFUSE(...) event_refuse(&builder->file->source, builder->line, __VA_ARGS__)
+
+static int narrow(struct builder *builder, unsigned types)
 {
-    if (!json || json_is_null(json))
-        return txn_refuse(events->reader, "an operation names no key");
-    const char *string = json_string_value(json);
-    char *encoded = string ? NULL : json_dumps(json, JSON_ENCODE_ANY | JSON_COMPACT);
-    *key = txn_key(events->reader->history, string ? event_word(json) : encoded ? encoded : "?");
-    free(encoded);
-    return 0;
+    builder->types &= types;
+    return builder->types ? 0
+                          : REFUSE("the history mixes lists and registers or accounts; only one of "
+                                   ":append, :w and :add may be used, with reads that match it");
 }
 
-static int take_list(struct events *events, const json_t *list, struct txn_operation *operation)
+static int parse_step(struct builder *builder, struct edn list, struct step *step)
 {
-    size_t count = json_array_size(list);
-    if (count > TXN_LIST_MAX)
-        return txn_refuse(events->reader, "a list of more than %d elements", TXN_LIST_MAX);
-    if (count > events->element_capacity) {
-        events->elements = memory_resize(events->elements, count, sizeof(events->elements[0]));
-        events->element_capacity = count;
-    }
-    for (size_t i = 0; i < count; i++) {
-        const json_t *element = json_array_get(list, i);
-        if (!json_is_integer(element))
-            return txn_refuse(events->reader, "elements of lists must be whole numbers");
-        events->elements[i] = json_integer_value(element);
-    }
-    operation->length = (uint32_t)count;
-    operation->first = txn_add_elements(events->reader->history, events->elements, count);
-    return txn_settle_kind(events->reader, true);
+    struct edn parts[3];
+    bool split = edn_split(list, 3, parts);
+    *step = (struct step){0};
+    if (split && (edn_is_named(parts[0], "w") || edn_is_named(parts[0], "write")))
+        step->writes = REGISTERS;
+    else if (split && edn_is_named(parts[0], "append"))
+        step->writes = LISTS;
+    else if (split && edn_is_named(parts[0], "add"))
+        step->writes = ACCOUNTS;
+    else if (!split || (!edn_is_named(parts[0], "r") && !edn_is_named(parts[0], "read")))
+        return REFUSE("a micro-operation must be [:append KEY VALUE], [:w KEY VALUE], "
+                      "[:add KEY AMOUNT] or [:r KEY RESULT]");
+    step->key = parts[1];
+    step->value = parts[2];
+    return step->key.type == EDN_NIL ? REFUSE("a micro-operation has no key") : 0;
 }
 
-static int take_read(struct events *events, const json_t *value, struct txn_operation *operation)
+static int take_write(struct builder *builder, const struct step *step,
+                      struct txn_operation *operation)
 {
-    operation->length = 0;
-    operation->first = 0;
-    if (!value || json_is_null(value))
-        return 0;
-    if (json_is_array(value))
-        return take_list(events, value, operation);
-    if (!json_is_integer(value))
-        return txn_refuse(events->reader,
-                          "a read must find null, a whole number or a list of them");
-    operation->length = 1;
-    operation->value = json_integer_value(value);
-    return txn_settle_kind(events->reader, false);
-}
-
-/* [F KEY VALUE] */
-static int take_operation(struct events *events, const json_t *json, bool ok,
-                          struct txn_operation *operation)
-{
-    const char *function = event_word(json_array_get(json, 0));
-    const json_t *value = json_array_get(json, 2);
-    int result = take_key(events, json_array_get(json, 1), &operation->key);
-    if (result)
-        return result;
-    if (strcmp(function, "r") == 0)
-        return take_read(events, ok ? value : NULL, operation);
-    bool append = strcmp(function, "append") == 0, add = strcmp(function, "add") == 0;
-    if (!append && !add && strcmp(function, "w") != 0)
-        return txn_refuse(events->reader,
-                          "an operation must be [\"append\", KEY, N], [\"w\", KEY, N], [\"add\", "
-                          "KEY, N] or [\"r\", KEY, WHAT IT READ]");
-    if (!json_is_integer(value))
-        return txn_refuse(events->reader, "what is %s must be a whole number",
-                          append ? "appended"
-                          : add  ? "added"
-                                 : "written");
-    if (add ? events->reader->written : !append && events->reader->history->balances)
-        return txn_refuse(events->reader, "\"w\" and \"add\" in one history");
-    events->reader->written |= !append && !add;
-    events->reader->history->balances |= add;
+    if (step->writes == ACCOUNTS && step->value.type != EDN_INTEGER)
+        return REFUSE("the amount of an :add must be an integer");
+    if (step->writes == REGISTERS && (step->value.type == EDN_NIL || step->value.type == EDN_LIST))
+        return REFUSE("a transaction cannot write nil or a list to a register, because a read of "
+                      "that value would be ambiguous");
     operation->length = TXN_WRITES;
-    operation->value = json_integer_value(value);
-    return txn_settle_kind(events->reader, append);
+    operation->value = names_number(&builder->file->values, step->value);
+    return narrow(builder, step->writes);
 }
 
-static int on_invoke(struct events *events, uint32_t process, const json_t *value, uint64_t time)
+static int take_read(struct builder *builder, struct edn result, struct txn_operation *operation)
 {
-    struct txn_history *history = events->reader->history;
-    size_t *flight = flight_find(&events->flight, process);
-    if (*flight != FLIGHT_NONE)
-        return txn_refuse(events->reader, *flight == FLIGHT_RETIRED
-                                              ? "the process can't go on after an \"info\""
-                                              : "the process has a transaction in flight");
-    *flight = history->count;
-    txn_begin(history, &(struct txn){.invoke = time,
-                                     .end = HISTORY_NEVER,
-                                     .process = process,
-                                     .outcome = HISTORY_UNKNOWN});
-    for (size_t i = 0; i < json_array_size(value); i++) {
-        struct txn_operation operation = {0};
-        int result = take_operation(events, json_array_get(value, i), false, &operation);
-        if (result)
-            return result;
-        txn_add(history, &operation);
-    }
-    return 0;
-}
-
-/* What was called must have been done: only what a read found is new. */
-static int fill_in(struct events *events, const struct txn *txn, const json_t *value)
-{
-    if (json_array_size(value) != txn->count)
-        return txn_refuse(events->reader, "the transaction was called with other operations");
-    for (size_t i = 0; i < txn->count; i++) {
-        struct txn_operation here = {0},
-                             *called = &events->reader->history->operations[txn->operation + i];
-        int result = take_operation(events, json_array_get(value, i), true, &here);
-        if (result)
-            return result;
-        bool writes = called->length == TXN_WRITES;
-        if (here.key != called->key || writes != (here.length == TXN_WRITES) ||
-            (writes && here.value != called->value))
-            return txn_refuse(events->reader, "the transaction was called with other operations");
-        *called = here;
-    }
-    return 0;
-}
-
-static int on_end(struct events *events, uint32_t process, const char *type, const json_t *value,
-                  uint64_t time)
-{
-    struct txn_history *history = events->reader->history;
-    bool ok = strcmp(type, "ok") == 0, unknown = strcmp(type, "info") == 0;
-    size_t *flight = flight_find(&events->flight, process);
-    if (*flight == FLIGHT_RETIRED || (*flight == FLIGHT_NONE && events->invoked))
-        return txn_refuse(events->reader, "the process has no transaction in flight");
-    if (*flight == FLIGHT_NONE) {
-        int result = on_invoke(events, process, value, 0);
-        events->completed_alone = true;
-        time = HISTORY_NEVER;
-        if (result)
-            return result;
-        flight = flight_find(&events->flight, process);
-    }
-    struct txn *txn = &history->txns[*flight];
-    txn->outcome = ok ? HISTORY_OK : unknown ? HISTORY_UNKNOWN : HISTORY_FAIL;
-    txn->end = unknown ? HISTORY_NEVER : time;
-    *flight = unknown && events->invoked ? FLIGHT_RETIRED : FLIGHT_NONE;
-    return ok ? fill_in(events, txn, value) : 0;
-}
-
-static int on_event(struct events *events, const json_t *event)
-{
-    const json_t *process = event_member(event, ":process"), *value = event_member(event, ":value");
-    const char *type = event_word(event_member(event, ":type")),
-               *function = event_word(event_member(event, ":f"));
-    int64_t number =
-        process && !json_is_null(process) ? json_integer_value(process) : TXN_NO_PROCESS;
-    char reason[EVENT_REASON_MAX];
-    if (!json_is_object(event))
-        return txn_refuse(events->reader,
-                          "not an event: {\"process\", \"type\", \"f\", \"value\"}");
-    if (!event_take_time(&events->clock, event, reason))
-        return txn_refuse(events->reader, "%s", reason);
-    events->reader->history->timed = events->clock.timed;
-    if (json_is_string(process))
+    if (edn_is_nothing(result))
         return 0;
-    if ((process && !json_is_null(process) && !json_is_integer(process)) || number < 0 ||
-        number > UINT32_MAX)
-        return txn_refuse(events->reader, "\"process\" must be a whole number, 0 or more");
-    if (function[0] && strcmp(function, "txn") != 0 && !json_is_array(json_array_get(value, 0)))
-        return txn_refuse(events->reader, "\"f\" is '%.40s': only \"txn\" is a transaction",
-                          function);
-    bool invoke = strcmp(type, "invoke") == 0, ok = strcmp(type, "ok") == 0;
-    if (!invoke && !ok && strcmp(type, "fail") != 0 && strcmp(type, "info") != 0)
-        return txn_refuse(events->reader, "\"type\" must be invoke, ok, fail or info");
-    if ((invoke || ok) && !json_is_array(value))
-        return txn_refuse(events->reader, "\"value\" must be a list of operations");
-    if (invoke && events->completed_alone)
-        return txn_refuse(events->reader, "an invocation, where earlier completions had none");
-    events->invoked |= invoke;
-    return invoke ? on_invoke(events, (uint32_t)number, value, events->clock.time)
-                  : on_end(events, (uint32_t)number, type, value, events->clock.time);
-}
-
-/* The next event, of either notation, from reader->at to *end; NULL: there is none, which *ended
- * says, or it can't be read. */
-static json_t *next_event(struct txn_reader *reader, bool json, size_t *end, bool *ended)
-{
-    struct edn_reader edn = {.text = reader->text, .length = reader->length, .at = reader->at};
-    *ended = !edn_skip(&edn) || strchr("])", reader->text[edn.at]) != NULL;
-    reader->at = edn.at;
-    if (*ended)
-        return NULL;
-    json_t *event = event_read(&edn, json);
-    *end = edn.at;
-    if (!event)
-        txn_refuse(reader, "this event can't be read as %s", json ? "JSON" : "EDN");
-    else if (json_is_object(event))
-        return event;
-    else
-        txn_refuse(reader, "not an event: {\"process\", \"type\", \"f\", \"value\"}");
-    json_decref(event);
-    return NULL;
-}
-
-int txn_parse_events(struct txn_reader *reader, bool json)
-{
-    struct events events = {.reader = reader};
-    struct edn_reader edn = {.text = reader->text, .length = reader->length};
-    int result = 0;
-    bool ended = false;
-    size_t end;
-    if (edn_skip(&edn) && strchr("[(", reader->text[edn.at]))
-        edn.at++;
-    reader->at = edn.at;
-    while (!result) {
-        json_t *event = next_event(reader, json, &end, &ended);
-        if (!event)
-            break;
-        result = on_event(&events, event);
-        json_decref(event);
-        if (!result)
-            reader->at = end;
+    if (result.type != EDN_LIST) {
+        operation->length = 1;
+        operation->value = names_number(&builder->file->values, result);
+        return narrow(builder, result.type == EDN_INTEGER ? REGISTERS | ACCOUNTS : REGISTERS);
     }
-    flight_free(&events.flight);
-    free(events.elements);
-    return result || ended ? result : -EINVAL;
+    if (builder->element_capacity < result.length) {
+        builder->element_capacity = 2 * (size_t)result.length;
+        builder->elements =
+            memory_resize(builder->elements, builder->element_capacity, sizeof(int64_t));
+    }
+    struct edn_reader reader = edn_elements(result);
+    for (struct edn element; edn_read(&reader, &element);)
+        builder->elements[operation->length++] = names_number(&builder->file->values, element);
+    if (operation->length > TXN_LIST_MAX)
+        return REFUSE("a list may have at most %d elements", TXN_LIST_MAX);
+    operation->first = txn_add_elements(builder->txns, builder->elements, operation->length);
+    return narrow(builder, LISTS);
+}
+
+static int refuse_mismatch(struct builder *builder, const struct call *call)
+{
+    builder->line = call->end_line;
+    return REFUSE("the completion has other operations than its invocation on line %zu",
+                  call->line);
+}
+
+/* completed: the rest of the completion's micro-operations, or NULL if it does not list any. */
+static int add_step(struct builder *builder, const struct call *call, struct edn list,
+                    struct edn_reader *completed)
+{
+    struct step step, done = {0};
+    struct txn_operation operation = {0};
+    builder->line = call->line;
+    if (parse_step(builder, list, &step) || (step.writes && take_write(builder, &step, &operation)))
+        return -EINVAL;
+    builder->line = call->end_line;
+    if (completed && !edn_read(completed, &list))
+        return refuse_mismatch(builder, call);
+    if (completed && parse_step(builder, list, &done))
+        return -EINVAL;
+    if (completed && (done.writes != step.writes || !edn_equal(done.key, step.key) ||
+                      (step.writes && !edn_equal(done.value, step.value))))
+        return refuse_mismatch(builder, call);
+    if (!step.writes && call->outcome != HISTORY_FAIL && take_read(builder, done.value, &operation))
+        return -EINVAL;
+    operation.key = txn_key(builder->txns, names_key(&builder->file->txn_keys, step.key, true));
+    txn_add(builder->txns, &operation);
+    return 0;
+}
+
+static int add_txn(struct builder *builder, const struct call *call)
+{
+    struct edn_reader called = edn_elements(call->argument), completed = edn_elements(call->result);
+    bool uninvoked = builder->file->calls.uninvoked, ok = call->outcome == HISTORY_OK;
+    bool listed = call->result.type == EDN_LIST;
+    builder->line = call->argument.type == EDN_LIST ? call->end_line : call->line;
+    if (call->argument.type != EDN_LIST || (ok && !listed))
+        return REFUSE("the value of a transaction must be a list of micro-operations");
+    bool ended = call->outcome != HISTORY_UNKNOWN && !uninvoked;
+    txn_begin(builder->txns, &(struct txn){.invoke = call->invoke,
+                                           .end = ended ? call->end : HISTORY_NEVER,
+                                           .process = call->process,
+                                           .outcome = call->outcome});
+    for (struct edn list; edn_read(&called, &list);)
+        if (add_step(builder, call, list, listed ? &completed : NULL))
+            return -EINVAL;
+    if (listed && edn_skip(&completed))
+        return refuse_mismatch(builder, call);
+    history_count(&builder->file->counts, call->outcome, false);
+    return 0;
+}
+
+int jepsen_build_txns(struct history_file *file, const struct call *calls, size_t count,
+                      struct txn_history *txns)
+{
+    struct builder builder = {.file = file, .txns = txns, .types = REGISTERS | LISTS | ACCOUNTS};
+    int result = 0;
+    for (size_t i = 0; i < count && !result; i++)
+        result = add_txn(&builder, &calls[i]);
+    free(builder.elements);
+    txns->timed = file->calls.timed;
+    txns->lists = builder.types == LISTS;
+    txns->balances = builder.types == ACCOUNTS;
+    return result;
 }

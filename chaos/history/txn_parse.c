@@ -1,103 +1,72 @@
-/* Tells the forms of histories of transactions apart, and puts in order what was read. */
+/* Recognizes the formats of isolation checkers, and calls their readers. */
 #include "chaos/history/txn_reader.h"
 
-#include <errno.h>
-#include <string.h>
-
-#include "chaos/history/event.h"
-
-enum form {
-    FORM_NONE,
-    FORM_EDN,
-    FORM_JSON,
-    FORM_AWDIT,
-    FORM_POLYSI,
-    FORM_BINCODE,
-    FORM_DBCOP,
-    FORM_COBRA
-};
-
-static size_t skip_space(const char *text, size_t length, size_t at)
+/* dbcop's JSON is a list of lists, alone or as the "data" of an object that is not an event. */
+static bool is_dbcop(const struct event_source *source)
 {
-    while (at < length && text[at] && strchr(" \t\r\n", text[at]))
-        at++;
-    return at;
+    struct edn_reader reader = {
+        .at = source->text, .end = source->text + source->length, .json = true};
+    struct edn name, value;
+    if (!edn_skip(&reader))
+        return false;
+    char first = *reader.at++;
+    if (first == '[')
+        return edn_skip(&reader) && *reader.at == '[';
+    bool has_data = false;
+    while (first == '{' && edn_read(&reader, &name) && name.type == EDN_STRING) {
+        if (edn_is_named(name, "type"))
+            return false;
+        has_data |= edn_is_named(name, "data");
+        edn_read(&reader, &value);
+    }
+    return has_data;
 }
 
-static bool has_early(const char *text, size_t length, const char *word)
+enum txn_format txn_format_of(const struct event_source *source)
 {
-    return memmem(text, length < 65536 ? length : 65536, word, strlen(word));
+    struct edn_reader reader = {.at = source->text, .end = source->text + source->length};
+    struct edn letter, next;
+    if (txn_is_cobra(source->text, source->length))
+        return TXN_FORMAT_COBRA;
+    if (txn_is_bincode(source->text, source->length))
+        return TXN_FORMAT_BINCODE;
+    if (is_dbcop(source))
+        return TXN_FORMAT_DBCOP;
+    if (event_notation(source) != EVENT_LINES || !edn_read(&reader, &letter) ||
+        (!edn_is_named(letter, "r") && !edn_is_named(letter, "w")))
+        return TXN_FORMAT_NONE;
+    if (reader.at < reader.end && *reader.at == '(')
+        return TXN_FORMAT_POLYSI;
+    return edn_read(&reader, &next) && next.type == EDN_INTEGER ? TXN_FORMAT_AWDIT
+                                                                : TXN_FORMAT_NONE;
 }
 
-static enum form form_of(const char *text, size_t length)
-{
-    size_t at = skip_space(text, length, 0);
-    if (txn_is_cobra(text, length))
-        return FORM_COBRA;
-    if (txn_is_bincode(text, length))
-        return FORM_BINCODE;
-    if (length - at < 3)
-        return FORM_NONE;
-    if ((text[at] == 'r' || text[at] == 'w') && text[at + 1] == '(')
-        return FORM_POLYSI;
-    if ((text[at] == 'r' || text[at] == 'w') && text[at + 1] == ' ')
-        return FORM_AWDIT;
-    /* The events of all others have a type. */
-    if ((text[at] == '[' || text[at] == '{') && has_early(text, length, "\"events\"") &&
-        !has_early(text, length, "\"type\"") && !has_early(text, length, ":type"))
-        return FORM_DBCOP;
-    enum event_notation notation = event_notation(text, length);
-    return notation == EVENT_NONE ? FORM_NONE : notation == EVENT_JSON ? FORM_JSON : FORM_EDN;
-}
-
-/* Words that only a history of transactions has, among the first events. */
-static bool has_transactions(const char *text, size_t length)
-{
-    static const char *const signs[] = {":append", "\"append\"", ":txn",    "\"txn\"",
-                                        "[[:r ",   "[[:w ",      "[[\"r\"", "[[\"w\""};
-    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
-        if (has_early(text, length, signs[i]))
-            return true;
-    return false;
-}
-
-bool txn_is_history(const char *text, size_t length)
-{
-    enum form form = form_of(text, length);
-    return form == FORM_EDN || form == FORM_JSON ? has_transactions(text, length)
-                                                 : form != FORM_NONE;
-}
-
-int txn_parse(const char *text, size_t length, const char *file, struct txn_history *history,
-              struct error *error)
+int txn_read_format(const struct event_source *source, enum txn_format format,
+                    struct txn_history *history)
 {
     *history = (struct txn_history){0};
-    struct txn_reader reader = {.file = file,
-                                .text = text,
-                                .length = length,
+    struct txn_reader reader = {.file = source->name,
+                                .text = source->text,
+                                .length = source->length,
                                 .line = 1,
                                 .history = history,
-                                .error = error};
-    enum form form = form_of(text, length);
+                                .error = source->error};
     int result;
-    if (form == FORM_AWDIT)
+    if (format == TXN_FORMAT_AWDIT)
         result = txn_parse_awdit(&reader);
-    else if (form == FORM_POLYSI)
+    else if (format == TXN_FORMAT_POLYSI)
         result = txn_parse_polysi(&reader);
-    else if (form == FORM_BINCODE)
+    else if (format == TXN_FORMAT_BINCODE)
         result = txn_parse_bincode(&reader);
-    else if (form == FORM_DBCOP)
+    else if (format == TXN_FORMAT_DBCOP)
         result = txn_parse_dbcop(&reader);
-    else if (form == FORM_COBRA) /* alone it would seem to read what nobody wrote */
-        result = error_set_at(error, -EINVAL, file,
-                              "this is Cobra's log of one session: name the folder that has all");
-    else
-        result = txn_parse_events(&reader, form == FORM_JSON);
+    else /* By itself, one session would seem to read values that nobody wrote. */
+        result = error_set_at(source->error, -EINVAL, source->name,
+                              "this is Cobra's log of one session; name the directory that "
+                              "contains all of them");
     if (!result && history->count == 0)
-        result = txn_refuse(&reader, "no transaction in it");
+        result = txn_refuse(&reader, "the file contains no operations");
     if (result)
         txn_history_free(history);
-    else
-        txn_sort(history);
     return result;
 }

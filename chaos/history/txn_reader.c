@@ -17,16 +17,6 @@ int txn_refuse(struct txn_reader *reader, const char *format, ...)
     return error_set_at(reader->error, -EINVAL, place, "%s", message);
 }
 
-int txn_settle_kind(struct txn_reader *reader, bool lists)
-{
-    if (reader->kind_known && reader->history->lists != lists)
-        return txn_refuse(reader, "lists and registers in one history: \"append\" and reads of "
-                                  "lists don't go with \"w\" and reads of numbers");
-    reader->history->lists = lists;
-    reader->kind_known = true;
-    return 0;
-}
-
 void txn_begin_untimed(struct txn_reader *reader, uint32_t session, enum history_outcome outcome)
 {
     txn_begin(reader->history,

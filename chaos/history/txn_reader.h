@@ -1,8 +1,24 @@
-/* What the readers of transactions share. */
+/* The readers for the formats of isolation checkers: sessions of transactions without times. */
 #ifndef SEVER_CHAOS_HISTORY_TXN_READER_H
 #define SEVER_CHAOS_HISTORY_TXN_READER_H
 
+#include "chaos/history/event.h"
 #include "chaos/history/txn.h"
+
+enum txn_format {
+    TXN_FORMAT_NONE,
+    TXN_FORMAT_AWDIT,
+    TXN_FORMAT_POLYSI,
+    TXN_FORMAT_BINCODE,
+    TXN_FORMAT_DBCOP,
+    TXN_FORMAT_COBRA
+};
+
+/* Determines the format from the structure of the text's beginning. */
+enum txn_format txn_format_of(const struct event_source *source);
+/* Returns 0 or -EINVAL; *history is then empty. */
+int txn_read_format(const struct event_source *source, enum txn_format format,
+                    struct txn_history *history);
 
 struct txn_reader {
     const char *file, *text;
@@ -10,26 +26,21 @@ struct txn_reader {
     size_t line, counted; /* the line of text[counted] */
     struct txn_history *history;
     struct error *error;
-    bool kind_known; /* history->lists is settled */
-    bool written;    /* something was, to a register */
 };
 
 /* -EINVAL, with the line of reader->at as place. */
 int txn_refuse(struct txn_reader *reader, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* The keys are lists, or registers; refused when others were the contrary. */
-int txn_settle_kind(struct txn_reader *reader, bool lists);
 /* Transactions of one session stand in its order, and overlap with those of all others. */
 void txn_begin_untimed(struct txn_reader *reader, uint32_t session, enum history_outcome outcome);
 /* An operation on a register whose name is a number. found: a read did find something. */
 void txn_add_numbered(struct txn_reader *reader, bool write, int64_t key, int64_t value,
                       bool found);
 
-int txn_parse_events(struct txn_reader *reader, bool json); /* txn_events.c */
-int txn_parse_awdit(struct txn_reader *reader);             /* txn_sessions.c */
-int txn_parse_polysi(struct txn_reader *reader);            /* likewise */
-int txn_parse_dbcop(struct txn_reader *reader);             /* txn_dbcop.c */
-int txn_parse_bincode(struct txn_reader *reader);           /* likewise */
+int txn_parse_awdit(struct txn_reader *reader);   /* txn_sessions.c */
+int txn_parse_polysi(struct txn_reader *reader);  /* likewise */
+int txn_parse_dbcop(struct txn_reader *reader);   /* txn_dbcop.c */
+int txn_parse_bincode(struct txn_reader *reader); /* likewise */
 bool txn_is_bincode(const char *text, size_t length);
 bool txn_is_cobra(const char *text, size_t length); /* txn_cobra.c */
 

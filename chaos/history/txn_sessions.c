@@ -13,7 +13,7 @@ static int take_number(struct txn_reader *reader, char mark, int64_t *number)
     while (reader->at < reader->length && reader->text[reader->at] == ' ')
         reader->at++;
     if (mark && (reader->at == reader->length || reader->text[reader->at++] != mark))
-        return txn_refuse(reader, "'%c' is missing", mark);
+        return txn_refuse(reader, "expected '%c'", mark);
     char digits[24] = "", *end;
     size_t length = 0;
     const char *from = reader->text + reader->at;
@@ -24,7 +24,7 @@ static int take_number(struct txn_reader *reader, char mark, int64_t *number)
     errno = 0;
     *number = strtoll(digits, &end, 10);
     if (end == digits || *end || errno)
-        return txn_refuse(reader, "a whole number is missing");
+        return txn_refuse(reader, "expected an integer");
     reader->at += length;
     return 0;
 }
@@ -70,10 +70,10 @@ static int begin_numbered(struct txn_reader *reader, struct flight *seen, int64_
                           int64_t txn)
 {
     if (session < 0 || session > UINT32_MAX || txn < -1 || txn > UINT32_MAX)
-        return txn_refuse(reader, "session and transaction must be whole numbers");
+        return txn_refuse(reader, "session and transaction must be integers of 0 or more");
     size_t *entry = txn == -1 ? NULL : flight_find(seen, (uint32_t)txn);
     if (entry && *entry != FLIGHT_NONE)
-        return txn_refuse(reader, "the lines of transaction %lld don't stand together",
+        return txn_refuse(reader, "the lines of transaction %lld are not consecutive",
                           (long long)txn);
     if (entry)
         *entry = (size_t)session;
@@ -88,7 +88,7 @@ static int take_call(struct txn_reader *reader, int64_t numbers[4])
         if (take_number(reader, i ? ',' : '(', &numbers[i]))
             return -EINVAL;
     if (reader->at == reader->length || reader->text[reader->at++] != ')')
-        return txn_refuse(reader, "')' is missing");
+        return txn_refuse(reader, "expected ')'");
     return 0;
 }
 
@@ -102,13 +102,16 @@ int txn_parse_polysi(struct txn_reader *reader)
         char first = reader->text[reader->at];
         int64_t numbers[4] = {0};
         if (first != 'w' && first != 'r') {
-            result = txn_refuse(reader, "a line must be r(KEY,VALUE,SESSION,TRANSACTION), or w");
+            result =
+                txn_refuse(reader, "a line must be r(KEY,VALUE,SESSION,TRANSACTION) or w(...)");
             break;
         }
         reader->at++;
         result = take_call(reader, numbers);
         if (!result && (numbers[3] != last || last == -1))
             result = begin_numbered(reader, &seen, numbers[2], numbers[3]);
+        else if (!result && numbers[2] != reader->history->txns[reader->history->count - 1].process)
+            result = txn_refuse(reader, "transaction %lld is in two sessions", (long long)last);
         last = numbers[3];
         if (!result)
             txn_add_numbered(reader, first == 'w', numbers[0], numbers[1], numbers[1] != 0);

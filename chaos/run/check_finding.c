@@ -42,7 +42,7 @@ void check_finding_set_result(struct check_finding *finding, const struct check_
     text_append(&finding->reason, "%s", result->summary);
 }
 
-/* A name that is no UTF-8 is spelled out. */
+/* Bytes that are not UTF-8 are escaped. */
 static void set_string(json_t *object, const char *name, const char *value)
 {
     json_t *string = json_string(value);
@@ -54,7 +54,7 @@ static void set_string(json_t *object, const char *name, const char *value)
     json_object_set_new(object, name, memory_must(string));
 }
 
-/* The sentence that the explanation ends with, else what is known of the reason. */
+/* The reason is the explanation's last sentence, if there is an explanation. */
 static void append_reason(const struct check_finding *finding, struct text *out)
 {
     char message[ERROR_PLACE_MAX + ERROR_MESSAGE_MAX];
@@ -67,21 +67,33 @@ static void append_reason(const struct check_finding *finding, struct text *out)
         text_append(out, "%s", text_get(&finding->reason));
 }
 
-static void tell_json(const char *path, const struct check_finding *finding)
+static json_t *counts_to_json(const struct history_counts *counts)
+{
+    return memory_must(json_pack("{sI sI s{sI sI sI sI}}", "total", (json_int_t)counts->total,
+                                 "checked", (json_int_t)counts->checked, "excluded", "nemesis",
+                                 (json_int_t)counts->nemesis, "failed", (json_int_t)counts->failed,
+                                 "unanswered_reads", (json_int_t)counts->unanswered_reads,
+                                 "after_last_read", (json_int_t)counts->after_last_read));
+}
+
+static void print_json(const char *path, const struct check_finding *finding)
 {
     json_t *object = memory_must(json_object());
     struct text reason = {0};
     append_reason(finding, &reason);
     set_string(object, "file", path);
     set_string(object, "verdict", report_outcome_name(finding->outcome));
-    if (finding->outcome != REPORT_CANNOT_RUN) {
+    bool finished = finding->outcome != REPORT_CANNOT_RUN && finding->counted;
+    if (finished) {
         json_object_set_new(object, finding->counted, json_integer((json_int_t)finding->count));
         set_string(object, "model", finding->model);
     }
-    if (finding->key[0])
+    if (finished && finding->key[0])
         set_string(object, "key", finding->key);
     if (finding->outcome != REPORT_PASS)
         set_string(object, "reason", text_get(&reason));
+    if (finished)
+        json_object_set_new(object, "counts", counts_to_json(&finding->counts));
     char *line = memory_must(json_dumps(object, JSON_COMPACT));
     command_print_line(stdout, "%s", line);
     free(line);
@@ -89,12 +101,12 @@ static void tell_json(const char *path, const struct check_finding *finding)
     json_decref(object);
 }
 
-void check_finding_tell(const char *path, const struct check_finding *finding, bool json)
+void check_finding_print(const char *path, const struct check_finding *finding, bool json)
 {
     if (finding->outcome == REPORT_CANNOT_RUN)
         command_print_error(&finding->error);
     if (json) {
-        tell_json(path, finding);
+        print_json(path, finding);
     } else if (finding->outcome != REPORT_CANNOT_RUN) {
         char *why = plain_copy(text_get(&finding->why), PLAIN_LINES);
         command_print_line(stdout, "%s: %s: %s", path, report_outcome_name(finding->outcome),

@@ -19,48 +19,41 @@ static void *check_main(void *context)
     return NULL;
 }
 
-int command_check_kv(const struct command_kv *command, struct check_linearizable *result,
-                     struct text *why, command_progress_fn progress, void *context,
-                     struct error *error)
+void check_kv_history(const struct kv_history *history, const struct command_kv *command,
+                      struct check_linearizable *result, struct text *why,
+                      command_progress_fn progress, void *context)
 {
-    struct kv_history history;
     atomic_bool stop = false;
     unsigned lanes = progress ? lanes_count() : 1;
-    struct checking checking = {.history = &history, .limits = command->limits};
+    struct checking checking = {.history = history, .limits = command->limits};
     checking.limits.steps = command->timeout_ns ? UINT64_MAX : 0;
     checking.limits.stop = &stop;
     checking.limits.each = lanes_each;
     checking.limits.each_context = &lanes;
     checking.limits.lanes = lanes;
+    if (!command_run_bounded(check_main, &checking, &stop, command->timeout_ns, progress,
+                             context)) {
+        checking.limits.steps = 0; /* Without a thread, nothing else would stop the search. */
+        check_main(&checking);
+    }
+    *result = checking.result;
+    if (result->verdict == CHECK_FAIL)
+        kv_explain(history, &checking.registers, result, why);
+    kv_registers_free(&checking.registers);
+}
+
+int command_check_kv(const struct command_kv *command, struct check_linearizable *result,
+                     struct text *why, command_progress_fn progress, void *context,
+                     struct error *error)
+{
+    struct kv_history history;
     int code = kv_parse(command->content, command->length, command->path, &history, error);
     if (code < 0) {
         *result = (struct check_linearizable){.verdict = CHECK_UNKNOWN};
         snprintf(result->reason, sizeof(result->reason), "%.200s", error->message);
         return code;
     }
-    if (!command_run_bounded(check_main, &checking, &stop, command->timeout_ns, progress,
-                             context)) {
-        checking.limits.steps = 0; /* nobody stops it */
-        check_main(&checking);
-    }
-    *result = checking.result;
-    if (result->verdict == CHECK_FAIL)
-        kv_explain(&history, &checking.registers, result, why);
-    kv_registers_free(&checking.registers);
+    check_kv_history(&history, command, result, why, progress, context);
     kv_history_free(&history);
     return 0;
-}
-
-void check_kv_judge(const char *path, const char *content, size_t length,
-                    const struct check_options *options, command_progress_fn progress,
-                    struct check_finding *finding)
-{
-    struct check_linearizable result;
-    struct command_kv command = {path, content, length, options->limits, options->timeout_ns};
-    if (command_check_kv(&command, &result, &finding->why, progress, (void *)(uintptr_t)path,
-                         &finding->error) < 0)
-        finding->outcome = REPORT_CANNOT_RUN;
-    else
-        check_finding_set(finding, &result);
-    check_linearizable_free(&result);
 }

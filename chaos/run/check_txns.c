@@ -1,4 +1,4 @@
-/* `sever check` on a history of transactions. */
+/* Runs the transaction checker for `sever check` and for a run, and reads Cobra's logs. */
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
@@ -36,7 +36,7 @@ void command_append_models(const struct txn_result *result, struct text *out)
     }
 }
 
-static void tell_models(const struct txn_result *result, struct text *out)
+static void append_satisfied(const struct txn_result *result, struct text *out)
 {
     struct text models = {0};
     command_append_models(result, &models);
@@ -45,7 +45,7 @@ static void tell_models(const struct txn_result *result, struct text *out)
     text_free(&models);
 }
 
-/* The anomalies that it shows: "G2-item, lost-update". */
+/* Appends the anomalies that were found: "G2-item, lost-update". */
 static void append_anomalies(const struct txn_result *result, struct text *out)
 {
     for (int i = 0; i < TXN_ANOMALY_COUNT; i++)
@@ -54,8 +54,8 @@ static void append_anomalies(const struct txn_result *result, struct text *out)
                         txn_anomaly_name((enum txn_anomaly)i));
 }
 
-static void set_finding(const struct txn_history *history, const struct txn_result *result,
-                        struct check_finding *finding)
+void check_finding_set_txns(struct check_finding *finding, const struct txn_history *history,
+                            const struct txn_result *result)
 {
     static const enum report_outcome outcomes[] = {REPORT_PASS, REPORT_FAIL, REPORT_UNKNOWN};
     bool unknown = result->verdict == CHECK_UNKNOWN;
@@ -71,7 +71,7 @@ static void set_finding(const struct txn_history *history, const struct txn_resu
         append_anomalies(result, &finding->reason);
     txn_explain(history, result, &finding->why);
     if (result->verdict != CHECK_PASS)
-        tell_models(result, &finding->why);
+        append_satisfied(result, &finding->why);
 }
 
 void command_check_transactions(const struct txn_history *history,
@@ -90,51 +90,19 @@ void command_check_transactions(const struct txn_history *history,
         check_main(&checking);
 }
 
-static void judge(const char *path, const struct txn_history *history,
-                  const struct check_options *options, command_progress_fn progress,
-                  struct check_finding *finding)
-{
-    struct txn_result result = {0};
-    command_check_transactions(history,
-                               &(struct command_txn_options){options->model,
-                                                             options->limits.memory_bytes,
-                                                             options->timeout_ns},
-                               &result, progress, (void *)(uintptr_t)path);
-    set_finding(history, &result, finding);
-    txn_result_free(&result);
-}
-
-void check_txns_judge(const char *path, const char *content, size_t length,
-                      const struct check_options *options, command_progress_fn progress,
-                      struct check_finding *finding)
-{
-    struct txn_history history;
-    if (txn_parse(content, length, path, &history, &finding->error) < 0) {
-        finding->outcome = REPORT_CANNOT_RUN;
-        return;
-    }
-    if (history.balances) {
-        struct check_result result = {0};
-        check_balances(&history, options->begun ? options->initial : TXN_BALANCE, &result);
-        check_finding_set_result(finding, &result, "transactions", history.count, "bank");
-    } else {
-        judge(path, &history, options, progress, finding);
-    }
-    txn_history_free(&history);
-}
-
 static int is_log(const struct dirent *entry)
 {
     return fnmatch("T*.log", entry->d_name, 0) == 0;
 }
 
-static int read_log(const char *folder, const char *name, uint32_t session, size_t *bytes_left,
+static int read_log(const char *directory, const char *name, uint32_t session, size_t *bytes_left,
                     struct txn_history *history, struct error *error)
 {
     struct text path = {0};
     char *content;
     size_t length;
-    text_append(&path, "%s%s%s", folder, folder[strlen(folder) - 1] == '/' ? "" : "/", name);
+    text_append(&path, "%s%s%s", directory, directory[strlen(directory) - 1] == '/' ? "" : "/",
+                name);
     int code = command_read_file(text_get(&path), *bytes_left, &content, &length, error);
     if (code == 0) {
         *bytes_left -= length;
@@ -145,43 +113,24 @@ static int read_log(const char *folder, const char *name, uint32_t session, size
     return code;
 }
 
-static int read_logs(const char *folder, struct txn_history *history, struct error *error)
+int check_read_cobra(const char *directory, struct txn_history *history, struct error *error)
 {
     struct dirent **entries;
     size_t bytes_left = CHECK_HISTORY_MAX;
-    int code = 0, count = scandir(folder, &entries, is_log, versionsort);
+    int code = 0, count = scandir(directory, &entries, is_log, versionsort);
     if (count < 0)
-        return error_set_at(error, -errno, folder, "%s", strerror(errno));
+        return error_set_at(error, -errno, directory, "%s", strerror(errno));
     for (int i = 0; i < count; i++) {
         if (code == 0)
-            code = read_log(folder, entries[i]->d_name, (uint32_t)i, &bytes_left, history, error);
+            code =
+                read_log(directory, entries[i]->d_name, (uint32_t)i, &bytes_left, history, error);
         free(entries[i]);
     }
     free(entries);
     if (code == 0 && history->count == 0)
-        code = error_set_at(error, -EINVAL, folder, "%s",
-                            count ? "no transaction in it"
-                                  : "a folder without Cobra's logs, T*.log: name a history in it");
+        code = error_set_at(error, -EINVAL, directory, "%s",
+                            count ? "the logs contain no operations"
+                                  : "this directory has no history.jsonl, history.edn or "
+                                    "history.txt, and none of Cobra's logs (T*.log)");
     return code;
-}
-
-void check_cobra_judge(const char *folder, const struct check_options *options,
-                       command_progress_fn progress, struct check_finding *finding)
-{
-    struct txn_history history = {0};
-    if (read_logs(folder, &history, &finding->error) < 0)
-        finding->outcome = REPORT_CANNOT_RUN;
-    else
-        judge(folder, &history, options, progress, finding);
-    txn_history_free(&history);
-}
-
-void check_registers_judge(const char *path, const struct history *history,
-                           const struct check_options *options, command_progress_fn progress,
-                           struct check_finding *finding)
-{
-    struct txn_history txns;
-    txn_from_registers(history, &txns);
-    judge(path, &txns, options, progress, finding);
-    txn_history_free(&txns);
 }

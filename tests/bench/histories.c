@@ -75,11 +75,8 @@ static double time_file_ms(const char *path)
     enum check_verdict verdict;
     char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
     int code = text_file_read(path, FILE_MAX, &text, &error);
-    if (!code)
-        code = kv_is_history(text_get(&text), text.length)
-                   ? kv_parse(text_get(&text), text.length, path, &judged.strings, &error)
-                   : history_parse_jepsen(text_get(&text), text.length, path, &judged.registers,
-                                          &error);
+    if (!code && kv_parse(text_get(&text), text.length, path, &judged.strings, NULL) < 0)
+        code = history_parse_jepsen(text_get(&text), text.length, path, &judged.registers, &error);
     errno = 0;
     if (code)
         load_fail(error_text(&error, message, sizeof(message)));

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "chaos/history/history.h"
+#include "chaos/history/file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -46,6 +46,32 @@ static void check_slow_way(const char *bytes, size_t size, const struct history 
     history_free(&again);
 }
 
+static int take_parts(struct history_file *file)
+{
+    int code = 0;
+    while (code == 0 && history_file_has_part(file)) { /* The last part checks the counts. */
+        struct history_part part;
+        code = history_file_next_part(file, &part);
+        history_part_free(&part);
+    }
+    return code;
+}
+
+static void read_any_format(const char *text, size_t size)
+{
+    struct error error = {0};
+    struct event_source source = {.name = "f", .text = text, .length = size, .error = &error};
+    struct history_file file;
+    int code = history_file_read(&source, HISTORY_KIND_ANY, &file);
+    code = code ? code : take_parts(&file);
+    if (code == 0 && file.calls.conflict_line) {
+        history_file_restart_by_time(&file);
+        code = take_parts(&file);
+    }
+    assert(code == 0 ? file.counts.total > 0 : error.message[0] && error.place[0] == 'f');
+    history_file_free(&file);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct history history;
@@ -57,8 +83,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else
         assert(error.message[0] && error.place[0] == 'f' && !history.operations);
     history_free(&history);
-    if (history_parse_jepsen((const char *)data, size, "f", &history, &error) == 0)
-        assert(history.count > 0);
-    history_free(&history);
+    read_any_format((const char *)data, size);
     return 0;
 }

@@ -9,7 +9,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     struct check_linearizable result;
     struct error error = {0};
     struct text text = {0};
-    kv_is_history((const char *)bytes, size);
     int code = kv_parse((const char *)bytes, size, "f", &history, &error);
     if (code < 0) {
         require_reason(code, &error);

@@ -29,7 +29,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     struct txn_result result;
     struct error error = {0};
     struct text text = {0};
-    txn_is_history((const char *)bytes, size);
     int code = parse((const char *)bytes, size, &history, &error);
     if (code < 0) {
         require_reason(code, &error);

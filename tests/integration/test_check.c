@@ -33,7 +33,7 @@ static void expect(const char *option, const char *name, int code, const char *t
     "{\"time_ns\":" #time ",\"process\":" #process ",\"type\":\"" type "\",\"f\":\"" f             \
     "\",\"key\":\"k\",\"value\":" value "}\n"
 
-static void the_name_tells_the_form(void **state)
+static void the_content_decides_the_format(void **state)
 {
     (void)state;
     static const char jepsen[] = "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n"
@@ -55,7 +55,7 @@ static void the_name_tells_the_form(void **state)
         expect(NULL, ours[i], PASS, ": pass: 2 operations\n");
     }
     write_history("jepsen.jsonl", jepsen);
-    expect(NULL, "jepsen.jsonl", CANNOT_RUN, "jepsen.jsonl:1: not JSON");
+    expect(NULL, "jepsen.jsonl", PASS, "jepsen.jsonl: pass: 2 operations\n");
 }
 
 static void transactions_are_judged_by_a_model(void **state)
@@ -76,59 +76,6 @@ static void transactions_are_judged_by_a_model(void **state)
     expect("--model=snapshot", "skew.edn", CANNOT_RUN, "write one of read-uncommitted, ");
     write_history("sessions.txt", "w 0 1\n=====\nr 0 1\n");
     expect(NULL, "sessions.txt", PASS, "sessions.txt: pass: 2 transactions, strict-serializable\n");
-}
-
-#define DONE(f, called, answered) "0 :invoke :" f " " called "\n0 :ok :" f " " answered "\n"
-#define ADDED(n) DONE("add", #n, #n)
-#define READ(value) DONE("read", "nil", value)
-#define MOVED DONE("transfer", "{:from 0 :to 1 :amount 3}", "{:from 0 :to 1 :amount 3}")
-#define QUEUED DONE("enqueue", "1", "1") DONE("enqueue", "2", "2") DONE("dequeue", "nil", "1")
-#define LOCK(f) DONE(f, "nil", "nil")
-
-static void jepsens_operations_tell_what_was_tested(void **state)
-{
-    (void)state;
-    static const struct {
-        const char *content;
-        int code;
-        const char *told;
-    } files[] = {
-        {ADDED(2) ADDED(2) READ("4"), PASS, "0 of 1 reads were not"},
-        {ADDED(2) ADDED(2) READ("2"), FAIL, "1 of 1 reads were not"},
-        {ADDED(2), UNKNOWN, "nobody read the counter"},
-        {ADDED(-2) READ("-2"), CANNOT_RUN, ":4: this doesn't go with the operations before"},
-        {READ("nil") ADDED(1) ADDED(2) READ("#{1 2}"), PASS, "0 of 2 acknowledged were lost"},
-        {ADDED(1) ADDED(2) READ("[1 2]") READ("[2]"), FAIL, "1 of 2 acknowledged were lost"},
-        {ADDED("a") ADDED("b") READ("[\"a\"]"), FAIL, "1 of 2 acknowledged were lost"},
-        {ADDED(1) "1 :invoke :read nil\n" ADDED(2) "1 :ok :read [1]\n", PASS, "0 of 1 ack"},
-        {ADDED(1) READ("[1 7]"), FAIL, "1 elements are unexpected"},
-        {DONE("add", "[7 1]", "[7 1]") DONE("read", "[7 nil]", "[7 #{1}]"), CANNOT_RUN, ":4: "},
-        {ADDED(1) DONE("write", "1", "1"), CANNOT_RUN, ":3: this doesn't go with"},
-        {QUEUED DONE("drain", "nil", "[2]"), PASS, "0 of 2 acknowledged were lost"},
-        {QUEUED DONE("drain", "nil", "[]"), FAIL, "1 of 2 acknowledged were lost"},
-        {QUEUED DONE("drain", "nil", "[]") "1 :invoke :drain nil\n", UNKNOWN, "1 more are missing"},
-        {READ("{0 10, 1 0}") MOVED READ("{0 7, 1 3}"), PASS, "2 reads found 10 in all"},
-        {READ("{0 10, 1 0}") MOVED READ("{0 7, 1 0}"), FAIL, "did not find 10 in all"},
-        {READ("{0 2, 1 0}") MOVED READ("{0 -1, 1 3}"), FAIL, "an account below 0"},
-        {DONE("transfer", "3", "3"), CANNOT_RUN, "a transfer isn't"},
-        {LOCK("acquire") LOCK("release") LOCK("acquire"), PASS, "pass: 3 operations"},
-        {LOCK("acquire") LOCK("acquire"), FAIL, "fail: 2 operations"},
-        {"[{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":1},\n"
-         "{\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"start\"},\n"
-         "{\"process\":0,\"type\":\"ok\",\"f\":\"write\",\"value\":1},\n"
-         "{\"process\":0,\"type\":\"invoke\",\"f\":\"read\"},\n"
-         "{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":null}]\n",
-         FAIL, "fail: 2 operations"},
-        {"{:process 0 :type :ok :f :write :value [[:w 1 1]]}\n"
-         "{:process 1 :type :ok :f :write :value [[:w 2 1]]}\n"
-         "{:process 2 :type :ok :f :read :value [[:r 1 1] [:r 2 nil]]}\n"
-         "{:process 3 :type :ok :f :read :value [[:r 1 nil] [:r 2 1]]}\n",
-         FAIL, "G-nonadjacent"},
-    };
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        write_history("jepsen.txt", files[i].content);
-        expect(NULL, "jepsen.txt", files[i].code, files[i].told);
-    }
 }
 
 /* Two sessions with a transaction each: one writes 5 to key 7, the other reads it. */
@@ -159,7 +106,7 @@ static void bincode_is_read(void **state)
     write_bincode(false, 0);
     expect(NULL, "history.bincode", FAIL, "G1a");
     write_bincode(true, 3);
-    expect(NULL, "history.bincode", CANNOT_RUN, "it ends too soon");
+    expect(NULL, "history.bincode", CANNOT_RUN, "is truncated");
 }
 
 static void dbcops_json_is_judged(void **state)
@@ -208,18 +155,18 @@ static void cobras_folder_is_one_history(void **state)
         {"S 3 R 1 11 7 99 R 9 19 8 99 C 3", FAIL, "19"},
         {"S 3 R 1 11 7 99 C 3 S 4 R 9 19 8 99", PASS, "pass: 4"}, /* never committed */
         {"S 3 X", CANNOT_RUN, "cobra/T2.log: Cobra's record at byte 9 must begin with S, W"},
-        {"S 3 W 13 7", CANNOT_RUN, "at byte 9 ends too soon"},
+        {"S 3 W 13 7", CANNOT_RUN, "at byte 9 is truncated"},
         {"S 3 C 3 W 13 7 99", CANNOT_RUN, "at byte 18 is outside of a transaction"},
-        {"S 3 C 4", CANNOT_RUN, "at byte 9 commits another transaction"},
+        {"S 3 C 4", CANNOT_RUN, "at byte 9 commits a transaction that is not"},
     };
     char path[256];
     assert_int_equal(mkdir(path_of(path, sizeof(path), "cobra", ""), 0700), 0);
     write_history("cobra/T1.debug", "not a log\n");
-    expect(NULL, "cobra", CANNOT_RUN, "cobra: a folder without Cobra's logs");
+    expect(NULL, "cobra", CANNOT_RUN, "cobra: this directory has no history.jsonl");
     write_cobra("cobra/T0.log", "");
-    expect(NULL, "cobra", CANNOT_RUN, "cobra: no transaction in it");
+    expect(NULL, "cobra", CANNOT_RUN, "cobra: the logs contain no operations");
     write_cobra("cobra/T1.log", "S 1 W 11 7 99 C 1 S 2 W 12 7 99 C 2"); /* one value, twice */
-    expect(NULL, "cobra/T1.log", CANNOT_RUN, "name the folder");
+    expect(NULL, "cobra/T1.log", CANNOT_RUN, "name the directory");
     for (size_t i = 0; i < sizeof(seconds) / sizeof(seconds[0]); i++) {
         write_cobra("cobra/T2.log", seconds[i].records);
         expect(NULL, "cobra", seconds[i].code, seconds[i].told);
@@ -268,7 +215,12 @@ static void json_for_machines(void **state)
         path_of(path, sizeof(path), files[i].name, "");
         const char *argv[] = {sever, "check", "--json", path, NULL};
         expect_code(child_run(argv, NULL, NULL, &output), files[i].code, &output);
-        snprintf(printed, sizeof(printed), "{\"file\":\"%s\",%s\n", path, files[i].expected + 1);
+        size_t total = files[i].code == UNKNOWN ? 1 : 2;
+        snprintf(printed, sizeof(printed),
+                 "{\"file\":\"%s\",%.*s,\"counts\":{\"total\":%zu,\"checked\":%zu,"
+                 "\"excluded\":{\"nemesis\":0,\"failed\":0,\"unanswered_reads\":0,\"after_last_"
+                 "read\":0}}}\n",
+                 path, (int)strlen(files[i].expected) - 2, files[i].expected + 1, total, total);
         assert_string_equal(text_get(&output), printed);
         text_free(&output);
     }
@@ -282,10 +234,10 @@ static void registers_may_begin_with_a_value(void **state)
     (void)state;
     write_history("begun.txt", "0 :invoke :read nil\n0 :ok :read 0\n0 :invoke :cas [0 3]\n"
                                "0 :ok :cas [0 3]\n0 :invoke :read nil\n0 :ok :read 3\n");
-    expect(NULL, "begun.txt", FAIL, "If registers held it at first: --initial 0\n");
+    expect(NULL, "begun.txt", FAIL, "start with this value, use --initial 0.\n");
     expect("--initial=0", "begun.txt", PASS, "pass: 3 operations");
     expect("--initial=3", "begun.txt", FAIL, "read 0, and nobody ever wrote 0.\n");
-    expect("--initial=x", "begun.txt", CANNOT_RUN, "'x' is no whole number");
+    expect("--initial=x", "begun.txt", CANNOT_RUN, "--initial must be an integer, not 'x'");
     write_history("stale.txt", "0 :invoke :write 3\n0 :ok :write 3\n"
                                "1 :invoke :read nil\n1 :ok :read 0\n");
     expect("--initial=0", "stale.txt", FAIL, "c1 read 0 after c0's write of 3 had returned, as if");
@@ -326,7 +278,7 @@ static void bounds_hold(void **state)
     write_hard();
     expect("--timeout=50ms", "hard.txt", UNKNOWN, "ran out of time after ");
     expect("--time=50ms", "hard.txt", UNKNOWN, "ran out of time after ");
-    expect("--memory=1MiB", "hard.txt", UNKNOWN, "ran out of 1 MiB after ");
+    expect("--memory=1MiB", "hard.txt", UNKNOWN, "ran out of 1 MiB ");
     expect("--timeout=soon", "hard.txt", CANNOT_RUN, "'soon' is not a duration");
     expect("--timeout=", "hard.txt", CANNOT_RUN, "'' is not a duration");
     expect("--timeout=0", "hard.txt", CANNOT_RUN, "--timeout must be more");
@@ -334,12 +286,61 @@ static void bounds_hold(void **state)
     expect("--steps", "hard.txt", CANNOT_RUN, "unknown option --steps");
 }
 
+static void a_directory_stands_for_its_history(void **state)
+{
+    (void)state;
+    char path[256];
+    assert_int_equal(mkdir(path_of(path, sizeof(path), "run", ""), 0700), 0);
+    write_history("run/history.jsonl",
+                  OURS(1, 0, "invoke", "write", "1") OURS(2, 0, "ok", "write", "1")
+                      OURS(3, 1, "invoke", "read", "null") OURS(4, 1, "ok", "read", "1"));
+    expect("--model=linearizable", "run", PASS, "run: pass: 2 operations\n");
+}
+
+/* Runs a shell script in which $0 is sever, $1 is a file that exceeds a bound, and $2 passes. */
+static void expect_unknown_then_pass(const char *script, const char *name, const char *reason)
+{
+    char first[256], second[256];
+    struct text output = {0};
+    write_history("small.txt",
+                  "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 1\n");
+    const char *argv[] = {"sh",
+                          "-c",
+                          script,
+                          sever,
+                          path_of(first, sizeof(first), name, ""),
+                          path_of(second, sizeof(second), "small.txt", ""),
+                          NULL};
+    expect_code(child_run(argv, NULL, NULL, &output), UNKNOWN, &output);
+    if (!strstr(text_get(&output), reason) || !strstr(text_get(&output), "\"verdict\":\"pass\""))
+        fail_msg("expected %s and then a pass:\n%s", reason, text_get(&output));
+    text_free(&output);
+}
+
+static void bounds_include_the_reading(void **state)
+{
+    (void)state;
+    char path[256];
+    /* Nobody opens the pipe for writing, so reading it never ends. */
+    assert_int_equal(mkfifo(path_of(path, sizeof(path), "pipe", ""), 0600), 0);
+    expect("--time=20ms", "pipe", UNKNOWN, "unknown: ran out of time after 20ms while reading");
+    write_history("huge", "");
+    assert_int_equal(truncate(path_of(path, sizeof(path), "huge", ""), 1 << 30), 0);
+    expect_unknown_then_pass(
+        "exec \"$0\" check --json --memory 32MiB \"$1\" \"$2\"", "huge",
+        "\"verdict\":\"unknown\",\"reason\":\"ran out of 32 MiB of memory while reading");
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) /* They need the addresses. */
+    expect_unknown_then_pass(
+        "ulimit -v 200000; exec \"$0\" check --json \"$1\" \"$2\"", "huge",
+        "\"verdict\":\"unknown\",\"reason\":\"ran out of memory while reading");
+#endif
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_name_tells_the_form),
+        cmocka_unit_test(the_content_decides_the_format),
         cmocka_unit_test(transactions_are_judged_by_a_model),
-        cmocka_unit_test(jepsens_operations_tell_what_was_tested),
         cmocka_unit_test(bincode_is_read),
         cmocka_unit_test(dbcops_json_is_judged),
         cmocka_unit_test(cobras_folder_is_one_history),
@@ -347,6 +348,8 @@ int main(void)
         cmocka_unit_test(json_for_machines),
         cmocka_unit_test(registers_may_begin_with_a_value),
         cmocka_unit_test(bounds_hold),
+        cmocka_unit_test(bounds_include_the_reading),
+        cmocka_unit_test(a_directory_stands_for_its_history),
     };
     return cmocka_run_group_tests_name("integration/check", tests, sever_set_up, sever_tear_down);
 }

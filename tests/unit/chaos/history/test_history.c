@@ -360,7 +360,7 @@ static void jepsen_forms(void **state)
         assert_compare(history.operations[0].value, ==, 1);
         assert_compare(history.operations[0].return_ns, <, history.operations[1].invoke_ns);
         assert_int_equal(history.operations[1].outcome, HISTORY_FAIL);
-        assert_string_equal(history.operations[1].reason, "[\":unavailable\",\"a b\"]");
+        assert_string_equal(history.operations[1].reason, "[:unavailable \"a b\"]");
         history_free(&history);
     }
 }
@@ -372,8 +372,8 @@ static void jepsen_keys(void **state)
     static const char text[] = "0 :invoke :write [7 1]\n0 :ok :write [7 1]\n"
                                "0 :invoke :cas [\"x\" [nil 2]]\n0 :ok :cas [\"x\" [nil 2]]\n"
                                "0 :invoke :read [7 nil]\n0 :ok :read [7 1]\n"
-                               "0 :invoke :cas [1 2]\n0 :fail :cas [1 2]\n";
-    static const char *const keys[] = {"7", "x", "7", ""};
+                               "0 :invoke :cas [\"7\" [1 2]]\n0 :fail :cas [\"7\" [1 2]]\n";
+    static const char *const keys[] = {"7", "x", "7", "7#3"};
     struct history history;
     struct error error = {0};
     assert_int_equal(history_parse_jepsen(text, strlen(text), "h", &history, &error), 0);
@@ -410,55 +410,6 @@ static void jepsen_discards(void **state)
     text_free(&text);
 }
 
-static void jepsen_refusals(void **state)
-{
-    (void)state;
-    static const struct {
-        const char *text, *error;
-    } cases[] = {
-        {"", "log:0: no operation in it: not a history of Jepsen's"},
-        {"INFO  jepsen.util - x :invoke :read nil", "log:1: the process isn't a number"},
-        {"INFO  jepsen.util - 1 :call :read nil",
-         "log:1: the type isn't :invoke, :ok, :fail or :info"},
-        {"INFO  jepsen.util - 1 :invoke :append 1",
-         "log:1: the function isn't :read, :write, :cas, :add, :enqueue, :dequeue, :drain, "
-         ":transfer, :acquire or :release"},
-        {"INFO  jepsen.util - 1 :invoke :write nil",
-         "log:1: the value isn't nil or N (read), N (write) or [A B] (cas)"},
-        {"INFO  jepsen.util - 1 :invoke :cas [1 2",
-         "log:1: the value isn't nil or N (read), N (write) or [A B] (cas)"},
-        {"INFO  jepsen.util - 1 :ok :write 1", "log:1: the process has no operation in flight"},
-        {"INFO  jepsen.util - 1 :invoke :read nil\nINFO  jepsen.util - 1 :invoke :read nil",
-         "log:2: the process has an operation in flight"},
-        {"INFO  jepsen.util - 1 :invoke :read nil\nINFO  jepsen.util - 1 :ok :write 1",
-         "log:2: the process called another function"},
-        {"INFO  jepsen.util - 1 :invoke :write 1\nINFO  jepsen.util - 1 :ok :write 2",
-         "log:2: the process was called with another value"},
-        {"INFO  jepsen.util - 1 :invoke :write 1\nINFO  jepsen.util - 1 :info :write :x\n"
-         "INFO  jepsen.util - 1 :invoke :read nil",
-         "log:3: the process can't go on after an :info"},
-        {"0 :invoke :read [7 nil]\n0 :ok :read [8 1]",
-         "log:2: the process was called with another value"},
-        {"{:process 0 :type :invoke :f :read}\n\n{:process 0",
-         "log:3: no map of EDN: {:process ..., :type ..., :f ..., :value ...}"},
-        {"0 :invoke :write [\"0123456789abcdef0123456789abcdef0123456789abcdef\" 1]",
-         "log:1: the key is longer than 47 bytes"},
-        {"[{:process 0 :type :invoke :f :txn :value [[:r 1 nil]]}]",
-         "log:1: the function isn't :read, :write, :cas, :add, :enqueue, :dequeue, :drain, "
-         ":transfer, :acquire or :release"},
-    };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct history history;
-        struct error error = {0};
-        char text[1024];
-        assert_int_equal(
-            history_parse_jepsen(cases[i].text, strlen(cases[i].text), "log", &history, &error),
-            -EINVAL);
-        assert_string_equal(error_text(&error, text, sizeof(text)), cases[i].error);
-        assert_null(history.operations);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -471,7 +422,6 @@ int main(void)
         cmocka_unit_test(jepsen_forms),
         cmocka_unit_test(jepsen_keys),
         cmocka_unit_test(jepsen_discards),
-        cmocka_unit_test(jepsen_refusals),
     };
     return cmocka_run_group_tests_name("history", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Histories of strings as they are read, and every event that is refused. */
+/* Histories of strings as they are read. test_file.c has the refusals. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -32,7 +32,6 @@ static void reads_every_outcome(void **state)
                                                     HISTORY_UNKNOWN, HISTORY_UNKNOWN};
     struct kv_history history;
     struct error error = {0};
-    assert_true(kv_is_history(text, strlen(text)));
     assert_int_equal(kv_parse(text, strlen(text), "h", &history, &error), 0);
     assert_int_equal(history.count, 5);
     for (size_t i = 0; i < 5; i++)
@@ -60,9 +59,9 @@ static void reads_tagged_maps(void **state)
         "#jepsen.history.Op{:process 0, :type :ok, :f :get, :key 3, :value nil}\n";
     struct kv_history history;
     struct error error = {0};
-    assert_true(kv_is_history(text, strlen(text)));
     assert_int_equal(kv_parse(text, strlen(text), "h", &history, &error), -EINVAL);
-    assert_string_equal(error.message, "the process was called with another value");
+    assert_string_equal(error.message,
+                        "the completion has another value than its invocation on line 1");
     assert_int_equal(kv_parse(nothing, strlen(nothing), "h", &history, &error), 0);
     assert_int_equal(history.operations[0].outcome, HISTORY_OK);
     assert_value(&history, 0, "");
@@ -98,7 +97,6 @@ static void reads_our_own_lines(void **state)
     operation.return_ns = HISTORY_NEVER;
     history_add(&run, &operation);
     history_write(&run, &text);
-    assert_true(kv_is_history(text_get(&text), text.length));
     assert_int_equal(kv_parse(text_get(&text), text.length, "h", &history, &error), 0);
     assert_int_equal(history.count, 3);
     assert_value(&history, 0, "12,");
@@ -113,77 +111,12 @@ static void reads_our_own_lines(void **state)
     text_free(&text);
 }
 
-static void only_strings_are_its_own(void **state)
-{
-    (void)state;
-    static const char *const others[] = {
-        "",
-        "{:process 0, :type :invoke, :f :write, :value 1}",
-        "{:process 0, :type :invoke, :f :txn, :value [[:append :x 1]]}",
-        "{\"time_ns\":1,\"process\":0,\"type\":\"invoke\",\"f\":\"read\",\"key\":\"k\"}",
-        "0 :invoke :write 1",
-        "r(1,2,3,4)"};
-    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-        assert_false(kv_is_history(others[i], strlen(others[i])));
-}
-
-#define CALL "{:process 0, :type :invoke, :f :put, :key \"k\", :value \"v\"}\n"
-
-#define OWN(time)                                                                                  \
-    "{\"time_ns\":" time ",\"process\":0,\"type\":\"invoke\",\"f\":\"get\",\"key\":\"k\"}"
-
-static void refuses_with_the_line(void **state)
-{
-    (void)state;
-    static const struct {
-        const char *text, *told;
-    } cases[] = {
-        {"", "h:1: no operation in it"},
-        {"{:process :nemesis}", "h:1: no operation in it"},
-        {CALL "7", "h:2: no map of EDN: {:process ..., :type ..., :f ..., :key ...}"},
-        {CALL "{:process", "h:2: no map of EDN: {:process ..., :type ..., :f ..., :key ...}"},
-        {"{:process -1}", "h:1: the process isn't a number"},
-        {"{:process 0 :f :cas}", "h:1: the function isn't :get, :put or :append"},
-        {"{:process 0 :f :get}", "h:1: the key is no string"},
-        {"{:process 0 :f :get :key \"01234567890123456789012345678901234567890123456789\"}",
-         "h:1: the key is longer than 47 bytes"},
-        {"{:process 0 :f :get :key \"k\" :type :done}",
-         "h:1: the type isn't :invoke, :ok, :fail or :info"},
-        {"{:process 0 :f :put :key \"k\" :type :invoke :value 1}",
-         "h:1: the value of a put or append must be a string"},
-        {"{:process 0 :f :put :key \"k\" :type :invoke :value \"\xff\"}", "h:1: not UTF-8"},
-        {OWN("7") "\n" OWN("6"), "h:2: time runs backwards: 6 after 7"},
-        {OWN("-7"), "h:1: \"time_ns\" must be a whole number, 0 or more"},
-        {OWN("7") CALL, "h:1: no map of EDN: {:process ..., :type ..., :f ..., :key ...}"},
-        {CALL CALL, "h:2: the process has an operation in flight"},
-        {CALL "{:process 0 :f :put :key \"k\" :type :info}\n" CALL,
-         "h:3: the process can't go on after an :info"},
-        {"{:process 0 :f :put :key \"k\" :type :ok}",
-         "h:1: the process has no operation in flight"},
-        {CALL "{:process 0 :f :put :key \"l\" :type :ok}",
-         "h:2: the process called another function, or another key"},
-        {CALL "{:process 0 :f :put :key \"k\" :type :ok}",
-         "h:2: the value of what is :ok must be a string"},
-        {CALL "{:process 0 :f :put :key \"k\" :type :ok :value \"w\"}",
-         "h:2: the process was called with another value"},
-    };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct kv_history history;
-        struct error error = {0};
-        char text[1024];
-        assert_int_equal(kv_parse(cases[i].text, strlen(cases[i].text), "h", &history, &error),
-                         -EINVAL);
-        assert_string_equal(error_text(&error, text, sizeof(text)), cases[i].told);
-        assert_null(history.operations);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_every_outcome),   cmocka_unit_test(reads_tagged_maps),
-        cmocka_unit_test(reads_our_own_lines),   cmocka_unit_test(only_strings_are_its_own),
-        cmocka_unit_test(refuses_with_the_line),
+        cmocka_unit_test(reads_every_outcome),
+        cmocka_unit_test(reads_tagged_maps),
+        cmocka_unit_test(reads_our_own_lines),
     };
     return cmocka_run_group_tests_name("history/kv", tests, NULL, NULL);
 }

@@ -44,7 +44,6 @@ static void lists_are_read_from_edn_and_json(void **state)
         "{\"type\":\"info\",\"process\":2}]\n"};
     for (size_t i = 0; i < 2; i++) {
         struct txn_history history = parse(texts[i]);
-        assert_true(txn_is_history(texts[i], strlen(texts[i])));
         assert_true(history.lists);
         assert_int_equal(history.count, 2);
         expect_operation(&history, 0, 0, "3", TXN_WRITES, 1);
@@ -122,28 +121,31 @@ static void what_is_wrong_is_refused_with_its_line(void **state)
     static const struct {
         const char *text, *place, *message;
     } wrong[] = {
-        {"", "f:1", "no transaction"},
-        {"{:type :ok :value [[:append :x :y]]}", "f:1", "whole number"},
-        {"{:type :ok :value [[:append :x 1]]}\n{:type :invoke :value []}", "f:2", "an invocation"},
+        {"", "f:1", "no operations"},
+        {"{:type :ok :value [[:w :x nil]]}", "f:1", "cannot write nil"},
+        {"{:type :ok :value [[:append :x 1]]}\n{:type :invoke :value []}", "f:1", "no invocation"},
         {"{:type :invoke :value [[:r :x nil]]}\n\n{:type :invoke :value []}", "f:3", "in flight"},
         {"{:type :invoke :value [[:r :x nil]]}\n{:type :ok :value [[:r :y nil]]}", "f:2",
          "other operations"},
         {"{:type :ok :value [[:append :x 1] [:w :x 2]]}", "f:1", "lists and registers"},
-        {"{:type :ok :value [[:cas :x 1]]}", "f:1", "must be [\"append\""},
-        {"{:type :ok :value 3}", "f:1", "must be a list"},
-        {"{:type :what :value []}", "f:1", "must be invoke"},
-        {"{:type :ok :f :read :value []}", "f:1", "'read'"},
-        {"{:type :ok :value [[:r :x nil]]}\n{:type", "f:2", "can't be read as EDN"},
-        {"{\"type\":\"ok\",\"value\":[]}\n{\"type\"", "f:2", "can't be read as JSON"},
+        {"{:type :ok :value [[:cas :x 1]]}", "f:1", "must be [:append"},
+        {"{:type :ok :f :txn :value 3}", "f:1", "must be a list"},
+        {"{:type :what :value []}", "f:1", "must be :invoke"},
+        {"{:type :ok :f :read :value []}", "f:1", "no invocation"},
+        {"{:type :ok :value [[:r :x nil]]}\n{:type", "f:2", "truncated"},
+        {"{\"type\":\"ok\",\"value\":[]}\n{\"type\"", "f:2", "truncated"},
         {"{\"type\":\"ok\",\"time_ns\":4,\"value\":[]}\n{\"type\":\"ok\",\"time_ns\":3,\"value\":[]"
          "}",
          "f:2", "time runs backwards"},
         {"w 0 1\nx 0 1", "f:2", "a line must be"},
-        {"w 0 1\nw 0 y", "f:2", "whole number"},
-        {"r(1,2,3,4)\nr(1,2,3,5)\nr(1,2,3,4)", "f:3", "don't stand together"},
-        {"r(1,2,3)", "f:1", "',' is missing"},
-        {"[[{\"events\":\n[}]]", "f:2", "can't be read as JSON"},
-        {"{\"events\":[]}", "f:1", "a list of sessions as \"data\""},
+        {"w 0 1\nw 0 y", "f:2", "expected an integer"},
+        {"r(1,2,3,4)\nr(1,2,3,5)\nr(1,2,3,4)", "f:3", "not consecutive"},
+        {"w(1,2,3,4)\nr(1,2,5,4)", "f:2", "in two sessions"},
+        {"[[{\"events\":[],\"committed\":true,\"aborted\":true}]]", "f", "exactly two fields"},
+        {DBCOP("{\"Read\":{\"variable\":1,\"version\":1,\"table\":2}}"), "f", "event 1 must be"},
+        {"r(1,2,3)", "f:1", "expected ','"},
+        {"[[{\"events\":\n[}]]", "f:2", "not valid JSON"},
+        {"{\"data\":3}", "f:1", "a list of sessions as \"data\""},
         {"[[],{\"events\":[]}]", "f", "session 2 must be a list"},
         {"[[{\"events\":[]}]]", "f", "session 1, transaction 1 must have"},
         {DBCOP("[\"r\",1,1],[\"w\",1,null]"), "f", "transaction 1, event 2 must be"},
@@ -163,20 +165,6 @@ static void what_is_wrong_is_refused_with_its_line(void **state)
             fail_msg("%s: '%s' isn't told: %s", wrong[i].text, wrong[i].message, error.message);
         assert_null(history.txns);
     }
-}
-
-static void histories_of_registers_alone_are_none_of_transactions(void **state)
-{
-    (void)state;
-    static const char *const texts[] = {
-        "",
-        "{",
-        "0 :invoke :read nil",
-        "Starting Run 1",
-        "{:process 0 :type :invoke :f :read}",
-        "{\"type\":\"invoke\",\"f\":\"add\",\"key\":\"set\",\"value\":3}"};
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
-        assert_false(txn_is_history(texts[i], strlen(texts[i])));
 }
 
 /* As `sever run` leaves it. */
@@ -219,7 +207,6 @@ int main(void)
         cmocka_unit_test(sessions_are_read_from_text),
         cmocka_unit_test(dbcops_json_is_read),
         cmocka_unit_test(what_is_wrong_is_refused_with_its_line),
-        cmocka_unit_test(histories_of_registers_alone_are_none_of_transactions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

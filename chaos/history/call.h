@@ -1,0 +1,47 @@
+/* The second step in reading a Jepsen history: from events to calls, whatever their function is.
+ *
+ * A call is a client's invocation together with its completion. Every event either becomes a part
+ * of a call, or is counted as the nemesis's, or causes the file to be refused. */
+#ifndef SEVER_CHAOS_HISTORY_CALL_H
+#define SEVER_CHAOS_HISTORY_CALL_H
+
+#include "chaos/history/event.h"
+#include "chaos/history/history.h"
+
+#define CALL_NO_PROCESS UINT32_MAX /* Events that name no process belong to this one. */
+
+struct call {
+    struct edn name, key;        /* :f and :key */
+    struct edn argument, result; /* The values of the invocation and of the completion. */
+    struct edn error;
+    /* The positions of the two events, or their "time_ns". Without an invocation, `invoke` is 0.
+     * Without a completion, `end` is HISTORY_NEVER. */
+    uint64_t invoke, end;
+    double invoke_time, end_time; /* Their :time, or NAN. */
+    size_t line, end_line;        /* Without a completion, end_line is 0. */
+    size_t number;                /* Its place among the calls of the file. */
+    uint32_t process;
+    enum history_outcome outcome; /* HISTORY_OK, HISTORY_FAIL or HISTORY_UNKNOWN */
+    /* These are set in the next step, by jepsen_classify. */
+    const struct jepsen_function *function;
+    size_t part;
+};
+
+struct calls {
+    struct call *items; /* In the order of their invocations. */
+    size_t count, capacity;
+    size_t nemesis_events;
+    bool lines;           /* Positions are numbers of lines. */
+    bool timed;           /* Positions are "time_ns". */
+    bool uninvoked;       /* There are only completions, as in histories that people write. */
+    size_t conflict_line; /* The first event whose :time contradicts the order of events, or 0. */
+};
+
+/* Returns 0 or -EINVAL. The caller frees calls->items in either case. */
+int calls_read(const struct event_source *source, struct calls *calls);
+/* Renumbers the positions so that they follow :time instead of the order of the events. */
+void calls_renumber_by_time(struct calls *calls);
+/* Sorts by part, and then by invocation. */
+void calls_sort(struct calls *calls);
+
+#endif

@@ -1,0 +1,32 @@
+/* The last steps in reading a Jepsen history: what the calls mean, and their conversion into the
+ * input of the checkers. Only file.c uses this header. */
+#ifndef SEVER_CHAOS_HISTORY_JEPSEN_H
+#define SEVER_CHAOS_HISTORY_JEPSEN_H
+
+#include "chaos/history/file.h"
+
+struct jepsen_function {
+    const char *name;
+    enum history_function function;
+    unsigned kinds;    /* The kinds of history that have it. */
+    bool has_argument; /* The invocation has a value, which the completion repeats. */
+};
+
+/* Determines the kind of the file, and the function, key and part of each call. The key of
+ * jepsen.independent is moved from the values to call->key. Returns 0 or -EINVAL. */
+int jepsen_classify(struct history_file *file, unsigned kinds);
+
+/* Each of these converts the calls of one part. Those that can fail return 0 or -EINVAL. */
+void jepsen_build_history(struct history_file *file, const struct call *calls, size_t count,
+                          struct history *history);
+void jepsen_build_strings(struct history_file *file, const struct call *calls, size_t count,
+                          struct kv_history *strings);
+int jepsen_build_bank(struct history_file *file, const struct call *calls, size_t count,
+                      struct txn_history *txns);
+int jepsen_build_txns(struct history_file *file, const struct call *calls, size_t count,
+                      struct txn_history *txns);
+
+/* Counts an operation that has been handed to a checker. reads: it changes nothing. */
+void history_count(struct history_counts *counts, enum history_outcome outcome, bool reads);
+
+#endif

@@ -1,0 +1,252 @@
+/* Converts the calls of a Jepsen history into the input of the checkers. jepsen_classify has made
+ * sure that they fit the kind of the file. Transactions are in txn_events.c. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/history/jepsen.h"
+
+static const char *key_of(struct history_file *file, const struct call *call)
+{
+    return file->kind == HISTORY_KIND_COUNTER ? HISTORY_COUNTER_KEY
+           : file->kind == HISTORY_KIND_SET   ? HISTORY_SET_KEY
+           : file->kind == HISTORY_KIND_QUEUE ? HISTORY_QUEUE_KEY
+           : call->key.type == EDN_ABSENT     ? ""
+                                              : names_key(&file->keys, call->key, false);
+}
+
+static uint64_t return_of(const struct call *call)
+{
+    return call->outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : call->end;
+}
+
+/* ---- Registers, locks, counters, sets, queues and identifiers -------------------------------- */
+
+static int64_t number_of(struct history_file *file, struct edn value)
+{
+    if (edn_is_nothing(value) && file->kind != HISTORY_KIND_SET) /* nil can be an element */
+        return HISTORY_NIL;
+    return file->kind == HISTORY_KIND_COUNTER ? edn_integer(value)
+                                              : names_number(&file->values, value);
+}
+
+static int64_t add_list(struct history_file *file, struct history *history, struct edn list)
+{
+    struct edn_reader reader = edn_elements(list);
+    struct edn element;
+    int64_t *elements = memory_resize(NULL, list.length / 2 + 1, sizeof(*elements));
+    size_t count = 0;
+    while (edn_read(&reader, &element))
+        elements[count++] = names_number(&file->values, element);
+    int64_t at = history_add_list(history, elements, count);
+    free(elements);
+    return at;
+}
+
+static void set_values(struct history_file *file, const struct call *call, struct history *history,
+                       struct history_operation *operation)
+{
+    struct edn pair[2];
+    if (file->kind == HISTORY_KIND_LOCK) { /* It is a register that is 1 while it is held. */
+        bool acquires = edn_is_named(call->name, "acquire");
+        operation->expected = acquires ? HISTORY_NIL : 1;
+        operation->value = acquires ? 1 : HISTORY_NIL;
+    } else if (operation->function == HISTORY_CAS && edn_split(call->argument, 2, pair)) {
+        operation->expected = number_of(file, pair[0]);
+        operation->value = number_of(file, pair[1]);
+    } else if (call->function->has_argument) {
+        operation->value = number_of(file, call->argument);
+    } else if (call->outcome == HISTORY_OK && operation->function == HISTORY_LIST) {
+        operation->expected = add_list(file, history, call->result);
+    } else if (call->outcome == HISTORY_OK) {
+        operation->value = number_of(file, call->result);
+    }
+}
+
+static struct history_operation convert(struct history_file *file, const struct call *call,
+                                        struct history *history)
+{
+    struct history_operation operation = {.process = call->process,
+                                          .client = call->process,
+                                          .function = call->function->function,
+                                          .outcome = call->outcome,
+                                          .value = HISTORY_NIL,
+                                          .invoke_ns = call->invoke,
+                                          .return_ns = return_of(call),
+                                          .settled_ns = call->end};
+    const char *key = key_of(file, call);
+    memcpy(operation.key, key, strlen(key) + 1);
+    if (file->kind == HISTORY_KIND_SET && operation.function == HISTORY_READ)
+        operation.function = HISTORY_LIST;
+    if (call->outcome != HISTORY_OK && !edn_is_nothing(call->error))
+        snprintf(operation.reason, sizeof(operation.reason), "%.*s", (int)call->error.length,
+                 call->error.at);
+    set_values(file, call, history, &operation);
+    return operation;
+}
+
+static void add_to_final(struct history *history, const struct history_operation *read)
+{
+    struct history_final *final = &history->final;
+    size_t count;
+    const int64_t *list = history_list(history, read, &count);
+    final->values = memory_resize(final->values, final->count + count + 1, sizeof(*list));
+    memcpy(final->values + final->count, list, count * sizeof(*list));
+    final->count += count;
+    final->at_ns = read->return_ns > final->at_ns ? read->return_ns : final->at_ns;
+    final->read = true;
+}
+
+/* Finds the last read of a set or drain of a queue, and when the last observation ended. */
+static const struct call *find_final(const struct call *calls, size_t count, uint64_t *observed)
+{
+    const struct call *last = NULL;
+    for (const struct call *call = calls; call < calls + count; call++) {
+        if (call->function->has_argument || call->outcome != HISTORY_OK)
+            continue;
+        last = call->function->function == HISTORY_DEQUEUE ? last : call;
+        *observed = call->end > *observed ? call->end : *observed;
+    }
+    return last;
+}
+
+/* The final read of a set is the one that was invoked last. That of a queue consists of all drains.
+ * It may or may not reflect a change that was acknowledged after it began, and nothing is known
+ * about a change that began after the last observation. */
+void jepsen_build_history(struct history_file *file, const struct call *calls, size_t count,
+                          struct history *history)
+{
+    uint64_t observed = 0;
+    bool has_elements = file->kind & (HISTORY_KIND_SET | HISTORY_KIND_QUEUE);
+    const struct call *last = has_elements ? find_final(calls, count, &observed) : NULL;
+    history->counted = file->calls.lines ? "line" : "event";
+    for (const struct call *call = calls; call < calls + count; call++) {
+        bool changes = call->function->has_argument && call->outcome != HISTORY_FAIL;
+        bool drains = call->function->function == HISTORY_LIST;
+        if (last && changes && call->invoke > observed) {
+            file->counts.after_last_read++;
+            continue;
+        }
+        struct history_operation operation = convert(file, call, history);
+        if (last && changes && call->end > last->invoke) {
+            operation.outcome = HISTORY_UNKNOWN;
+            operation.return_ns = HISTORY_NEVER;
+        }
+        if (!drains)
+            history_add(history, &operation);
+        if (call == last || (drains && call->outcome == HISTORY_OK))
+            add_to_final(history, &operation);
+        if (drains && call->outcome == HISTORY_UNKNOWN) /* It may have taken every element. */
+            history->final.unanswered = count;
+        history_count(&file->counts, call->outcome, call->function->function == HISTORY_READ);
+    }
+}
+
+/* ---- Strings --------------------------------------------------------------------------------- */
+
+void jepsen_build_strings(struct history_file *file, const struct call *calls, size_t count,
+                          struct kv_history *strings)
+{
+    for (const struct call *call = calls; call < calls + count; call++) {
+        enum history_function function = call->function->function;
+        struct kv_operation operation = {.process = call->process,
+                                         .function = function == HISTORY_READ    ? KV_GET
+                                                     : function == HISTORY_WRITE ? KV_PUT
+                                                                                 : KV_APPEND,
+                                         .outcome = call->outcome,
+                                         .value.at = strings->bytes.length,
+                                         .invoke = call->invoke,
+                                         .end = return_of(call),
+                                         .invoke_line = call->line,
+                                         .end_line = call->end_line};
+        snprintf(operation.key, sizeof(operation.key), "%s", key_of(file, call));
+        if (function != HISTORY_READ)
+            edn_append_plain(call->argument, &strings->bytes);
+        else if (call->outcome == HISTORY_OK && call->result.type == EDN_STRING)
+            edn_append_plain(call->result, &strings->bytes);
+        operation.value.length = strings->bytes.length - operation.value.at;
+        kv_add(strings, &operation);
+        history_count(&file->counts, call->outcome, function == HISTORY_READ);
+    }
+}
+
+/* ---- Banks ----------------------------------------------------------------------------------- */
+
+/* JSON has only strings as keys, so the accounts 0 and "0" are the same. */
+static uint32_t find_account(struct txn_history *txns, struct edn account)
+{
+    struct text name = {0};
+    edn_append_plain(account, &name);
+    uint32_t key = txn_key(txns, text_get(&name));
+    text_free(&name);
+    return key;
+}
+
+static int add_transfer(struct history_file *file, const struct call *call,
+                        struct txn_history *txns)
+{
+    struct edn from = edn_member(call->argument, "from"), to = edn_member(call->argument, "to"),
+               amount = edn_member(call->argument, "amount");
+    if (edn_is_nothing(from) || edn_is_nothing(to) || amount.type != EDN_INTEGER)
+        return event_refuse(&file->source, call->line,
+                            "the value of a transfer must be {:from A, :to B, :amount N}");
+    for (int sign = -1; sign <= 1; sign += 2)
+        txn_add(txns, &(struct txn_operation){.key = find_account(txns, sign < 0 ? from : to),
+                                              .length = TXN_WRITES,
+                                              .value = sign * edn_integer(amount)});
+    return 0;
+}
+
+static int compare_accounts(const void *left, const void *right)
+{
+    const struct txn_operation *a = left, *b = right;
+    return (a->key > b->key) - (a->key < b->key);
+}
+
+/* A read returns a map from accounts to balances, or a list of the balances of 0, 1 and so on. */
+static int add_balances(struct history_file *file, const struct call *call,
+                        struct txn_history *txns)
+{
+    struct edn_reader reader = edn_elements(call->result);
+    struct edn balance;
+    size_t first = txns->operation_count;
+    for (int64_t index = 0; edn_read(&reader, &balance); index++) {
+        char digits[TEXT_DECIMAL_MAX];
+        text_format_decimal(index, digits);
+        bool named = call->result.type == EDN_MAP;
+        uint32_t key = named ? find_account(txns, balance) : txn_key(txns, digits);
+        if (named)
+            edn_read(&reader, &balance);
+        bool known = balance.type == EDN_INTEGER;
+        if (!known && balance.type != EDN_NIL)
+            return event_refuse(&file->source, call->end_line,
+                                "a balance must be an integer or nil");
+        txn_add(txns, &(struct txn_operation){
+                          .key = key, .length = known, .value = known ? edn_integer(balance) : 0});
+    }
+    if (txns->operation_count > first)
+        qsort(txns->operations + first, txns->operation_count - first, sizeof(*txns->operations),
+              compare_accounts);
+    for (size_t i = first + 1; i < txns->operation_count; i++)
+        if (txns->operations[i].key == txns->operations[i - 1].key)
+            return event_refuse(&file->source, call->end_line, "the account %.40s appears twice",
+                                txn_key_name(txns, txns->operations[i].key));
+    return 0;
+}
+
+int jepsen_build_bank(struct history_file *file, const struct call *calls, size_t count,
+                      struct txn_history *txns)
+{
+    for (const struct call *call = calls; call < calls + count; call++) {
+        bool reads = !call->function->has_argument, ok = call->outcome == HISTORY_OK;
+        if (ok || !reads)
+            txn_begin(txns, &(struct txn){.invoke = call->invoke,
+                                          .end = return_of(call),
+                                          .process = call->process,
+                                          .outcome = call->outcome});
+        if (reads ? ok && add_balances(file, call, txns) : add_transfer(file, call, txns))
+            return -EINVAL;
+        history_count(&file->counts, call->outcome, reads);
+    }
+    return 0;
+}
