@@ -74,7 +74,9 @@ static int take_questions(struct answerer *self)
     const char *text = getenv(ANSWER_ENVIRONMENT), *key;
     json_t *all = text ? json_loads(text, 0, NULL) : NULL, *value;
     if (!json_is_object(all)) {
-        fprintf(stderr, "sever answer: it is for sever run to start, with the questions in %s\n",
+        fprintf(stderr,
+                "sever answer: this is an internal command that sever run starts with the client's "
+                "operations in %s\n",
                 ANSWER_ENVIRONMENT);
         return -EINVAL;
     }
@@ -236,7 +238,7 @@ static void run_shell(const struct pipelines *pipelines, uint64_t deadline_ns,
     int output[2], errors[2], status = 0;
     pid_t pid;
     if (pipe2(output, O_CLOEXEC) < 0 || pipe2(errors, O_CLOEXEC) < 0) {
-        text_append(&result->own, "can't make a pipe: %s", strerror(errno));
+        text_append(&result->own, "can't create a pipe: %s", strerror(errno));
         result->never = true;
         return;
     }
@@ -266,7 +268,7 @@ void answer_run_command(const char *template, const struct experiment_pair *vari
     char *script = NULL;
     int code = experiment_expand_script(template, variables, count, &script, &error);
     if (code == 0 && (code = pipelines_prepare(script, &pipelines)) < 0)
-        error_set(&error, code, "cannot prepare the command's pipelines: %s", strerror(-code));
+        error_set(&error, code, "can't prepare the command's pipelines: %s", strerror(-code));
     if (code == 0) {
         run_shell(&pipelines, deadline_ns, result);
     } else {
@@ -397,7 +399,7 @@ static void reply(struct answerer *self, const json_t *message)
     json_t *said = type ? answer(self, body, type) : NULL;
     if (!said)
         said = json_pack("{s:s, s:i, s:s}", "type", "error", "code", 10, "text",
-                         "the client has no such question");
+                         "the client does not define this operation");
     json_object_set(said, "in_reply_to", json_object_get(body, "msg_id"));
     json_t *out = json_pack("{s:O, s:O, s:o}", "src", json_object_get(message, "dest"), "dest",
                             json_object_get(message, "src"), "body", said);

@@ -80,7 +80,10 @@ static bool ask_ready(struct watch *self, struct text *out)
     bool ready = code == 0 && (!is_error(answer) || number == KEY_DOES_NOT_EXIST);
     append_line(out, "ready", ready ? "1" : "0");
     if (!ready)
-        append_line(out, "waiting", code < 0 ? error.message : text && *text ? text : "its client");
+        append_line(out, "waiting",
+                    code < 0        ? error.message
+                    : text && *text ? text
+                                    : "its client gave no reason");
     json_decref(answer);
     return ready;
 }
@@ -93,7 +96,10 @@ static void ask_role(struct watch *self, struct text *out)
     int code = ask(self, json_pack("{s:s}", "type", "role"), &answer, &error);
     const char *text = json_string_value(json_object_get(answer, "text"));
     if (code < 0 || is_error(answer))
-        append_line(out, "no_role", code < 0 ? error.message : text && *text ? text : "an error");
+        append_line(out, "no_role",
+                    code < 0        ? error.message
+                    : text && *text ? text
+                                    : "an error without a message");
     for (size_t i = 0; !is_error(answer) && i < sizeof(names) / sizeof(names[0]); i++) {
         json_t *value = json_object_get(answer, names[i]);
         char *number = json_is_integer(value) ? json_dumps(value, JSON_ENCODE_ANY) : NULL;

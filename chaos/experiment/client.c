@@ -1,19 +1,5 @@
-/* The client of a system that sever has no driver for (`system: client`):
- *
- *   client:
- *     command: [./driver.py, "{address}"]       # speaks as CLIENTS.md tells
- *     answers: [ready, setup, role, final]      # [none] what it knows besides the workload
- *     shared: true                              # [false] one program for all clients of a node
- *     environment: {SYNC: "1"}                  # [none] also of the following
- *
- * or, with no program, each question as a command of the shell or an HTTP request:
- *
- *   client:
- *     add: "mariadb -h {address} -e 'insert into s values ({value})'"
- *     write: {put: "http://{address}/k/{key}", body: "{value}", headers: {Accept: text/plain}}
- *     refused: "ERROR (1047|1213)"              # what is printed when it did not happen
- *     failed: "^Error"                          # ... when nobody knows, though it ended well
- *     missing: ..., mismatch: ..., value: ...   # no such key; another value; where the value is */
+/* Reads the `client` section of `system: client`. The client is a program, or a shell command or
+ * HTTP request for each operation. chaos/doc/CLIENTS.md describes the format. */
 #include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -76,8 +62,8 @@ static int check_names(const struct reader *reader, const struct document_node *
             snprintf(variable, sizeof(variable), "{%s}", more[i]);
             if (strncmp(at + 1 + length, variable, strlen(variable)) == 0)
                 return reader_refuse(reader, node,
-                                     "to the shell $%.*s and the %s behind it are one name: write "
-                                     "${%.*s}%s",
+                                     "the shell would read $%.*s and the %s after it as one "
+                                     "variable name: write ${%.*s}%s",
                                      (int)length, at + 1, more[i], (int)length, at + 1, variable);
         }
     }
@@ -96,8 +82,9 @@ static int check_operation(const struct reader *reader, const struct document_no
         text_append(&known, "%s{%s}", i ? ", " : "", more[i]);
     for (size_t i = 0; !result && i < sizeof(all) / sizeof(all[0]); i++)
         if (has_variable(node->text, all[i]) && !strstr(text_get(&known), all[i]))
-            result = reader_refuse(reader, node, "%s means nothing here: %s%s", all[i],
-                                   known.length ? "the operation has " : "there is no operation",
+            result = reader_refuse(reader, node, "%s is not available here: %s%s", all[i],
+                                   known.length ? "this operation has "
+                                                : "it exists only in operations of the workload",
                                    text_get(&known));
     text_free(&known);
     return result;
@@ -107,7 +94,7 @@ static int read_template(const struct reader *reader, const struct document_node
                          const char *what, const char *const *more, char **text)
 {
     if (node->kind != DOCUMENT_SCALAR || node->empty || !node->text[0])
-        return reader_refuse(reader, node, "%s is a text: write one", what);
+        return reader_refuse(reader, node, "%s must be a non-empty string", what);
     if (strlen(node->text) > READER_ARGUMENT_MAX)
         return reader_refuse(reader, node, "%s is longer than %d bytes", what, READER_ARGUMENT_MAX);
     *text = memory_copy_text(node->text);
@@ -121,14 +108,17 @@ static int read_pairs(const struct reader *reader, const struct document_node *n
                       struct experiment_pair **pairs, size_t *count)
 {
     if (node->kind != DOCUMENT_MAP || node->count > 2 * most)
-        return reader_refuse(reader, node, "%s is a map {NAME: value} of at most %zu", what, most);
+        return reader_refuse(reader, node,
+                             "%s must be a mapping {NAME: value} with at most %zu entries", what,
+                             most);
     *pairs = memory_allocate_zeroed(node->count / 2, sizeof(**pairs));
     int result = 0;
     for (size_t i = 0; i < node->count && !result; i += 2) {
         const char *name = node->items[i]->text;
         struct experiment_pair *pair = &(*pairs)[*count];
         if (!*name || strpbrk(name, "=:\r\n"))
-            return reader_refuse(reader, node->items[i], "'%.60s' is no name in %s", name, what);
+            return reader_refuse(reader, node->items[i], "'%.60s' is not a valid name in %s", name,
+                                 what);
         pair->key = memory_copy_text(name);
         (*count)++;
         result = read_template(reader, node->items[i + 1], name, more, &pair->value);
@@ -172,7 +162,7 @@ static int read_shared(const struct reader *reader, const struct document_node *
 {
     bool yes = node->kind == DOCUMENT_SCALAR && strcmp(node->text, "true") == 0;
     if (!yes && (node->kind != DOCUMENT_SCALAR || strcmp(node->text, "false") != 0))
-        return reader_refuse(reader, node, "shared is true or false");
+        return reader_refuse(reader, node, "shared must be true or false");
     reader->experiment->cluster.client.shared = yes;
     return 0;
 }
@@ -207,16 +197,18 @@ static int read_http(const struct reader *reader, const struct document_node *no
     for (size_t i = 0; i < METHODS && !result; i++) {
         const struct document_node *url = document_get(node, methods[i]);
         if (url && request->method)
-            return reader_refuse(reader, url, "this is a %s already: write one of them",
+            return reader_refuse(reader, url,
+                                 "this request already has the method %s: give only one method",
                                  request->method);
         if (!url)
             continue;
         request->method = memory_copy_text(methods[i]);
-        result = read_template(reader, url, "an address", more, &request->url);
+        result = read_template(reader, url, "a URL", more, &request->url);
     }
     if (!result && !request->method)
-        return reader_refuse(reader, node,
-                             "no method: write such as {get: \"http://{address}:8080/\"}");
+        return reader_refuse(
+            reader, node,
+            "the request has no method: write, for example, {get: \"http://{address}:8080/\"}");
     const struct document_node *body = document_get(node, "body");
     const struct document_node *headers = document_get(node, "headers");
     if (!result && body)
@@ -238,8 +230,8 @@ static int read_pattern(const struct reader *reader, const struct document_node 
     int code = regcomp(&compiled, text, REG_EXTENDED | REG_NEWLINE);
     if (code) {
         regerror(code, &compiled, why, sizeof(why));
-        return reader_refuse(reader, node, "'%.60s' is no extended regular expression: %s", text,
-                             why);
+        return reader_refuse(reader, node, "'%.60s' is not a valid extended regular expression: %s",
+                             text, why);
     }
     regfree(&compiled);
     reader->experiment->cluster.client.patterns[which] = memory_copy_text(text);
@@ -292,7 +284,7 @@ static int read_questions(const struct reader *reader, const struct document_nod
         client->answers[i] = true;
         if (i == EXPERIMENT_QUESTION_TXN)
             return reader_refuse(reader, part,
-                                 "only a program can do transactions: write 'command'");
+                                 "transactions need a client program: give the client a 'command'");
         if (part->kind == DOCUMENT_MAP)
             result = read_http(reader, part, variables[i], request);
         else
@@ -320,9 +312,9 @@ int reader_read_client(const struct reader *reader, const struct document_node *
     if (!node)
         return reader_refuse(reader, document_get(cluster, "system"),
                              "the cluster has no 'client': add client: {command: [./driver.py, "
-                             "\"{address}\"]}, or its questions as commands");
+                             "\"{address}\"]}, or define its operations as shell commands");
     if (here->system != EXPERIMENT_CLIENT)
-        return reader_refuse(reader, node, "'client' is for system: client only: write that, too");
+        return reader_refuse(reader, node, "'client' requires system: client");
     int result =
         document_get(node, "command") ? read_program(reader, node) : read_questions(reader, node);
     const struct document_node *environment = document_get(node, "environment");
@@ -341,8 +333,9 @@ static int refuse_lack(const struct reader *reader, const struct document_node *
     const char *kind = workload_type_of(reader->experiment->workload.kind)->name;
     if (strcmp(question, "txn") == 0)
         return reader_refuse(reader, workload,
-                             "only a program can do transactions: give the client a 'command'");
-    return reader_refuse(reader, workload, "the client has no '%s': a %s needs it", question, kind);
+                             "transactions need a client program: give the client a 'command'");
+    return reader_refuse(reader, workload, "the client has no '%s', which the %s workload needs",
+                         question, kind);
 }
 
 /* A bank's read returns all accounts, so it has no key. */
@@ -371,10 +364,10 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
             question++;
         bool can = reader->experiment->cluster.client.answers[question];
         if (here->weights[i] && !can && given)
-            return reader_refuse(reader, given,
-                                 "the client says nothing of '%s': add it there, or take it out of "
-                                 "the mix",
-                                 mix[i].name);
+            return reader_refuse(
+                reader, given,
+                "the client does not define '%s': add it to the client, or remove it from the mix",
+                mix[i].name);
         if (here->weights[i] && !can && here->kind != EXPERIMENT_REGISTER)
             return refuse_lack(reader, workload, mix[i].name);
         if (can && lacks_key(reader, question))
@@ -388,7 +381,8 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
     }
     return sum ? 0
                : reader_refuse(reader, workload,
-                               "the client has neither read, write nor cas: a register needs them");
+                               "the client has no read, write or cas: the register workload needs "
+                               "at least one of them");
 }
 
 int reader_check_client(const struct reader *reader, const struct document_node *workload)
@@ -401,8 +395,9 @@ int reader_check_client(const struct reader *reader, const struct document_node 
         return result;
     return answers[EXPERIMENT_QUESTION_FINAL] || answers[EXPERIMENT_QUESTION_READ]
                ? 0
-               : reader_refuse(reader, workload,
-                               "the client has no 'final': it tells the elements at the end");
+               : reader_refuse(
+                     reader, workload,
+                     "the client has no 'final' or 'read' to list the elements at the end");
 }
 
 static void free_pairs(struct experiment_pair *pairs, size_t count)

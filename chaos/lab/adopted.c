@@ -42,7 +42,7 @@ pid_t adopted_pid(const struct lab *lab, size_t node)
 int adopted_blame_restart(const struct lab *lab, size_t node, struct error *error)
 {
     return error_set(error, -ECHILD,
-                     "%s had ended and runs again, though no step has started it: has its "
-                     "container a restart policy?",
+                     "%s exited and is running again, although no step restarted it: check whether "
+                     "its container has a restart policy",
                      lab_node_name(lab, node));
 }

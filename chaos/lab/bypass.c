@@ -36,16 +36,16 @@ struct bypass {
 static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
 {
     return error_set(bypass->error, -EREMOTE,
-                     "%s and %s talk directly, around severd: a cut between them would not hold; "
-                     "give nodes each other's {peers} addresses only",
+                     "%s and %s are connected directly and bypass severd, so a partition would not "
+                     "separate them: give the nodes only the addresses in {peers}",
                      lab_node_name(bypass->lab, from), lab_node_name(bypass->lab, to));
 }
 
 static int accuse_unbound(struct bypass *bypass, size_t to)
 {
     return error_set(bypass->error, -EREMOTE,
-                     "somebody reaches %s from 127.0.0.1: a node must dial from its own {address}, "
-                     "or a cut would not hold",
+                     "a process connected to %s from 127.0.0.1: each node must connect from its "
+                     "own {address}, or partitions will not affect it",
                      lab_node_name(bypass->lab, to));
 }
 

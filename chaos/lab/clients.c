@@ -76,7 +76,7 @@ static int add_answerer(const struct lab *lab, const struct template_place *plac
     json_t *variables = NULL;
     ssize_t length = readlink("/proc/self/exe", self, sizeof(self) - 1);
     if (length < 0)
-        return error_set(error, -errno, "can't find this program: %s", strerror(errno));
+        return error_set(error, -errno, "can't find the path of sever itself: %s", strerror(errno));
     self[length] = '\0';
     int code = template_encode_variables(cluster, places, node, lab->nodes[node].directory,
                                          &variables, error);
@@ -199,7 +199,8 @@ void lab_append_client_words(const struct lab *lab, struct text *out)
         struct text words = {0};
         process_append_last_words(lab->clients->nodes[i].outside.own_log_path, &words);
         if (words.length)
-            text_append(out, "%s's clients said last%s\n", lab_node_name(lab, i), text_get(&words));
+            text_append(out, "last line of %s/clients.log%s\n", lab_node_name(lab, i),
+                        text_get(&words));
         text_free(&words);
     }
 }

@@ -33,7 +33,7 @@ static bool inspect(const struct survey *survey, pid_t pid, struct clock_process
     while (clock_process_inspect(pid, process)) {
         if (process->readings && strcmp(process->page, survey->page) != 0) {
             process->readings = process->waits = NULL;
-            process->why = "it reads another clock page";
+            process->why = "it uses the clock of another node";
         }
         if (process->waits || is_excepted(survey, process) ||
             monotonic_now_ns() >= survey->deadline_ns)
@@ -58,9 +58,10 @@ static void note(struct survey *survey, pid_t pid)
     if (!process.readings)
         text_append(text, "is not shifted (%s)", process.why);
     else if (!process.waits)
-        text_append(text, "by %s, waits not converted (%s)", process.readings, process.why);
+        text_append(text, "is shifted by %s, but its timed waits are not (%s)", process.readings,
+                    process.why);
     else
-        text_append(text, "by %s, waits by %s", process.readings, process.waits);
+        text_append(text, "is shifted by %s (timed waits by %s)", process.readings, process.waits);
 }
 
 /* orphans: also those that the node's first process has adopted. */
@@ -88,7 +89,8 @@ bool lab_reads_clock(const struct lab *lab, size_t index, const struct experimen
     bool may_insist = survey.lacks_vdso && !clock_tracer_is_asked_for();
     if (!all)
         text_append(
-            evidence, "%s: %ssee severctl doctor and CLOCKS.md, or allow it by except: [NAME]%s",
+            evidence,
+            "%s: %ssee severctl doctor and CLOCKS.md, or exempt the program with except: [NAME]%s",
             text_get(&survey.missed), may_insist ? "try " CLOCK_MEANS_ENVIRONMENT "=vdso, " : "",
             survey.fine.length ? "; " : "");
     text_append(evidence, "%s", text_get(&survey.fine));

@@ -159,7 +159,7 @@ int lab_poll_crash(struct lab *lab, char *what, size_t size)
         if (is_command(&lab->nodes[found.owner], found.stat.pid) || was_killed(lab, found.owner))
             continue;
         lab_append_log_tail(lab, lab->nodes[found.owner].log_path, &tail);
-        snprintf(what, size, "had a crash: %s (pid %d) was %s%s", found.stat.name,
+        snprintf(what, size, "had a process crash: %s (pid %d) was %s%s", found.stat.name,
                  (int)found.stat.pid, process_describe_status(status, described, sizeof(described)),
                  text_get(&tail));
         text_free(&tail);

@@ -109,7 +109,7 @@ static const char *last_line(struct text *said)
     while (said->length && said->data[said->length - 1] == '\n')
         said->data[--said->length] = '\0';
     const char *before = strrchr(text_get(said), '\n');
-    return before ? before + 1 : said->length ? said->data : "it does not say why";
+    return before ? before + 1 : said->length ? said->data : "it gave no reason";
 }
 
 /* The command answers with a list of one. */
@@ -139,8 +139,9 @@ static int ask(const struct engine_container *container, enum engine_verb verb,
     const char *message = json_string_value(json_object_get(answer, "message"));
     int code = 0;
     if (!done || (state && !read_state(answer, state)))
-        code = error_set(error, -EIO, "the engine (%s) can't %s %s: %s", container->engine,
-                         verbs[verb], container->name, message ? message : last_line(&said));
+        code =
+            error_set(error, -EIO, "the container runtime (%s) can't %s %s: %s", container->engine,
+                      verbs[verb], container->name, message ? message : last_line(&said));
     json_decref(answer);
     text_free(&said);
     return code;

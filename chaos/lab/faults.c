@@ -19,8 +19,8 @@ int lab_check_step(const struct lab *lab, const struct experiment_step *step, st
         bool meant = step->node.kind != EXPERIMENT_NODE_NAMED || strcmp(step->node.name, name) == 0;
         const char *why = meant ? nodes->unable(lab, i, step->action) : NULL;
         if (why)
-            return error_set(error, -EOPNOTSUPP, "'%s' can't be done to %s: %s", step->text, name,
-                             why);
+            return error_set(error, -EOPNOTSUPP, "'%s' can't be applied to %s: %s", step->text,
+                             name, why);
     }
     return 0;
 }
@@ -52,7 +52,8 @@ static int require_silence(struct lab *lab, size_t i, const char *what, struct e
     if (!still_serves(lab, i))
         return 0;
     return error_set(
-        error, -EBUSY, "%s was %s and still %s: a process serves it that its command did not start",
+        error, -EBUSY,
+        "%s was %s but still %s: its server is a process that the node's command did not start",
         lab_node_name(lab, i), what, lab->programs ? "has its ports open" : "answers PING");
 }
 

@@ -90,9 +90,10 @@ static int start_severd(struct lab *lab, unsigned port, struct error *error)
     int code = program ? choose_token(lab->token, error) : -ENOENT;
     if (code == 0 && listen.length - strlen("unix:") > SOCKET_PATH_MAX)
         code = error_set_at(error, -ENAMETOOLONG, lab->directory,
-                            "the path is too long for a socket in it: write a shorter --out");
+                            "the path is too long for a Unix socket: use --out with a shorter one");
     if (code == 0 && mkdir(lab_own_path(lab, text_get(&pages), own), 0755) < 0)
-        code = error_set_at(error, -errno, text_get(&pages), "can't be made: %s", strerror(errno));
+        code =
+            error_set_at(error, -errno, text_get(&pages), "can't be created: %s", strerror(errno));
     if (code == 0) {
         char *arguments[] = {program,
                              (char[]){"--listen"},

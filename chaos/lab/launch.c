@@ -45,7 +45,8 @@ static int read_template(const char *path, struct text *content, struct error *e
 {
     int code = text_file_read(path, FILE_MAX_BYTES, content, error);
     if (code == 0 && strlen(text_get(content)) != content->length)
-        return error_set_at(error, -EINVAL, path, "has a NUL character, and a template is text");
+        return error_set_at(error, -EINVAL, path,
+                            "contains a NUL character, but a template must be text");
     return code;
 }
 
@@ -122,7 +123,7 @@ int lab_launch_prepare(struct lab *lab, size_t i, struct error *error)
     int code = lab_check_visible(lab, node->arguments[0], error);
     if (code == 0 && lab->user &&
         lchown(lab_own_path(lab, node->directory, own), lab->user, lab->group) < 0)
-        code = error_set_at(error, -errno, node->directory, "can't be given away: %s",
+        code = error_set_at(error, -errno, node->directory, "its owner can't be changed: %s",
                             strerror(errno));
     for (size_t k = 0; code == 0 && k < launch->files.count; k++)
         code = make_file(lab, i, launch->files.items[k], error);

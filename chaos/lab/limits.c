@@ -17,14 +17,14 @@ int lab_make_room(const struct experiment *experiment, struct error *error)
     unsigned clients = experiment->workload.clients;
     rlim_t wanted = OWN + (rlim_t)CLIENT * clients;
     if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
-        return error_set(error, -errno, "can't read the limit of open files");
+        return error_set(error, -errno, "can't read the limit on open files");
     rlim_t kept = limit.rlim_max / 2 < SEVERD_KEEPS ? limit.rlim_max / 2 : SEVERD_KEEPS;
     rlim_t most =
         (limit.rlim_max - kept) / (experiment->cluster.network == EXPERIMENT_ROUTES ? 2 : 1);
     if (clients > most)
         return error_set_at(error, -EMFILE, "workload.clients",
-                            "%u need more open files than the %llu that are allowed here (ulimit "
-                            "-Hn): write at most %llu",
+                            "%u clients need more than the limit of %llu open files (ulimit -Hn): "
+                            "use at most %llu clients",
                             clients, (unsigned long long)limit.rlim_max, (unsigned long long)most);
     if (limit.rlim_cur < wanted) {
         limit.rlim_cur = wanted < limit.rlim_max ? wanted : limit.rlim_max;

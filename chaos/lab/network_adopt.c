@@ -26,7 +26,7 @@ static int require_adopted(const struct lab *lab, size_t node, struct error *err
     if (strcmp(state, "adopted") == 0)
         return 0;
     return error_set(
-        error, -EREMOTE, "severd does not have the packets of %s, whose state is '%s'%s%s",
+        error, -EREMOTE, "severd is not intercepting the packets of %s, whose state is '%s'%s%s",
         lab_node_name(lab, node), *state ? state : "released", *problem ? ": " : "", problem);
 }
 
@@ -71,7 +71,8 @@ static int name_nodes(struct lab *lab, struct error *error)
     struct experiment_adoption adoption = {.node_count = json_array_size(nodes)};
     uint64_t bits;
     if (adoption.node_count == 0 || adoption.node_count > EXPERIMENT_NODES_MAX)
-        return error_set_at(error, -EINVAL, "cluster.adopt", "that is %zu nodes: name 1 to %d",
+        return error_set_at(error, -EINVAL, "cluster.adopt",
+                            "this selects %zu nodes, but an experiment needs 1 to %d",
                             adoption.node_count, EXPERIMENT_NODES_MAX);
     if (getrandom(&bits, sizeof(bits), 0) != sizeof(bits))
         return error_set(error, -EIO, "can't get random bytes: %s", strerror(errno));
@@ -122,7 +123,8 @@ static int check_devices(const struct lab *lab, size_t node, struct error *error
     size_t *most = &lab->adopted->nodes[node].devices;
     size_t count = json_array_size(json_object_get(adopted_told(lab, node), "devices"));
     if (count < *most)
-        return error_set(error, -EREMOTE, "%s was taken off a network, and no step asked for it",
+        return error_set(error, -EREMOTE,
+                         "%s was disconnected from a network, but not by a step of the timeline",
                          lab_node_name(lab, node));
     *most = count;
     return 0;
@@ -150,8 +152,8 @@ int lab_check_hold(struct lab *lab, bool faulty, struct error *error)
     json_int_t lapses = json_integer_value(json_object_get(lab->adopted->told, "lapses"));
     if (code == 0 && faulty && lapses > lab->adopted->lapses)
         return error_set(error, -EREMOTE,
-                         "while a fault was in force packets may have passed unjudged, as when "
-                         "severd stands still on a busy machine (its log: %s): run it again",
+                         "packets may have bypassed an active fault, which happens when severd "
+                         "stalls on a busy machine (its log: %s): run the experiment again",
                          lab->severd_log);
     lab->adopted->lapses = lapses;
     for (size_t i = 0; code == 0 && i < lab->node_count; i++)
@@ -163,7 +165,8 @@ static const char *useless(const struct ruleset_fault *fault)
 {
     return ruleset_fault_acts_on(fault->type, RULESET_UDP)
                ? NULL
-               : "adopted nodes have packets, and it is for streams (network: routes)";
+               : "this fault acts on TCP streams, but adopted nodes exchange packets (it needs "
+                 "network: routes)";
 }
 
 const struct network network_adopt = {

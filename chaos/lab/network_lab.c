@@ -35,7 +35,7 @@ static void give_back(struct lab *lab)
 
 static void describe(const struct lab *lab, struct text *out)
 {
-    text_append(out, "%s, each in a network of its own", lab->lab_subnet);
+    text_append(out, "%s, each in its own network namespace", lab->lab_subnet);
 }
 
 /* ---- building -------------------------------------------------------------------------------- */
@@ -143,7 +143,7 @@ static int ask_for_lab(struct lab *lab, json_t **answer, struct error *error)
     json_t *body = encode_wanted(lab, error);
     if (!body)
         return -EINVAL;
-    int code = lab_ask_patiently(lab, "making the lab", "PUT", "/v1/lab", body, answer, error);
+    int code = lab_ask_patiently(lab, "creating the lab", "PUT", "/v1/lab", body, answer, error);
     json_decref(body);
     return code;
 }
@@ -189,7 +189,8 @@ static const char *useless(const struct ruleset_fault *fault)
 {
     return ruleset_fault_acts_on(fault->type, RULESET_UDP)
                ? NULL
-               : "a lab has packets, and it is for streams (network: routes)";
+               : "this fault acts on TCP streams, but a lab forwards packets (it needs network: "
+                 "routes)";
 }
 
 const struct network network_lab = {

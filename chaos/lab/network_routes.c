@@ -17,10 +17,10 @@ static int take(struct lab *lab, struct error *error)
 {
     if (lab->experiment->cluster.private_folders.count)
         return error_set_at(error, -EINVAL, "cluster.private",
-                            "only a lab's nodes have folders of their own: write network: lab");
+                            "private directories need a lab: write network: lab");
     if (lab->experiment->cluster.subnet[0])
         return error_set_at(error, -EINVAL, "cluster.subnet",
-                            "only a lab has a network of its own: write network: lab");
+                            "a subnet needs a lab: write network: lab");
     return subnet_take((uint64_t)getpid(), &lab->subnet, error);
 }
 
@@ -60,8 +60,8 @@ static int add_routes(const struct lab *lab, size_t node, struct ruleset *rulese
             snprintf(route.name, sizeof(route.name), "%s.%s", cluster->nodes[node], port->name);
         if (length >= (int)sizeof(route.name))
             return error_set(error, -EINVAL,
-                             "node and port names %s and %s are too long together: write at most "
-                             "%d bytes",
+                             "the node name %s and the port name %s are too long: together they "
+                             "may have at most %d bytes",
                              cluster->nodes[node], port->name, RULESET_NAME_MAX - 2);
         snprintf(route.listen, sizeof(route.listen), "%s:%u", lab->places[node].seen, port->port);
         snprintf(route.upstream, sizeof(route.upstream), "%s:%u", lab->places[node].own,
@@ -135,10 +135,10 @@ static void append_no_clients(const struct lab *lab, size_t node, json_t *group)
 static const char *useless(const struct ruleset_fault *fault)
 {
     if (!ruleset_fault_acts_on(fault->type, RULESET_TCP))
-        return "nodes are connected by TCP, and it is for datagrams (or network: lab)";
-    return fault->match[0] ? "nodes are connected by TCP, and a match is for datagrams (or "
-                             "network: lab)"
-                           : NULL;
+        return "this fault acts on packets, but routes carry TCP streams (it needs network: lab)";
+    return fault->match[0]
+               ? "a match selects packets, but routes carry TCP streams (it needs network: lab)"
+               : NULL;
 }
 
 static const char *unavailable(const struct lab *lab, const struct ruleset_fault *fault)
@@ -146,8 +146,8 @@ static const char *unavailable(const struct lab *lab, const struct ruleset_fault
     json_t *loss = json_object_get(json_object_get(lab->status, "mechanisms"), "loss");
     if (fault->type != RULESET_LOSS || json_is_true(json_object_get(loss, "tcp")))
         return NULL;
-    return "nodes are connected by TCP, and severd may not filter its sockets (severctl doctor); "
-           "use delay, rate or cut, or network: lab";
+    return "routes carry TCP streams, and severd is not permitted to filter its sockets (see "
+           "severctl doctor); use delay, rate or cut, or network: lab";
 }
 
 const struct network network_routes = {

@@ -99,7 +99,8 @@ int lab_make_folders(struct lab *lab, size_t i, struct error *error)
                 mkdir(lab_own_path(lab, node->directory, own), 0755) == 0;
     text_free(&folder);
     if (!made)
-        return error_set_at(error, -errno, node->directory, "can't be made: %s", strerror(errno));
+        return error_set_at(error, -errno, node->directory, "can't be created: %s",
+                            strerror(errno));
     return 0;
 }
 
@@ -246,9 +247,10 @@ static void describe_exit(const struct lab *lab, const struct process *process, 
     lab_append_log_tail(lab, log_path, &tail);
     snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
              process_describe_status(process->status, status, sizeof(status)),
-             process->went_back ? " (it went to the background, which ends a node; keep it in "
-                                  "front, with an option such as -f, --foreground, --daemonize no)"
-                                : "",
+             process->went_back
+                 ? " (it went to the background, which ends a node; keep it in the foreground with "
+                   "an option such as -f, --foreground or --daemonize no)"
+                 : "",
              text_get(&tail));
     text_free(&tail);
 }
@@ -298,8 +300,8 @@ static int pause_node(struct lab *lab, size_t i, char *evidence, size_t evidence
     }
     int length = snprintf(evidence, evidence_size, "pid %d", (int)node->process.pid);
     if (count > 1)
-        length += snprintf(evidence + length, evidence_size - (size_t)length, " and %zu below it",
-                           count - 1);
+        length += snprintf(evidence + length, evidence_size - (size_t)length,
+                           " and %zu of its descendants", count - 1);
     snprintf(evidence + length, evidence_size - (size_t)length, "%s in state T (stopped)",
              count > 1 ? " are" : " is");
     return code;
@@ -312,7 +314,7 @@ static int resume_node(struct lab *lab, size_t i, char *evidence, size_t evidenc
     int code = process_resume(&node->process, PROOF_PATIENCE_NS, error);
     for (size_t k = 0; code == 0 && k < node->also_count; k++)
         code = process_resume(&node->also[k].process, PROOF_PATIENCE_NS, error);
-    snprintf(evidence, evidence_size, "pid %d runs again", (int)node->process.pid);
+    snprintf(evidence, evidence_size, "pid %d is running again", (int)node->process.pid);
     return code;
 }
 

@@ -78,13 +78,13 @@ static const char *unable(const struct lab *lab, size_t i, enum experiment_actio
 {
     bool ends = action == EXPERIMENT_KILL || action == EXPERIMENT_RESTART;
     if (!container_of(lab, i)->engine[0])
-        return "it was adopted by its PID or namespace, so no engine would bring it back; adopt a "
-               "container by its name, or isolate the node instead";
+        return "it was adopted by its PID or namespace, so no container runtime could restart it; "
+               "adopt a container by its name, or isolate the node instead";
     if (ends && lab->adopted->nodes[i].ephemeral)
-        return "its container is removed when it ends; start it without --rm";
+        return "its container is removed when it exits; start it without --rm";
     if (!ends && !has_cgroup(lab, i))
-        return "its container has no cgroup to freeze, as rootless ones under cgroups v1; kill or "
-               "isolate it instead";
+        return "its container has no cgroup that can be frozen, which is usual for rootless "
+               "containers under cgroups v1; kill or isolate it instead";
     return NULL;
 }
 
@@ -129,8 +129,8 @@ static int change(struct lab *lab, size_t i, enum engine_verb verb, char *eviden
 {
     struct engine_state state = {0};
     int code = ask(lab, i, verb, &state, error);
-    snprintf(evidence, size, "its engine says that container %s %s", container_of(lab, i)->name,
-             engine_describe(&state));
+    snprintf(evidence, size, "the container runtime reports that container %s %s",
+             container_of(lab, i)->name, engine_describe(&state));
     return code;
 }
 
@@ -175,12 +175,13 @@ static int await_adoption(struct lab *lab, size_t i, pid_t pid, struct error *er
         if (code < 0 || (adopted_pid(lab, i) == pid && strcmp(state, "adopted") == 0))
             return code;
         if (kill(pid, 0) < 0 && errno == ESRCH)
-            return error_set(error, -ECHILD,
-                             "%s was started and has ended at once: see the logs of container %s",
-                             lab_node_name(lab, i), container_of(lab, i)->name);
+            return error_set(
+                error, -ECHILD,
+                "%s exited immediately after it was started: see the logs of container %s",
+                lab_node_name(lab, i), container_of(lab, i)->name);
         if (strcmp(state, "failed") == 0 || monotonic_now_ns() >= deadline_ns)
             return error_set(error, -EREMOTE,
-                             "severd has not adopted %s again, whose state is '%s' %s",
+                             "severd has not adopted %s again; its state is '%s' %s",
                              lab_node_name(lab, i), state, adopted_text(lab, i, "problem"));
     } while (pause_briefly(lab));
     return error_set(error, -ECANCELED, "interrupted");

@@ -147,7 +147,8 @@ int observer_start(const struct lab *lab, enum experiment_system system, observe
     int code = self->stop_fd < 0 ? -errno : start_threads(self);
     if (code < 0) {
         observer_stop(self);
-        return error_set(error, code, "can't start the observer: %s", strerror(-code));
+        return error_set(error, code, "can't start the thread that queries the nodes' roles: %s",
+                         strerror(-code));
     }
     *out = self;
     return 0;

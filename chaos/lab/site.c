@@ -44,8 +44,8 @@ static int open_network(const struct lab *lab, size_t node, struct error *error)
     if (fd >= 0 && setns(fd, CLONE_NEWNET) == 0)
         return fd;
     int code = error_set_at(error, -errno, path,
-                            "clients can't enter the network of %s: %s; that takes root, or nodes "
-                            "that are all in one user namespace of yours",
+                            "clients can't enter the network of %s: %s; this needs root, unless "
+                            "all nodes are in one user namespace that you own",
                             lab_node_name(lab, node), strerror(errno));
     if (fd >= 0)
         close(fd);

@@ -26,7 +26,7 @@ static int await_end(struct lab *lab, struct process *process, struct lab_wait *
         if (poll(&wait, 1, INIT_PAUSE_MS) == 1)
             return error_set(error, -ECANCELED, "interrupted");
         if (monotonic_now_ns() >= deadline_ns)
-            return error_set(error, -ETIMEDOUT, "it did not end in time");
+            return error_set(error, -ETIMEDOUT, "it did not finish in time");
     }
     return 0;
 }
@@ -54,8 +54,8 @@ static int run_init(struct lab *lab, size_t i, uint64_t deadline_ns, struct erro
         text_free(&tail);
     } else if (code == -ETIMEDOUT) {
         error_set(error, code,
-                  "init of %s did not end in time: give it more, as in ready: {within: 60s} "
-                  "(its log: %s)",
+                  "init of %s did not finish in time: allow more time, for example with ready: "
+                  "{within: 60s} (its log: %s)",
                   lab_node_name(lab, i), node->init_log);
     }
     return code;
@@ -65,7 +65,7 @@ static int run_init(struct lab *lab, size_t i, uint64_t deadline_ns, struct erro
 static int run_once(struct lab *lab, char *const *arguments, const char *log, uint64_t deadline_ns,
                     struct error *error)
 {
-    char status[64] = "it still runs"; /* or how the last try ended that did */
+    char status[64] = "it is still running"; /* or how the last try ended that did */
     struct lab_wait told = {.what = "'once'"};
     for (;;) {
         struct process process = {0};
@@ -170,17 +170,17 @@ static int blame_node(struct lab *lab, size_t i, struct error *error)
     else if (code < 0)
         text_append(&why, "is not ready: it does not answer");
     else if (resp_info_field(text_get(&info), info.length, "waiting", waiting, sizeof(waiting)))
-        text_append(&why, "is not ready: %s%s", lab->programs ? "" : "it waits for ", waiting);
+        text_append(&why, "is not ready: %s%s", lab->programs ? "" : "it is waiting for ", waiting);
     else
         text_append(&why, "is not ready");
     if (lab->adopted)
-        text_append(
-            &why,
-            "; it is asked at %s (if it is no server of the cluster, adopt only those that are)",
-            lab_node_address(lab, i));
+        text_append(&why,
+                    "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
+                    "of 'adopt')",
+                    lab_node_address(lab, i));
     else
         text_append(&why, " (its log: %s%s)", lab->nodes[i].log_path,
-                    lab->programs ? "; its clients': clients.log beside it" : "");
+                    lab->programs ? "; see also clients.log in the same directory" : "");
     lab_append_log_tail(lab, lab->nodes[i].log_path, &why);
     error_set(error, -ETIMEDOUT, "%s %s", lab_node_name(lab, i), text_get(&why));
     text_free(&info);
@@ -275,7 +275,7 @@ static int blame_all(struct lab *lab, struct error *error)
             text_append(&said, "%s%s: %s", said.length ? "; " : "", lab_node_name(lab, i), role);
         text_free(&info);
     }
-    error_set(error, -ETIMEDOUT, "no node says %s of itself%s%s%s",
+    error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s%s%s%s",
               lab->experiment->cluster.leader_line, said.length ? " (" : "", text_get(&said),
               said.length ? ")" : "");
     text_free(&said);

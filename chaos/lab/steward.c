@@ -61,7 +61,7 @@ static int carry_out(const struct order *order, struct engine_state *state, stru
     while (code == 0 && order->verb == ENGINE_KILL && state->pid) {
         if (monotonic_now_ns() >= deadline_ns)
             return error_set(error, -EBUSY,
-                             "%s was killed and runs all the same: does something start it again?",
+                             "%s was killed but is running: check whether something restarts it",
                              order->container.name);
         monotonic_sleep_until(monotonic_now_ns() + END_PAUSE_NS);
         code = engine_do(&order->container, ENGINE_INSPECT, state, error);
@@ -70,11 +70,13 @@ static int carry_out(const struct order *order, struct engine_state *state, stru
         return code;
     if (order->verb == ENGINE_START && !state->pid)
         return error_set(error, -ECHILD,
-                         "container %s was started and has ended at once: see its logs",
+                         "container %s exited immediately after it was started: see its logs",
                          order->container.name);
     if (state->paused != (order->verb == ENGINE_PAUSE))
-        return error_set(error, -EBUSY, "it was in vain: its engine says that container %s %s",
-                         order->container.name, engine_describe(state));
+        return error_set(
+            error, -EBUSY,
+            "the request had no effect: the container runtime reports that container %s %s",
+            order->container.name, engine_describe(state));
     return 0;
 }
 
@@ -88,7 +90,7 @@ static void undo(const struct engine_container *container, struct error *error)
     if (code == 0 && (state.paused || !state.pid))
         code = carry_out(&order, &state, &cause);
     if (code < 0)
-        error_set(error, code, "%s is left killed or paused, and needs your hand: %s",
+        error_set(error, code, "%s is still killed or paused, and you must restore it yourself: %s",
                   container->name, cause.message);
 }
 
@@ -138,7 +140,7 @@ int steward_start(struct error *error)
 {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return error_set(error, -errno, "can't make a pair of sockets: %s", strerror(errno));
+        return error_set(error, -errno, "can't create a socket pair: %s", strerror(errno));
     pid_t pid = fork();
     if (pid == 0)
         detach(ends[1]);
@@ -158,7 +160,7 @@ static int await_reply(int steward, struct reply *reply, struct error *error)
         return 0;
     return error_set(
         error, -ECHILD,
-        "sever's process 'steward' is gone: look whether a container is left killed or paused");
+        "sever's cleanup process has exited: check whether a container is still killed or paused");
 }
 
 static int outcome(const struct reply *reply, struct error *error)

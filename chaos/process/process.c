@@ -342,7 +342,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
         close(log_fd);
         if (shared != MAP_FAILED)
             munmap(shared, sizeof(*shared));
-        return error_set(error, code, "can't make a pipe: %s", strerror(-code));
+        return error_set(error, code, "can't create a pipe: %s", strerror(-code));
     }
     shared->tracer = setup->clock.page ? clock_tracer_start(setup->clock.page) : -1;
     pid_t parent = getpid();
@@ -460,7 +460,7 @@ static int push_all(const struct process *process, bool stopped, uint64_t patien
 {
     uint64_t deadline_ns = monotonic_now_ns() + patience_ns;
     if (!process->running)
-        return error_set(error, -ESRCH, "it does not run");
+        return error_set(error, -ESRCH, "it is not running");
     for (unsigned agreeing = 0; agreeing < 2;) {
         struct proc_tree tree;
         process_read_tree(process, &tree);
@@ -468,7 +468,7 @@ static int push_all(const struct process *process, bool stopped, uint64_t patien
         size_t wrong = push_towards(&tree, stopped);
         proc_tree_free(&tree);
         if (*count == 0)
-            return error_set(error, -ESRCH, "nothing of it runs");
+            return error_set(error, -ESRCH, "none of its processes is running");
         agreeing = wrong ? 0 : agreeing + 1;
         if (wrong && monotonic_now_ns() >= deadline_ns)
             return error_set(error, -ETIMEDOUT, "%zu of its %zu processes %s in state T (stopped)",
@@ -541,6 +541,7 @@ char *process_find_program(const char *name, struct error *error)
         at += length + (at[length] == ':');
     }
     if (!found)
-        error_set(error, -ENOENT, "no program %s beside this one or in PATH", name);
+        error_set(error, -ENOENT, "the program %s was not found in sever's directory or in PATH",
+                  name);
     return found;
 }

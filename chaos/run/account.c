@@ -45,13 +45,13 @@ static int check_options(const struct account *account, struct error *error)
     if (options->has_network && adopts != (options->network == EXPERIMENT_ADOPT))
         return error_set_at(
             error, -EINVAL, "--network", "%s",
-            adopts ? "the file adopts its nodes, which keep their network: leave it out"
-                   : "the file starts its nodes: write 'adopt' there, in place of 'nodes' and "
-                     "'command'");
+            adopts ? "the file adopts its nodes, which keep their own network: omit this option"
+                   : "the file starts its own nodes: to adopt running ones, replace its 'nodes' "
+                     "and 'command' with 'adopt'");
     if (adopts && options->extra_count)
         return error_set_at(error, -EINVAL, "--",
-                            "the file adopts its nodes, which run already: give these arguments "
-                            "where they are started");
+                            "the file adopts its nodes, which are already running: pass these "
+                            "arguments where the nodes are started");
     return 0;
 }
 
@@ -115,7 +115,7 @@ static int check_step(const struct account *account, const struct lab *lab,
                           : lab_fault_useless(account->experiment.cluster.network, &step->fault);
     if (!why)
         return 0;
-    return error_set_at(error, -EOPNOTSUPP, place, "'%s' can't be done%s: %s",
+    return error_set_at(error, -EOPNOTSUPP, place, "'%s' can't be injected%s: %s",
                         ruleset_fault_type_name(step->fault.type), lab ? " here" : "", why);
 }
 

@@ -16,7 +16,7 @@
 #include "proxy/base/plain.h"
 #include "proxy/base/text.h"
 
-#define ELSEWHERE "; --out DIR writes elsewhere"
+#define ELSEWHERE "; use --out DIR to write elsewhere"
 
 enum { FRESH_ATTEMPTS = 10000, DISCARD_FILES = 16 };
 
@@ -48,7 +48,7 @@ static int make_given(const char *wanted, char **told, struct error *error)
         return folder;
     if (folder >= 0)
         close(folder);
-    return error_set_at(error, -EEXIST, wanted, "is there already: write a new or empty folder");
+    return error_set_at(error, -EEXIST, wanted, "already exists: choose a new or empty directory");
 }
 
 /* ./sever-results, which must be ours: in a shared folder anybody can have made it. */
@@ -82,8 +82,10 @@ static int make_fresh(const char *name, char **told, struct error *error)
     }
     if (above >= 0)
         close(above);
-    return code == -EEXIST ? error_set_at(error, code, FOLDER_FRESH, "has no free name left")
-                           : code;
+    return code == -EEXIST
+               ? error_set_at(error, code, FOLDER_FRESH,
+                              "has no unused name left for this run: remove old results")
+               : code;
 }
 
 int folder_make(const char *wanted, const char *name, char **told, char **absolute,
@@ -147,8 +149,8 @@ void folder_tell_if_closed(const char *absolute, const char *user)
         char *shown = plain_copy(above, PLAIN_LINE);
         if ((closed = is_closed_to(above, found)))
             fprintf(stderr,
-                    "sever: the nodes are %s's, who may not enter %s: start it in a folder that "
-                    "is open to all, such as /tmp\n",
+                    "sever: the nodes run as %s, who has no permission to enter %s: run sever in a "
+                    "directory that everyone can enter, such as /tmp\n",
                     found->pw_name, shown);
         free(shown);
         free(above);

@@ -51,16 +51,16 @@ static void print_usage(FILE *out)
         out,
         "usage: sever run FILE [--seed N] [--network routes|lab] [--out DIR] [--json] [--quiet]\n"
         "                 [-- ARGUMENT...]\n\n"
-        "Starts the cluster that FILE describes, or adopts one that runs in containers, loads it,\n"
-        "plays the timeline of faults, and checks what must hold.\n\n"
-        "  --seed N   of every random choice, instead of the file's\n"
-        "  --network  routes or lab, instead of the file's: loopback addresses with severd's\n"
-        "             routes between them, or each node in network namespaces of its own\n"
-        "  --out DIR  where the report, history and logs go; a new or empty folder\n"
-        "             (default: a fresh folder ./sever-results/NAME-SEED)\n"
+        "Starts the cluster that FILE describes, or adopts one that runs in containers. Then runs\n"
+        "the workload, injects the faults of the timeline, and checks the expectations.\n\n"
+        "  --seed N   use this seed for all random choices instead of the file's\n"
+        "  --network  override the file's network: routes (proxies between loopback addresses)\n"
+        "             or lab (a network namespace for each node)\n"
+        "  --out DIR  write the report, history and logs to this new or empty directory\n"
+        "             (default: a new directory ./sever-results/NAME-SEED)\n"
         "  --json     print the verdict as one JSON object and nothing else\n"
-        "  --quiet    print the verdict only, not the story\n"
-        "  -- ...     these arguments are appended to every node's command\n\n"
+        "  --quiet    print only the verdict, without the event log\n"
+        "  -- ...     append these arguments to every node's command\n\n"
         "exit: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
 }
 
@@ -206,8 +206,8 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
     int code = wait_until_ready(run, !made, deadline_ns, error);
     if (code == -ETIMEDOUT && made)
         story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN,
-                  "'setup' was never asked: every node must be ready before, so 'ready' can't wait "
-                  "for it");
+                  "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
+                  "depend on it");
     if (code == 0)
         code = workload_prepare(&run->workload_setup, monotonic_now_ns() + cluster->ready_within_ns,
                                 run->abort_fd, error);
@@ -233,7 +233,7 @@ static int bring_up(struct run *run, struct error *error)
     };
     if (experiment->cluster.network == EXPERIMENT_LAB)
         story_say(&run->account.story, began_ns, STORY_PLAIN,
-                  "making a lab for %zu nodes and %u clients", experiment->cluster.node_count,
+                  "creating a lab for %zu nodes and %u clients", experiment->cluster.node_count,
                   experiment->workload.clients);
     int code = lab_create(&setup, &run->lab, error);
     if (code < 0)

@@ -46,7 +46,8 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     return reply.integer == 0 || *driver_prefix(&self->place)
                ? 1
                : error_set(error, -EEXIST,
-                           "%s already has keys: an experiment starts with an empty cluster", node);
+                           "%s already has keys: an experiment must start with an empty cluster",
+                           node);
 }
 
 static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,

@@ -161,12 +161,13 @@ static int check_key(struct client *self, const char *key, const char *node, uin
     if (code < 0)
         return code == -ECANCELED ? code : 0;
     if (read.outcome != HISTORY_OK || read.value == DRIVER_STRANGE)
-        return error_set(error, 0, "%s answers '%s'", node, read.reason);
+        return error_set(error, 0, "the initial read on %s failed with '%s'", node, read.reason);
     if (empty)
         return 1;
-    return error_set(error, -EEXIST,
-                     "%s already has a value under %s: an experiment starts with an empty cluster",
-                     node, key);
+    return error_set(
+        error, -EEXIST,
+        "%s already has a value under %s: an experiment must start with an empty cluster", node,
+        key);
 }
 
 /* A queue without `final`: one message after the other, until there is none. The deadline ends it
@@ -181,7 +182,7 @@ static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, si
         json_t *answer = NULL;
         uint64_t now_ns = monotonic_now_ns();
         if (*count > 0 && now_ns >= deadline_ns)
-            return error_set(error, -EAGAIN, "%s still hands out messages",
+            return error_set(error, -EAGAIN, "%s is still returning messages",
                              programs_node_name(self->place.programs, self->place.node));
         int code = ask(self, "dequeue", now_ns + DEQUEUE_NS, &answer, error);
         bool sent = code == 0 || code == -ETIMEDOUT || code == -ECONNRESET;
@@ -212,7 +213,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
         return drain(self, deadline_ns, values, count, error);
     int code = ask(self, question, deadline_ns, &answer, error);
     if (code == 0 && driver_read_elements(answer, values, count) < 0)
-        code = error_set(error, -EPROTO, "%s answers '%s' with what is no list of numbers",
+        code = error_set(error, -EPROTO, "the response of %s to '%s' is not a list of numbers",
                          programs_node_name(self->place.programs, self->place.node), question);
     json_decref(answer);
     return code;
@@ -228,11 +229,12 @@ static int check_set(struct client *self, const char *node, uint64_t deadline_ns
     free(values);
     if (code < 0)
         return code == -ECANCELED ? code : 0;
-    return count == 0 ? 1
-                      : error_set(error, -EEXIST,
-                                  "%s already has %zu elements: an experiment starts with an "
-                                  "empty cluster",
-                                  node, count);
+    return count == 0
+               ? 1
+               : error_set(
+                     error, -EEXIST,
+                     "%s already has %zu elements: an experiment must start with an empty cluster",
+                     node, count);
 }
 
 /* Each from its beginning. */
@@ -253,12 +255,13 @@ static int check_logs(struct client *self, const char *node, uint64_t deadline_n
         if (code < 0)
             return code == -ECANCELED ? code : 0;
         if (poll.outcome != HISTORY_OK)
-            return error_set(error, 0, "%s answers '%s'", node, poll.reason);
+            return error_set(error, 0, "the initial read on %s failed with '%s'", node,
+                             poll.reason);
     }
     return count == 0 ? 1
                       : error_set(error, -EEXIST,
-                                  "%s already has messages in its logs: an experiment starts with "
-                                  "an empty cluster",
+                                  "%s already has messages in its logs: an experiment must start "
+                                  "with an empty cluster",
                                   node);
 }
 
@@ -297,13 +300,15 @@ static int check_keys(struct client *self, const char *node, uint64_t deadline_n
     if (code < 0)
         return code == -ECANCELED ? code : 0;
     if (operation.outcome != HISTORY_OK || operation.reason[0])
-        return error_set(error, 0, "%s answers '%s'", node, operation.reason);
+        return error_set(error, 0, "the initial read on %s failed with '%s'", node,
+                         operation.reason);
     if (begun && bank)
         return error_set(error, -EEXIST,
-                         "%s does not have %d in each of %u accounts: 'setup' must make them so",
+                         "%s does not have %d in each of %u accounts: 'setup' must create them "
+                         "with that balance",
                          node, TXN_BALANCE, workload->keys);
     return begun ? error_set(error, -EEXIST,
-                             "%s already has something under its first keys: an experiment starts "
+                             "%s already has data under its first keys: an experiment must start "
                              "with an empty cluster",
                              node)
                  : 1;

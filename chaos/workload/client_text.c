@@ -449,9 +449,10 @@ int driver_check_client(const struct history *history, struct error *error)
     }
     for (unsigned f = 0; f < HISTORY_FUNCTIONS; f++)
         if (f != HISTORY_CAS && same[f] && *same[f]) /* that may never find what it expects */
-            return error_set(
-                error, -EOPNOTSUPP, "every '%s' was answered with '%s'%s", question_of(f), same[f],
-                strstr(same[f], "timed out") ? ": give the workload a longer 'timeout', such as 10s"
-                                             : "");
+            return error_set(error, -EOPNOTSUPP, "every '%s' was answered with '%s'%s",
+                             question_of(f), same[f],
+                             strstr(same[f], "timed out")
+                                 ? ": increase the workload's 'timeout', for example to 10s"
+                                 : "");
     return 0;
 }

@@ -50,8 +50,8 @@ const char *driver_advise_login(const char *refusal)
 {
     if (!asks_for_login(refusal))
         return "";
-    return password ? " (with the password in SEVER_PASSWORD)"
-                    : " (SEVER_PASSWORD in sever's environment gives a password)";
+    return password ? " (sever used the password in SEVER_PASSWORD)"
+                    : " (set SEVER_PASSWORD in sever's environment to supply a password)";
 }
 
 void driver_tell_refusal(const char *text, size_t length, struct text *out)

@@ -359,7 +359,8 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     json_decref(answer);
     if (fine && !empty)
         return error_set(error, -EEXIST,
-                         "%s already has keys: an experiment starts with an empty cluster", node);
+                         "%s already has keys: an experiment must start with an empty cluster",
+                         node);
     return fine;
 }
 

@@ -478,10 +478,10 @@ static int tell(void *client, uint64_t deadline_ns, struct text *out)
     if (standby && receivers == 0)
         text_append(&missing, "a primary that it can follow");
     else if (!standby && senders + 1 < self->place.node_count)
-        text_append(&missing, "standbys: %lu of %zu follow it", senders,
+        text_append(&missing, "its standbys: %lu of %zu are streaming", senders,
                     self->place.node_count - 1);
     else if (!standby && !synchronous)
-        text_append(&missing, "a standby that is synchronous");
+        text_append(&missing, "a synchronous standby");
     text_append(out, "role:%s\r\n", standby ? "standby" : "primary");
     driver_tell_ready(text_get(&missing), out);
     text_free(&missing);
@@ -523,9 +523,10 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     if (!done)
         drop(self);
     if (there)
-        return error_set(error, -EEXIST,
-                         "%s already has a table %s%s: an experiment starts with an empty cluster",
-                         node, self->tables, table);
+        return error_set(
+            error, -EEXIST,
+            "%s already has a table %s%s: an experiment must start with an empty cluster", node,
+            self->tables, table);
     return code == -ECANCELED ? code : done;
 }
 

@@ -35,9 +35,10 @@ static int ask_empty(struct resp_client *self, const char *name, const char *nod
         error_set(error, 0, "%s answers '%.*s'", node, (int)reply.length, reply.text);
     if (reply.kind == RESP_NIL || reply.kind == RESP_ERROR)
         return reply.kind == RESP_NIL;
-    return error_set(error, -EEXIST,
-                     "%s already has a value under %s: an experiment starts with an empty cluster",
-                     node, key);
+    return error_set(
+        error, -EEXIST,
+        "%s already has a value under %s: an experiment must start with an empty cluster", node,
+        key);
 }
 
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,

@@ -39,7 +39,7 @@ static void append_unknown(const char *line, size_t node_count, struct text *mis
     if (!*line)
         text_append(missing, "its sentinel, which does not answer or knows no master");
     else if (!strstr(line, "status=ok"))
-        text_append(missing, "its sentinel, to which the master is not well");
+        text_append(missing, "its sentinel, which considers the master down");
     else if (replicas + 1 < node_count || sentinels < node_count)
         text_append(missing,
                     "its sentinel, which knows %lu of %zu replicas and %lu of %zu sentinels",
@@ -136,7 +136,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     if (reply.kind != RESP_INTEGER || reply.integer == 0)
         return reply.kind == RESP_INTEGER;
     return error_set(error, -EEXIST,
-                     "%s already has %s: an experiment starts with an empty cluster", node,
+                     "%s already has %s: an experiment must start with an empty cluster", node,
                      set_alone ? "elements in " HISTORY_SET_KEY : "keys");
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Two caches with a time to live, before any client of `sever run`: cache.py SECONDS CLIENT..."""
+"""Puts two caches with a time to live in front of a client. Usage: cache.py SECONDS CLIENT..."""
 import itertools
 import json
 import subprocess
@@ -9,12 +9,12 @@ from typing import Any
 
 ttl = float(sys.argv[1])
 client = subprocess.Popen(sys.argv[2:], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-Cache = dict[int, tuple[float, Any]]  # by key: until when, and the value
+Cache = dict[int, tuple[float, Any]]  # maps a key to its expiry time and value
 caches: list[Cache] = [{}, {}]
 
 
 def ask(message: dict[str, Any]) -> dict[str, Any]:
-    """Lets the client ask its server."""
+    """Forwards a request to the client and returns its response."""
     assert client.stdin and client.stdout
     print(json.dumps(message), file=client.stdin, flush=True)
     answer: dict[str, Any] = json.loads(client.stdout.readline())["body"]
@@ -22,7 +22,7 @@ def ask(message: dict[str, Any]) -> dict[str, Any]:
 
 
 def read(kept: Cache, key: int, message: dict[str, Any]) -> dict[str, Any]:
-    """What is kept, while it may be."""
+    """Serves a read from the cache until the entry expires."""
     now = time.monotonic()
     if now < kept.get(key, (0, None))[0]:
         return {"type": "read_ok", "value": kept[key][1]}
@@ -32,12 +32,12 @@ def read(kept: Cache, key: int, message: dict[str, Any]) -> dict[str, Any]:
     return answer
 
 
-for cache, message in zip(itertools.cycle(caches), map(json.loads, sys.stdin)):  # in turns
+for cache, message in zip(itertools.cycle(caches), map(json.loads, sys.stdin)):  # alternately
     body = message["body"]
     if body["type"] == "read":
         answer = read(cache, body["key"], message)
     else:
-        cache.pop(body.get("key"), None)  # the other one is not told
+        cache.pop(body.get("key"), None)  # the other cache is not invalidated
         answer = ask(message)
     answer["in_reply_to"] = body["msg_id"]
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)

@@ -1,15 +1,14 @@
-# The old picture.
+# The old picture: stale reads from a cache.
 #
-# The story: somebody changes his picture. He sees the new one, reloads, and there is the old one
-# again, though nothing is broken: before each server stand two caches, which are asked in turns and
-# keep what they have read for 2 s.
+# The story: a user changes a profile picture, sees the new one, reloads, and sees the old one
+# again. Nothing is broken. Each server has two caches in front of it, which take turns and keep a
+# value for 2 s.
 #
-# The lesson: the store behind the caches tells one story, and they tell older ones. `linearizable`
-# fails here, and would with any cache that nobody tells what has changed. But a time to live is a
-# promise, too: no answer is much older. So expect what you need. "At most 1s behind" fails, and the
-# report tells how far behind the oldest answer was, and for how long a reader was shown what it had
-# seen replaced; "at most 3s" passes. Write 0 in place of 2 below, and each answer is as good as the
-# store's.
+# The lesson: the store is linearizable, but the caches return older values. `linearizable` fails,
+# as it would with any cache that is not invalidated. A time to live is still a guarantee, because
+# it bounds the staleness. "At most 1s behind" fails, and the report shows how stale the oldest read
+# was and for how long a reader saw a value that it had already seen replaced. "At most 3s behind"
+# passes. If you change the 2 below to 0, the reads are as consistent as the store.
 name: the old picture
 seed: 1
 duration: 8s

@@ -1,13 +1,13 @@
 #!/usr/bin/env node
-// driver.py in JavaScript.
+// This is driver.py, written in JavaScript.
 const net = require('node:net')
 const lines = require('node:readline')
 
 const [host, port] = process.argv.slice(2)
 const server = net.connect({ host, port }).setEncoding('utf8')
-let said = ''; let heard // what came back so far, and who waits for it
+let said = ''; let heard // the partial response, and the callback that waits for it
 
-server.on('error', (error) => { console.error(error.message); process.exit(1) }) // it is started anew
+server.on('error', (error) => { console.error(error.message); process.exit(1) }) // sever restarts it
 server.on('data', (text) => {
   said += text
   const [head, value, end] = said.split('\r\n')
@@ -22,7 +22,7 @@ async function answer ({ type, key, value, from, to }) {
   if (type === 'init') return { type: 'init_ok' }
   const words = { read: ['GET', `k${key}`], write: ['SET', `k${key}`, value], cas: ['CAS', `k${key}`, from, to] }
   const got = await call(...words[type])
-  if (got?.[0] === '-') return { type: 'error', code: got.includes('NOQUORUM') ? 11 : 13, text: got } // 11: nothing happened
+  if (got?.[0] === '-') return { type: 'error', code: got.includes('NOQUORUM') ? 11 : 13, text: got } // 11: it had no effect
   return type === 'read' ? { type: 'read_ok', value: got } : { type: `${type}_ok`, swapped: got !== ':0' }
 }
 

@@ -1,8 +1,8 @@
 #!/bin/sh
-# driver.py as a shell script. Where each question is one command, no program is needed:
-# questions.yaml.
+# This is driver.py, written as a shell script. If each operation is a single command, you don't
+# need a program: see questions.yaml.
 ask() { redis-cli -h "$host" -p "$port" "$@" 2>&1; }
-member() { rest=${line#*\""$1"\":}; printf %s "${rest%%[!0-9]*}"; } # a number of the question
+member() { rest=${line#*\""$1"\":}; printf %s "${rest%%[!0-9]*}"; } # a number from the request
 
 host=$1 port=$2
 while read -r line; do
@@ -14,8 +14,8 @@ while read -r line; do
     esac
     body="\"type\":\"${type}_ok\""
     case $type,$said in
-        *NOQUORUM* | *"Connection refused"*) body='"type":"error","code":11' ;; # nothing happened
-        read,*[!0-9]* | cas,*[!01]*) body='"type":"error","code":13' ;;         # nobody knows
+        *NOQUORUM* | *"Connection refused"*) body='"type":"error","code":11' ;; # it had no effect
+        read,*[!0-9]* | cas,*[!01]*) body='"type":"error","code":13' ;;         # the outcome is unknown
         read,*) body="$body,\"value\":${said:-null}" ;;
         cas,0) body="$body,\"swapped\":false" ;;
         write,OK | cas,1 | init,) ;;

@@ -1,5 +1,5 @@
-# The same cluster, asked without a program: each question is a command of the shell.
-name: asked by commands
+# This tests the cluster of raftkv.yaml without a client program. Each operation is a shell command.
+name: shell client
 duration: 8s
 cluster:
   nodes: 3
@@ -9,8 +9,8 @@ cluster:
     write: "redis-cli -e -h {address} -p {port.client} set k{key} {value}"
     cas: "redis-cli -e -h {address} -p {port.client} cas k{key} {from} {to}"
     role: "redis-cli -h {address} -p {port.client} info | sed -n 's/^role:\\([a-z]*\\).*/\\1/p'"
-    refused: "NOQUORUM|NOTDONE|Connection refused"   # what is printed when nothing happened
-    mismatch: "^0$"                                  # ... when a comparison found another value
+    refused: "NOQUORUM|NOTDONE|Connection refused"   # the operation had no effect
+    mismatch: "^0$"                                  # cas found a different value
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
             --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}"]
   ports: {client: 6379, peer: 16379}

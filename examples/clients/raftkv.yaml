@@ -1,6 +1,6 @@
-# A cluster that sever has no driver for is asked by a program of yours: driver.py, driver.js or
-# driver.sh beside this file, each the same client of raftkv. `sever run raftkv.yaml`
-name: asked by a program
+# If Sever has no built-in client for a system, you can supply a program. driver.py, driver.js and
+# driver.sh are the same raftkv client in three languages. Run this with `sever run raftkv.yaml`.
+name: client program
 duration: 8s
 cluster:
   nodes: 3

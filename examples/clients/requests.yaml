@@ -1,10 +1,10 @@
-# etcd, asked without a program: each question is an HTTP request of its old API, v2, which says 404
-# where there is no key and 412 when a comparison found another value, as sever expects it. Who
-# leads stands in the middle of an answer, so a command of the shell looks for it.
+# This tests etcd without a client program. Each operation is an HTTP request to its old v2 API,
+# which returns 404 for a missing key and 412 for a failed comparison, as Sever expects. The role
+# is in the middle of a response, so a shell command extracts it.
 #
-# The reads ask the majority. Take ?quorum=true away, and each node answers from its own memory: the
-# one that is cut off tells what was true before, and the run fails with that read.
-name: asked by requests
+# The reads go through a quorum. Without ?quorum=true, each node answers from its own memory. The
+# isolated node then returns a stale value, and the run fails with that read.
+name: HTTP client
 duration: 20s
 cluster:
   network: lab

@@ -153,7 +153,8 @@ static void who_is_ready_only_after_setup_is_told_the_order(void **state)
     char *file = read_file("order.yaml", "");
     write_changed("order.yaml", file, soon, 1);
     expect_code(run("order.yaml", "order", NULL, &story), CANNOT_RUN, &story);
-    assert_non_null(strstr(text_get(&story), "'setup' was never asked: every node must be ready"));
+    assert_non_null(
+        strstr(text_get(&story), "'setup' never ran: it runs only when every node is ready"));
     free(file);
     text_free(&story);
 }
@@ -349,7 +350,7 @@ static void a_node_that_somebody_else_serves_can_not_be_killed(void **state)
     child_needs("python3");
     write_experiment("served.yaml", idle, rest);
     expect_code(run("served.yaml", "served", NULL, &story), CANNOT_RUN, &story);
-    assert_non_null(strstr(text_get(&story), "n1 was killed and still has its ports open"));
+    assert_non_null(strstr(text_get(&story), "n1 was killed but still has its ports open"));
     text_free(&story);
 }
 

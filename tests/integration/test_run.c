@@ -308,7 +308,7 @@ static void a_bad_file_is_refused_at_its_place(void **state)
     text_clear(&output);
     write_experiment("split.yaml", head, split_brain);
     expect_code(run("split.yaml", "split.yaml", NULL, &output), CANNOT_RUN, &output);
-    assert_non_null(strstr(text_get(&output), "is there already"));
+    assert_non_null(strstr(text_get(&output), "already exists"));
     text_free(&output);
 }
 
@@ -320,7 +320,7 @@ static void what_no_stream_can_have_is_refused_before_anything_starts(void **sta
     char out[256];
     write_experiment("copies.yaml", head, copies);
     expect_code(run("copies.yaml", "copies", NULL, &output), CANNOT_RUN, &output);
-    assert_non_null(strstr(text_get(&output), "copies.yaml:14:5: 'duplicate' can't be done"));
+    assert_non_null(strstr(text_get(&output), "copies.yaml:14:5: 'duplicate' can't be injected"));
     assert_int_not_equal(access(path_of(out, sizeof(out), "copies", ""), F_OK), 0);
     text_clear(&output);
     expect_code(run("copies.yaml", "copies", json, &output), CANNOT_RUN, &output);
@@ -342,7 +342,7 @@ static void loss_is_real_or_refused(void **state)
     bool possible = filter_allowed() == 0;
     expect_code(run("loss.yaml", "loss", NULL, &output), possible ? PASS : CANNOT_RUN, &output);
     if (!possible)
-        assert_non_null(strstr(text_get(&output), "loss.yaml:14:5: 'loss' can't be done here"));
+        assert_non_null(strstr(text_get(&output), "loss.yaml:14:5: 'loss' can't be injected here"));
     text_free(&output);
 }
 
@@ -556,7 +556,7 @@ static void who_hides_is_hit_all_the_same(void **state)
 {
     (void)state;
     expect_of_hiding("hiding-job", "[bash, -c, 'set -m; $SERVER & wait']", "pause: n1", PASS,
-                     "below it are in state T");
+                     "of its descendants are in state T");
     expect_of_hiding("hiding-session", "[sh, -c, 'setsid --wait $SERVER & wait']", "kill: n1", PASS,
                      "killed by signal 9");
     expect_of_hiding("hiding-clock", "[sh, -c, 'SEVER_CLOCK_PAGE= $SERVER; true']",
@@ -565,7 +565,8 @@ static void who_hides_is_hit_all_the_same(void **state)
                      "clock: {node: n1, strobe: ±2s, every: 10ms, except: [sleep]}", PASS,
                      "is not shifted (it does not map");
     expect_of_hiding("hiding-waits", "[sh, -c, 'LD_PRELOAD=/no/libsever-clock.so exec $SERVER']",
-                     "clock: {node: n1, offset: +2s}", CANNOT_RUN, "allow it by except");
+                     "clock: {node: n1, offset: +2s}", CANNOT_RUN,
+                     "exempt the program with except");
     expect_of_hiding("never-stepped", "[sh, -c, 'exec $SERVER']",
                      "clock: {node: n1, step: +1h, after: 1h}", CANNOT_RUN,
                      "before the clock had stepped");
@@ -574,7 +575,7 @@ static void who_hides_is_hit_all_the_same(void **state)
                      "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
                      "    SEVER_CLOCK_PAGE= sleep 60']",
                      "clock: {node: n1, step: +1h, after: 300ms}", CANNOT_RUN,
-                     "allow it by except");
+                     "exempt the program with except");
 }
 
 /* Where the kernel tells how somebody else's child ended. */
@@ -587,7 +588,7 @@ static void a_server_that_crashes_and_is_started_again_is_no_pass(void **state)
                      "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
                      "    sleep 1; kill -SYS $!; wait $!; exec $SERVER']",
                      "clock: {node: n1, offset: +1h}", told ? CANNOT_RUN : PASS,
-                     told ? "no step asked for it: n1 had a crash: redis-server" : "");
+                     told ? "no step asked for it: n1 had a process crash: redis-server" : "");
 }
 
 static void a_node_that_ends_unasked_is_no_pass(void **state)

@@ -155,8 +155,9 @@ static void what_can_not_be_undone_is_told(void **state)
     begin(&child, "vain", "shop",
           ENDLESS "timeline: [{at: 1ms, pause: n1}, {at: 1ms, resume: n1}]\n");
     expect_end(&child, CANNOT_RUN,
-               "shop-1 is left killed or paused, and needs your hand: it was in vain");
-    expect_said("resume: n1: it was in vain");
+               "shop-1 is still killed or paused, and you must restore it yourself: the request "
+               "had no effect");
+    expect_said("resume: n1: the request had no effect");
 }
 
 static void an_interrupted_run_heals_while_its_engine_hangs(void **state)
@@ -218,7 +219,7 @@ static void a_server_that_a_script_starts_again_is_no_pass(void **state)
                    "no step asked for it: n2 ended by itself: it has closed port 6379");
     if (kernel_is_from(6, 15))
         expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n", crash,
-                       "no step asked for it: n2 had a crash: raftkv");
+                       "no step asked for it: n2 had a process crash: raftkv");
 }
 
 static void what_others_do_to_a_node_is_no_pass(void **state)
@@ -227,9 +228,9 @@ static void what_others_do_to_a_node_is_no_pass(void **state)
     start_cluster("");
     expect_no_pass("shop",
                    BRIEFLY "timeline: [{at: 1ms, kill: n2}, " PAUSE ", {at: 1ms, restart: n2}]\n",
-                   "podman container start -- 2", "n2 had ended and runs again");
+                   "podman container start -- 2", "n2 exited and is running again");
     expect_no_pass("shop", ENDLESS "timeline: [" PAUSE "]\n", "ip link delete v2",
-                   "n2 was taken off a network");
+                   "n2 was disconnected from a network");
 }
 
 static void a_cut_that_has_lapsed_is_no_pass(void **state)
@@ -243,7 +244,7 @@ static void a_cut_that_has_lapsed_is_no_pass(void **state)
     kill(severd, SIGSTOP);
     shell("until redis-cli -h 10.78.0.1 ping; do sleep 0.05; done");
     kill(severd, SIGCONT);
-    expect_end(&child, CANNOT_RUN, "packets may have passed unjudged");
+    expect_end(&child, CANNOT_RUN, "packets may have bypassed an active fault");
 }
 
 static void what_can_not_be_done_is_refused_before_the_load(void **state)
@@ -253,7 +254,7 @@ static void what_can_not_be_done_is_refused_before_the_load(void **state)
     start_cluster("");
     shell("touch $ENGINE/rm");
     begin(&child, "bare", paths, ENDLESS "timeline: [{at: 9m, pause: leader}]\n");
-    expect_end(&child, CANNOT_RUN, "adopt.yaml:6:12: 'pause: leader' can't be done to n1");
+    expect_end(&child, CANNOT_RUN, "adopt.yaml:6:12: 'pause: leader' can't be applied to n1");
     begin(&child, "rm", "shop", ENDLESS "timeline: [{at: 9m, kill: n2}]\n");
     expect_end(&child, CANNOT_RUN, "start it without --rm");
     begin(&child, "who", "shop", ENDLESS "timeline: [{at: 9m, isolate: db}]\n");
@@ -264,8 +265,8 @@ static void what_can_not_be_done_is_refused_before_the_load(void **state)
           "wrap $f && ! sever run $f --network lab && ! sever run $f -- -v");
     expect_said("run this with sever run");
     expect_said("'severctl adopt'");
-    expect_said("which keep their network");
-    expect_said("where they are started");
+    expect_said("which keep their own network");
+    expect_said("where the nodes are started");
 }
 
 /* Returns where that is not allowed. The shell is the first process there, and reaps. */

@@ -64,7 +64,7 @@ static void the_verdict_is_that_of_routes(void **state)
     write_experiment("split.yaml", head, split_brain);
     expect_code(run("split.yaml", name_of("split", name, sizeof(name)), in_lab, &output), PASS,
                 &output);
-    assert_non_null(strstr(text_get(&output), "in a network of its own"));
+    assert_non_null(strstr(text_get(&output), "in its own network namespace"));
     assert_non_null(strstr(text_get(&output), "took effect: dropped"));
     assert_non_null(strstr(text_get(&output), "minority n"));
     text_clear(&output);
@@ -100,7 +100,8 @@ static void what_packets_can_not_have_is_refused(void **state)
     write_experiment("slices.yaml", head, slices);
     expect_code(run("slices.yaml", "slices", in_lab, &output), CANNOT_RUN, &output);
     assert_non_null(
-        strstr(text_get(&output), "slices.yaml:14:5: 'slicer' can't be done: a lab has"));
+        strstr(text_get(&output),
+               "slices.yaml:14:5: 'slicer' can't be injected: this fault acts on TCP streams"));
     text_free(&output);
 }
 
@@ -128,7 +129,7 @@ static void who_is_not_ready_is_told_and_why(void **state)
                 &output);
     assert_non_null(
         strstr(text_get(&output),
-               "n1 is not ready: it waits for replicas: 0 of 1 are connected (its log: "));
+               "n1 is not ready: it is waiting for replicas: 0 of 1 are connected (its log: "));
     assert_non_null(strstr(text_get(&output), "/n1/log): last words\n"));
     text_free(&output);
 }
@@ -189,7 +190,7 @@ static void an_orphan_lives_and_dies_with_its_node(void **state)
         "expect: [availability at least 1%]\n");
     expect_code(run("orphan.yaml", name_of("orphan", name, sizeof(name)), NULL, &output), PASS,
                 &output);
-    assert_non_null(strstr(text_get(&output), "and 1 below it are in state T"));
+    assert_non_null(strstr(text_get(&output), "and 1 of its descendants are in state T"));
     assert_non_null(strstr(text_get(&output), "kill n1: killed by signal 9"));
     text_free(&output);
 }

@@ -295,7 +295,7 @@ static void commands_that_end_are_told(void **state)
     expect_code(wrap_shell("setsid sleep 60 & echo started", name, &output), PASS, &output);
     assert_non_null(strstr(text_get(&output), "a ended by itself, exit status 0 (it went to the "
                                               "background"));
-    assert_non_null(strstr(text_get(&output), "keep it in front"));
+    assert_non_null(strstr(text_get(&output), "keep it in the foreground"));
     text_free(&output);
 }
 
@@ -397,7 +397,7 @@ static void a_folder_that_is_closed_to_the_user_is_named(void **state)
                       (const char *[]){sever, verb, path_of(file, sizeof(file), "closed.yaml", ""),
                                        "--out", path_of(out, sizeof(out), "closed", verb), NULL});
         expect_code(child_finish(&child, &output), i ? CANNOT_RUN : FAIL, &output);
-        if (!strstr(text_get(&output), "/closed: start it in a folder that is open to all"))
+        if (!strstr(text_get(&output), "/closed: run sever in a directory that everyone can enter"))
             fail_msg("%s", text_get(&output));
         text_free(&output);
     }
@@ -416,7 +416,7 @@ static void mistakes_are_refused(void **state)
         {{"--port", "http", "--", "true"}, "port"},
         {{"--colour", "--", "true"}, "unknown option --colour"},
         {{"--", "true", "{adress}"}, "did you mean {address}?"},
-        {{"--", "no-such-program"}, "no program no-such-program"},
+        {{"--", "no-such-program"}, "the program no-such-program was not found"},
         {{"--page", "0", "--", "true"}, "write a port"},
         {{"--subnet", "10.0.0.0/33", "--", "true"}, "subnet"},
         {{"a.yaml", "--nodes", "3"}, "can't be combined with an experiment file"},

@@ -157,7 +157,8 @@ static void redis_wants_a_password(void **state)
                           folder,         "--requirepass", "secret", NULL};
     child_start(&server, argv, NULL);
     struct driver_place place = place_at(&target, port);
-    expect_told(&driver_redis, &place, "refused:NOAUTH Authentication required. (SEVER_PASSWORD");
+    expect_told(&driver_redis, &place,
+                "refused:NOAUTH Authentication required. (set SEVER_PASSWORD");
     expect_prepared(&driver_redis, &place, 0, "n1 answers 'NOAUTH");
     log_in("", "wrong");
     expect_told(&driver_redis, &place, "refused:WRONGPASS");
@@ -245,7 +246,7 @@ static void etcd_wants_a_password(void **state)
     ask_etcd(clients, (const char *const[]){"user", "add", "root:secret"});
     ask_etcd(clients, (const char *const[]){"auth", "enable", NULL});
     expect_prepared(&driver_etcd, &place, 0,
-                    "n1 answers 'etcdserver: user name is empty' (SEVER_PASSWORD");
+                    "n1 answers 'etcdserver: user name is empty' (set SEVER_PASSWORD");
     log_in("", "wrong");
     void *client = driver_etcd.open(&place);
     assert_true(driver_etcd.ping(client, within(PATIENCE_NS))); /* which waits for no login */

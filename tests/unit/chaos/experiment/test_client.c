@@ -99,8 +99,9 @@ static void a_store_of_strings_is_asked_for_all(void **state)
         "name: test\nduration: 20s\ncluster:\n  network: lab\n  system: client\n  nodes: 1\n  "
         "command: [server]\n  client: {read: r, write: 'w {value}', append: 'a {key} {value}'}\n"
         "workload: {kind: kv, clients: 1}\nexpect: [linearizable]\n";
-    static const struct refusal lack = {", append: 'a {key} {value}'", "",
-                                        "9:11: the client has no 'append': a kv needs it"};
+    static const struct refusal lack = {
+        ", append: 'a {key} {value}'", "",
+        "9:11: the client has no 'append', which the kv workload needs"};
     struct experiment experiment;
     struct error error = {0};
     assert_int_equal(parse(text, &experiment, &error), 0);
@@ -109,11 +110,11 @@ static void a_store_of_strings_is_asked_for_all(void **state)
 }
 
 static const struct refusal bad_programs[] = {
-    {"  system: client\n", "", "6:5: 'client' is for system: client only: write that, too"},
-    {"system: client", "system: etcd", "7:5: 'client' is for system: client only: write that, too"},
+    {"  system: client\n", "", "6:5: 'client' requires system: client"},
+    {"system: client", "system: etcd", "7:5: 'client' requires system: client"},
     {"answers: [ready, role]", "answers: [ready, rule]",
      "8:22: unknown answer 'rule': write ready, setup, role or final"},
-    {"shared: true", "shared: 1", "9:13: shared is true or false"},
+    {"shared: true", "shared: 1", "9:13: shared must be true or false"},
     {"{address}", "{adress}", "7:28: unknown variable {adress}: did you mean {address}?"},
     {"    shared: true\n", "    read: \"x\"\n",
      "9:5: unknown key 'read' in a client with a command: write one of command, answers, shared, "
@@ -124,18 +125,21 @@ static const struct refusal bad_programs[] = {
 
 static const struct refusal bad_questions[] = {
     {"ERROR (1047|1213)", "ERROR (1047|1213",
-     "9:14: 'ERROR (1047|1213' is no extended regular expression: Unmatched ( or \\("},
+     "9:14: 'ERROR (1047|1213' is not a valid extended regular expression: Unmatched ( or \\("},
     {"{get: \"", "{fetch: \"",
      "8:13: unknown key 'fetch' in an HTTP request: did you mean 'patch'?"},
     {"{get: \"http://{address}:{port.web}/s\", headers: {Accept: text/plain}}", "{body: x}",
-     "8:12: no method: write such as {get: \"http://{address}:8080/\"}"},
-    {"    add:", "    write:", "16:11: the client has no 'add': a set needs it"},
+     "8:12: the request has no method: write, for example, {get: \"http://{address}:8080/\"}"},
+    {"    add:", "    write:", "16:11: the client has no 'add', which the set workload needs"},
     {"    final:", "    role:",
-     "16:11: the client has no 'final': it tells the elements at the end"},
-    {"({value})", "({element})", "7:10: {element} means nothing here: the operation has {value}"},
-    {"{port.web}/s", "{port.web}/{key}", "8:18: {key} means nothing here: there is no operation"},
+     "16:11: the client has no 'final' or 'read' to list the elements at the end"},
+    {"({value})", "({element})",
+     "7:10: {element} is not available here: this operation has {value}"},
+    {"{port.web}/s", "{port.web}/{key}",
+     "8:18: {key} is not available here: it exists only in operations of the workload"},
     {"({value})'", "($v{value})'",
-     "7:10: to the shell $v and the value behind it are one name: write ${v}{value}"},
+     "7:10: the shell would read $v and the value after it as one variable name: write "
+     "${v}{value}"},
     {"one by one", "one", "11:10: unknown start 'one': write together or one by one"},
 };
 

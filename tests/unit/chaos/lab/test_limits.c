@@ -39,14 +39,14 @@ static void room_is_made_for_a_crowd_or_it_is_refused(void **state)
     assert_int_equal(soft_limit(), 4096);
     assert_int_equal(lab_make_room(&all, &error), -EMFILE);
     assert_string_equal(error.place, "workload.clients");
-    assert_non_null(strstr(error.message, "write at most 1536"));
+    assert_non_null(strstr(error.message, "use at most 1536"));
 
     set_limit(1024, 1024);
     struct experiment lab = with_clients(512, EXPERIMENT_LAB);
     struct experiment routes = with_clients(512, EXPERIMENT_ROUTES);
     assert_int_equal(lab_make_room(&lab, &error), 0);
     assert_int_equal(lab_make_room(&routes, &error), -EMFILE);
-    assert_non_null(strstr(error.message, "write at most 256"));
+    assert_non_null(strstr(error.message, "use at most 256"));
 }
 
 int main(void)

@@ -61,7 +61,7 @@ static void a_given_folder_is_new_or_empty(void **state)
     touch("given/report.json");
     assert_int_equal(make("given"), -EEXIST);
     assert_string_equal(error.place, "given");
-    assert_non_null(strstr(error.message, "write a new or empty folder"));
+    assert_non_null(strstr(error.message, "choose a new or empty directory"));
     assert_int_equal(make("no/such"), -ENOENT);
 }
 

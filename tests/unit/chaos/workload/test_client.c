@@ -262,8 +262,8 @@ static void a_client_that_never_does_what_it_is_asked(void **state)
         .function = HISTORY_READ, .outcome = HISTORY_FAIL, .reason = "timed out"};
     history_add(&history, &late);
     assert_compare(driver_check_client(&history, &error), <, 0);
-    assert_string_equal(error.message, "every 'read' was answered with 'timed out': give the "
-                                       "workload a longer 'timeout', such as 10s");
+    assert_string_equal(error.message, "every 'read' was answered with 'timed out': increase the "
+                                       "workload's 'timeout', for example to 10s");
     history_free(&history);
 }
 

@@ -399,8 +399,9 @@ static void nodes_of_redis_are_ready_when_all_is_connected(void **state)
                "sentinel_master:10.77.0.2:6379\r\nready:0\r\n"
                "waiting:its sentinel, which knows 2 of 2 replicas and 2 of 3 sentinels\r\n");
     tell_redis(replica, down, true,
-               "sentinel_master:10.77.0.2:6379\r\nready:0\r\n"
-               "waiting:its sentinel, to which the master is not well\r\n");
+               "sentinel_master:10.77.0.2:6379\r\n"
+               "ready:0\r\n"
+               "waiting:its sentinel, which considers the master down\r\n");
 }
 
 /* ---- postgres -------------------------------------------------------------------------------- */
