@@ -1,9 +1,10 @@
-/* `sever init`: a first experiment, in a folder of its own. For a system that there is an example
- * of it is that; for any other command an experiment around it, with a client to change. */
+/* `sever init` writes a first experiment into a new directory. For a known system it copies the
+ * example. For any other command it generates an experiment with a client to adapt. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -17,20 +18,21 @@
 static void print_usage(FILE *out)
 {
     fprintf(out, "usage: sever init SYSTEM [--out DIR]\n"
-                 "       sever init [OPTION...] [--out DIR] -- COMMAND...\n\n"
-                 "Writes a first experiment into a new folder, ./SYSTEM or ./COMMAND.\n\n"
-                 "SYSTEM is one of\n");
+                 "       sever init [--client TYPE] [OPTION...] [--out DIR] -- COMMAND...\n\n"
+                 "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n\n"
+                 "SYSTEM is one of these examples:\n");
     for (size_t i = 0; i < init_system_count; i++)
         fprintf(out, "  %-10s %s\n", init_systems[i].name, init_systems[i].what);
     fprintf(out,
-            "\nCOMMAND is what starts a node of any other; it and the OPTIONs (--nodes, --port,\n"
-            "--peers, --file, --private, --user, ...) are as in `sever wrap`. Beside the\n"
-            "experiment is then driver.py, a client to change; CLIENTS.md tells how, and how to\n"
-            "do without.\n"
-            "exit: 0, or 2 when nothing could be written\n");
+            "\nFor any other system, COMMAND starts one node. It takes the same variables and\n"
+            "OPTIONs as in `sever wrap` (--nodes, --port, --peers, --file, --private, ...).\n"
+            "TYPE selects the client that you then adapt to your system (see CLIENTS.md):\n");
+    for (size_t i = 0; i < init_client_count; i++)
+        fprintf(out, "  %-10s %s\n", init_clients[i].name, init_clients[i].what);
+    fprintf(out, "\nThe exit status is 0, or 2 if the files could not be written.\n");
 }
 
-/* name: of the folder, when --out names none. */
+/* The directory is `out`, or `name` if `out` is NULL. */
 static int write_files(const char *out, const char *name, const struct init_file *files,
                        struct error *error)
 {
@@ -43,7 +45,7 @@ static int write_files(const char *out, const char *name, const struct init_file
             command_print_line(stdout, "%s/%s", told, files[i].name);
     }
     if (code == 0)
-        command_print_line(stdout, "play it: sever run %s/%s", told, files[0].name);
+        command_print_line(stdout, "Run it with: sever run %s/%s", told, files[0].name);
     if (folder >= 0)
         close(folder);
     free(told);
@@ -59,17 +61,16 @@ static const struct init_system *find_system(const char *name)
     return NULL;
 }
 
-/* Needs no quotes. */
+/* Returns whether YAML reads the word as this string without quotes. */
 static bool is_plain(const char *word)
 {
     return !word[strspn(word, "abcdefghijklmnopqrstuvwxyz ")];
 }
 
-/* Each value in one line: JSON is YAML, too. */
-static void append_cluster(const struct wrap_options *options, struct text *out)
+/* Writes each value on one line as JSON, which is valid YAML. */
+static void append_cluster(json_t *cluster, struct text *out)
 {
-    json_t *cluster = wrap_encode_cluster(options), *ports = json_object_get(cluster, "ports"),
-           *value;
+    json_t *value;
     const char *key;
     json_object_foreach(cluster, key, value)
     {
@@ -78,17 +79,57 @@ static void append_cluster(const struct wrap_options *options, struct text *out)
         text_append(out, "  %s: %s\n", key, word && is_plain(word) ? word : text);
         free(text);
     }
-    const char *port = json_object_iter_key(json_object_iter(ports));
+}
+
+/* Appends the client's lines, in which "@PORT@" stands for the cluster's first port. */
+static void append_client(const struct init_client *client, json_t *cluster, struct text *out)
+{
+    static const char mark[] = "@PORT@";
+    const char *port = json_object_iter_key(json_object_iter(json_object_get(cluster, "ports")));
+    const char *rest = client->lines;
+    text_append(out, "  ready: {within: 60s}\n  system: client\n  client:\n");
+    for (const char *at; (at = strstr(rest, mark)); rest = at + strlen(mark)) {
+        text_append_bytes(out, rest, (size_t)(at - rest));
+        if (port)
+            text_append(out, "{port.%s}", port);
+        else
+            text_append(out, "%u", client->usual_port);
+    }
+    text_append(out, "%s", rest);
+}
+
+static void append_experiment(const struct wrap_options *options, const struct init_client *client,
+                              const char *name, struct text *out)
+{
+    json_t *cluster = wrap_encode_cluster(options);
+    const char *first = json_string_value(json_array_get(json_object_get(cluster, "nodes"), 0));
     text_append(out,
-                "  system: client\n"
-                "  client:\n"
-                "    command: [./driver.py, \"{address}\"%s%s%s]   # change it for your system\n"
-                "  ready: {within: 60s}\n",
-                port ? ", \"{port." : "", port ? port : "", port ? "}\"" : "");
+                "# This experiment isolates one node for seven seconds. EXPERIMENTS.md describes\n"
+                "# the format, and CLIENTS.md describes the client.\n"
+                "name: %s\n"
+                "duration: 25s\n"
+                "cluster:\n",
+                name);
+    append_cluster(cluster, out);
+    append_client(client, cluster, out);
+    text_append(out,
+                "workload:\n"
+                "  kind: register\n"
+                "  mix: {read: 50, write: 50}   # Add cas if the client can compare and set.\n"
+                "  clients: 6\n"
+                "  rate: 50\n"
+                "timeline:\n"
+                "  - {at: 5s, isolate: \"%s\"}\n"
+                "  - {at: 12s, heal: all}\n"
+                "expect:\n"
+                "  - linearizable\n"
+                "  - minority stops within 2s\n"
+                "  - recovers within 10s\n",
+                first ? first : "n1");
     json_decref(cluster);
 }
 
-/* Names in an experiment are meant from its folder, those of a command line from here. */
+/* Makes the paths absolute, because an experiment's paths are relative to its own directory. */
 static int find_files(struct wrap_options *options, char **found, struct error *error)
 {
     for (size_t i = 0; i < options->file_count; i++) {
@@ -101,39 +142,19 @@ static int find_files(struct wrap_options *options, char **found, struct error *
     return 0;
 }
 
-static int write_for_command(const struct wrap_options *options, struct error *error)
+static int write_for_command(const struct wrap_options *options, const struct init_client *client,
+                             struct error *error)
 {
     struct text experiment = {0}, name = {0};
     struct experiment parsed = {0};
     struct error cause = {0};
     const char *program = options->command[0], *slash = strrchr(program, '/');
     run_append_slug(slash ? slash + 1 : program, &name);
-    text_append(
-        &experiment,
-        "# A first experiment: one node is cut off, and comes back. sever(1) has the format,\n"
-        "# CLIENTS.md (beside it, or in chaos/doc) how a client answers.\n"
-        "name: %s\n"
-        "duration: 25s\n"
-        "cluster:\n",
-        text_get(&name));
-    append_cluster(options, &experiment);
-    text_append(&experiment,
-                "workload:\n"
-                "  kind: register   # read, write and cas; or set: add, and all read at the end\n"
-                "  clients: 6\n"
-                "  rate: 50\n"
-                "timeline:\n"
-                "  - {at: 5s, isolate: %s}\n"
-                "  - {at: 12s, heal: all}\n"
-                "expect:\n"
-                "  - linearizable\n"
-                "  - minority stops within 2s\n"
-                "  - recovers within 10s\n",
-                "n1");
+    append_experiment(options, client, text_get(&name), &experiment);
     const struct init_file files[INIT_FILES_MAX] = {
-        {"experiment.yaml", text_get(&experiment), false}, init_driver};
+        {"experiment.yaml", text_get(&experiment), false}, client->program};
     int code = experiment_parse(text_get(&experiment), experiment.length, "", &parsed, &cause);
-    if (code < 0) /* of what the command line says: there is no file yet */
+    if (code < 0) /* The mistake is on the command line, so a place in the file would mislead. */
         error_set(error, code, "%s", cause.message);
     if (code == 0)
         code = write_files(options->out, text_get(&name), files, error);
@@ -150,24 +171,47 @@ static int refuse_system(const char *name, struct error *error)
         text_append(&list, "%s%s", i ? ", " : "", init_systems[i].name);
     error_set(
         error, -EINVAL,
-        "there is no example for %s: write one of %s; or, for any other system, what starts a "
-        "node of it: sever init -- COMMAND...",
+        "there is no example for '%s'. Choose one of %s, or give the command that starts a node: "
+        "sever init -- COMMAND...",
         name, text_get(&list));
     text_free(&list);
     return -EINVAL;
 }
 
-/* What `sever wrap` takes, but can't be in what is written. */
-static int check(const struct wrap_options *options, struct error *error)
+/* Removes "--client TYPE" from the arguments. All other options are those of `sever wrap`. */
+static int take_client(int *argc, char **argv, const struct init_client **client,
+                       struct error *error)
 {
-    if (options->clients != 1 || options->subnet)
-        return error_set(
-            error, -EINVAL,
-            "--clients and --subnet are for sever wrap: leave them out, and change the "
-            "experiment instead");
-    if (options->file && options->command_count)
-        return error_set(error, -EINVAL, "%s has its own command: leave out what stands behind --",
-                         options->file);
+    for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
+        bool joined = strncmp(argv[i], "--client=", strlen("--client=")) == 0;
+        if (!joined && strcmp(argv[i], "--client") != 0)
+            continue;
+        const char *type = joined ? strchr(argv[i], '=') + 1 : i + 1 < *argc ? argv[i + 1] : "";
+        for (size_t k = 0; k < init_client_count; k++)
+            if (strcasecmp(init_clients[k].name, type) == 0)
+                *client = &init_clients[k];
+        if (!*client)
+            return error_set(error, -EINVAL, "--client takes program, shell or http, not '%s'",
+                             type);
+        int words = joined ? 1 : 2;
+        *argc -= words;
+        memmove(&argv[i], &argv[i + words], (size_t)(*argc - i + 1) * sizeof(*argv));
+        break;
+    }
+    return 0;
+}
+
+/* Refuses options that would have no effect on the files that are written. */
+static int check(const struct wrap_options *options, bool has_client, struct error *error)
+{
+    if (options->clients != 1 || options->subnet || options->page_port)
+        return error_set(error, -EINVAL,
+                         "--clients, --subnet and --page apply only to sever wrap. Leave them out, "
+                         "and edit the experiment instead");
+    if (options->file && (options->command_count || has_client))
+        return error_set(error, -EINVAL,
+                         "the example '%s' has its own command and client. Leave out %s",
+                         options->file, has_client ? "--client" : "everything after --");
     return 0;
 }
 
@@ -176,14 +220,19 @@ int init_command(int argc, char **argv)
     struct wrap_options options = {0};
     char *files[EXPERIMENT_FILES_MAX] = {0};
     struct error error = {0};
-    int code = argc < 2 ? error_set(&error, -EINVAL, "of what? `sever init --help` lists it")
-                        : wrap_parse_options(argc, argv, &options, &error);
+    const struct init_client *client = NULL;
+    int code = take_client(&argc, argv, &client, &error);
+    if (code == 0 && argc < 2)
+        code = error_set(&error, -EINVAL,
+                         "name an example or give a command; `sever init --help` shows both forms");
+    if (code == 0)
+        code = wrap_parse_options(argc, argv, &options, &error);
     if (code == 0 && options.help) {
         print_usage(stdout);
         return (int)command_end_output(REPORT_PASS);
     }
     if (code == 0)
-        code = check(&options, &error);
+        code = check(&options, client != NULL, &error);
     const struct init_system *system = code == 0 && options.file ? find_system(options.file) : NULL;
     if (code == 0 && system)
         code = write_files(options.out, system->name, system->files, &error);
@@ -192,7 +241,7 @@ int init_command(int argc, char **argv)
     else if (code == 0)
         code = find_files(&options, files, &error);
     if (code == 0 && !options.file)
-        code = write_for_command(&options, &error);
+        code = write_for_command(&options, client ? client : &init_clients[0], &error);
     for (size_t i = 0; i < EXPERIMENT_FILES_MAX; i++)
         free(files[i]);
     if (code < 0) {

@@ -1,4 +1,4 @@
-/* What `sever init` writes: the examples, as they are in the source. */
+/* The files that `sever init` writes. The examples are embedded from the source tree. */
 #ifndef SEVER_CHAOS_RUN_INIT_FILES_H
 #define SEVER_CHAOS_RUN_INIT_FILES_H
 
@@ -10,22 +10,30 @@
 enum { INIT_FILES_MAX = 6 };
 
 struct init_file {
-    const char *name; /* NULL: no more */
+    const char *name; /* NULL ends a list of files. */
     const char *content;
-    bool runs; /* it is a program */
+    bool executable;
 };
 
 struct init_system {
     const char *name, *what;
-    struct init_file files[INIT_FILES_MAX]; /* the experiment first */
+    struct init_file files[INIT_FILES_MAX]; /* The experiment comes first. */
 };
 
-/* Into an open folder, where there is none of this name. */
+/* A template of a client, for a system that has no example. */
+struct init_client {
+    const char *name, *what;
+    const char *lines;        /* The YAML below `client:`, with "@PORT@" for the port. */
+    unsigned usual_port;      /* The port to write if the command line names none. */
+    struct init_file program; /* Its name is NULL if the client needs no file. */
+};
+
+/* Creates the file in an open directory. Fails if the name exists. */
 int init_write_file(int folder, const struct init_file *file, struct error *error);
 
 extern const struct init_system init_systems[];
 extern const size_t init_system_count;
-/* A client in Python, for a system that isn't among these. */
-extern const struct init_file init_driver;
+extern const struct init_client init_clients[]; /* The default comes first. */
+extern const size_t init_client_count;
 
 #endif

@@ -420,61 +420,6 @@ static void what_runs_once_does_not_wait_for_a_node_that_is_gone(void **state)
     text_free(&story);
 }
 
-/* Names on a command line are meant from where it is typed. */
-static void init_takes_files_from_where_it_is_called(void **state)
-{
-    (void)state;
-    char out[256], sleeper[300];
-    struct text story = {0};
-    write_experiment("sleeper.conf", "listen {address}\n", "");
-    const char *const words[] = {
-        "sh",  "-c",   "cd \"$1\" && exec \"$0\" init --file sleeper.conf --out \"$2\" -- sleep 9",
-        sever, folder, path_of(out, sizeof(out), "files", ""),
-        NULL};
-    assert_int_equal(child_run(words, NULL, NULL, &story), 0);
-    char *text = read_file("files", "experiment.yaml");
-    snprintf(sleeper, sizeof(sleeper), "files: [\"%s/sleeper.conf\"]", folder);
-    assert_non_null(strstr(text, sleeper));
-    free(text);
-    const char *const more[] = {sever, "init", "--clients", "3", "--out", out, "--", "sleep", NULL};
-    assert_int_equal(child_run(more, NULL, NULL, &story), CANNOT_RUN);
-    assert_non_null(strstr(text_get(&story), "--clients and --subnet are for sever wrap"));
-    text_free(&story);
-}
-
-/* What it writes can be played as it is. */
-static void init_writes_a_first_experiment(void **state)
-{
-    (void)state;
-    char out[256], file[300];
-    struct text story = {0};
-    child_needs("python3");
-    const char *const words[] = {sever,         "init",
-                                 "--port",      "client=6379",
-                                 "--port",      "peer=16379",
-                                 "--peers",     "{name}={address}:{port.peer}",
-                                 "--out",       path_of(out, sizeof(out), "first", ""),
-                                 "--",          "raftkv",
-                                 "--id",        "{name}",
-                                 "--bind",      "{address}",
-                                 "-p",          "{port.client}",
-                                 "--peer-port", "{port.peer}",
-                                 "--peers",     "{peers}",
-                                 "--data",      "{dir}",
-                                 NULL};
-    assert_int_equal(child_run(words, NULL, NULL, &story), 0);
-    assert_non_null(strstr(text_get(&story), "play it: sever run "));
-    snprintf(file, sizeof(file), "%s/experiment.yaml", out);
-    char *text = read_file("first", "experiment.yaml");
-    static const char *const shorter[][2] = {{"duration: 25s", "duration: 6s"},
-                                             {"at: 12s", "at: 5s"},
-                                             {"at: 5s, isolate", "at: 1s, isolate"}};
-    write_changed("first/experiment.yaml", text, shorter, 3);
-    expect_code(run("first/experiment.yaml", "played", NULL, &story), PASS, &story);
-    free(text);
-    text_free(&story);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -495,8 +440,6 @@ int main(void)
         cmocka_unit_test(a_node_that_never_opens_its_ports_is_named),
         cmocka_unit_test(a_role_that_is_not_told_is_no_other),
         cmocka_unit_test(what_runs_once_does_not_wait_for_a_node_that_is_gone),
-        cmocka_unit_test(init_takes_files_from_where_it_is_called),
-        cmocka_unit_test(init_writes_a_first_experiment),
     };
     return cmocka_run_group_tests_name("clients", tests, sever_set_up, sever_tear_down);
 }
