@@ -17,7 +17,7 @@ RUN_ENV += SEVER_SIM_SEEDS=$${SEVER_SIM_SEEDS:-300}
 endif
 
 .PHONY: help deps deps-build deps-lint install uninstall page deb image debug clang asan tsan coverage fuzz-build check check-unit \
-    check-integration check-fuzz test ci valgrind demo lint fuzz kernel soak soak-connections bench bench-labs
+    check-integration check-fuzz test ci valgrind demo lint oracles fuzz kernel soak soak-connections bench bench-labs
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' \
@@ -97,7 +97,7 @@ $(foreach kind,$(TEST_KINDS),$(eval \
     $(kind)_ALL := $(sort $(foreach part,$(ONLY),$(call having,$(part),$($(kind)_ALL))))))
 endif
 # The slowest programs start first, so that none of them runs alone at the end.
-SLOW_TESTS := clusters_redis clusters run workloads run_lab clients clusters_postgres lessons routed \
+SLOW_TESTS := clusters_redis clusters documents run workloads run_lab clients clusters_postgres lessons routed \
     maelstrom lab filters apkv_sim ends filter faults raft_sim
 slow_first = $(foreach name,$(SLOW_TESTS),$(filter %/test_$(name),$(1))) \
     $(filter-out $(addprefix %/test_,$(SLOW_TESTS)),$(1))
@@ -152,7 +152,11 @@ valgrind: $(unit_ALL) $(sim_ALL) ## unit and simulation tests under valgrind's m
 	    SEVER_SIM_SEEDS=20 $(RUN_ENV) tests/run.sh -j $(UNIT_JOBS) -t 900 -l valgrind $(VALGRIND_TESTS)
 
 FUZZ_SECONDS ?= 60
-fuzz: ## run every fuzzer for FUZZ_SECONDS (60) from the corpus in tests/fuzz/corpus
+ORACLE_HISTORIES ?= 100000
+ORACLE_TESTS = $(strip $(foreach test,$(unit_ALL),$(if $(findstring /test_oracle_,$(test)),$(test))))
+oracles: $(ORACLE_TESTS) ## compare each checker with its brute-force oracle on ORACLE_HISTORIES (100000) histories
+	@export SEVER_ORACLE_HISTORIES=$(ORACLE_HISTORIES); $(call run_tests,$(UNIT_JOBS),3600,oracles,$^)
+fuzz: oracles ## make oracles, then run every fuzzer for FUZZ_SECONDS (60) from the corpus in tests/fuzz/corpus
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) CONFIG=fuzz fuzz-build
 	@tests/fuzz/run.sh build/fuzz/fuzz -max_total_time=$(FUZZ_SECONDS)
 fuzz-build: $(FUZZERS)
