@@ -9,3 +9,7 @@ $(BUILD)/tests/browser/%: tests/browser/%.ts $(wildcard tests/browser/*.ts) $(WE
 
 build/node/.tried: $(wildcard tests/browser/tools/*)
 	$(call say,NPM,$(@D))tests/npm-install.sh tests/browser/tools $(@D)
+
+.PHONY: pictures
+pictures: page $(BUILD)/tests/browser/pictures ## take the README's screenshots again, into chaos/doc
+	@$(RUN_ENV) $(BUILD)/tests/browser/pictures

@@ -1,0 +1,32 @@
+// `make pictures`: takes the README's screenshots from the real product.
+import assert from 'node:assert/strict';
+import {spawnSync} from 'node:child_process';
+import {join} from 'node:path';
+import {pathToFileURL} from 'node:url';
+import {drag, outward, sees} from 'tests/browser/hands';
+import {folder, open, type Page, program, source, test} from 'tests/browser/rig';
+
+async function save(page: Page, name: string, height: number): Promise<void> {
+  const width = page.viewportSize()?.width ?? 0;
+  await page.screenshot({path: join(source, 'chaos/doc', name), fullPage: true,
+    clip: {x: 0, y: 0, width, height}});
+}
+
+test('split-brain.png', async () => {
+  const file = pathToFileURL(program('../share/sever/page.html')).href;
+  const page = await open(`${file}#seed=5&bugs=half-quorum&at=2000`, {reducedMotion: true});
+  const leader = await page.locator('.server.leader').getAttribute('data-name') ?? '';
+  await drag(page, await outward(page, leader, 1.6));
+  await page.fill('#time', '8000');
+  await sees(page, '.pill.fail');
+  assert.equal(await page.locator('.server.leader').count(), 2);
+  await save(page, 'split-brain.png', 760);
+});
+
+test('report.png', async () => {
+  const out = join(folder, 'run');
+  const experiment = join(source, 'examples/split-brain/three.yaml');
+  const words = ['sim', experiment, '--out', out, '--', '--bug', 'half-quorum'];
+  assert.equal(spawnSync(program('sever'), words).status, 1);
+  await save(await open(join(out, 'report.html')), 'report.png', 760);
+});
