@@ -1,14 +1,16 @@
-/* Theory of operation. A value that was read is out of date when another one was written after it:
- * begun when it was known to be there, and acknowledged before the read began. For how long then is
- * how far the read is behind. A value is known to be there when its write was acknowledged, or a
- * read has returned it. Nothing else is taken for a replacement, so no read is called older than it
- * must have been; what was written by two at once may be read in either order. What was written
- * more than once counts from the last time that was called before the read returned.
+/* Measures how stale the reads of registers are. A read is stale if another value was written in
+ * the meantime: that write began when the value was known to be present, and was acknowledged
+ * before the read began. The staleness is the time from that acknowledgement to the read. A value
+ * is known to be present once its write was acknowledged or a read returned it.
  *
- * The same is asked of what each client has itself written and read: for how long after it had seen
- * a value replaced was it shown that value?
+ * Nothing else counts as overwriting, so staleness is never overestimated, and concurrent writes
+ * may be read in either order. A value that was written more than once counts from the last write
+ * that began before the read returned.
  *
- * What nobody had begun to write by then is behind of nothing, and wrong. */
+ * The same is measured for each client's own view: for how long was the client shown a value that
+ * it had already seen overwritten?
+ *
+ * A read of a value that nobody had begun to write is not stale but wrong. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -258,33 +260,32 @@ void judge_behind(struct judge *judge)
     parts_free(&parts);
     char number[24], back[96] = "";
     if (lag.back_ns > 0)
-        snprintf(back, sizeof(back), "; c%u read for %.3g s what it had itself seen replaced",
+        snprintf(back, sizeof(back), "; c%u read a value %.3g s after it had seen it overwritten",
                  lag.back_client, judge_seconds(lag.back_ns));
     if (lag.strange > 0) {
         const struct history_operation *read = &history->operations[lag.first_strange];
         judge_add_evidence(judge, lag.first_strange);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads found what nobody had written: c%u read %s from %s on %s",
-                       lag.strange, lag.reads, read->client, value_of(read, number), read->key,
-                       read->node);
+        judge_conclude(
+            judge, CHECK_FAIL,
+            "%zu of %zu reads returned a value that nobody had written: c%u read %s from %s on %s",
+            lag.strange, lag.reads, read->client, value_of(read, number), read->key, read->node);
     } else if (lag.behind > 0) {
         const struct history_operation *read = &history->operations[lag.operation];
         if (lag.written != SIZE_MAX)
             judge_add_evidence(judge, lag.written);
         judge_add_evidence(judge, lag.replaced);
         judge_add_evidence(judge, lag.operation);
-        judge_conclude(
-            judge, CHECK_FAIL,
-            "%zu of %zu reads were further behind, one by %.3g s: c%u read %s from %s on "
-            "%s so long after it had been replaced%s",
-            lag.behind, lag.reads, judge_seconds(lag.longest_ns), read->client,
-            value_of(read, number), read->key, read->node, back);
+        judge_conclude(judge, CHECK_FAIL,
+                       "%zu of %zu reads were too stale, the worst by %.3g s: c%u read %s from %s "
+                       "on %s that long after it had been overwritten%s",
+                       lag.behind, lag.reads, judge_seconds(lag.longest_ns), read->client,
+                       value_of(read, number), read->key, read->node, back);
     } else if (lag.tested == 0) {
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no read began %.3g s after something had been replaced",
+                       "not tested: no read began %.3g s after a value had been overwritten",
                        judge_seconds(within_ns));
     } else {
-        judge_conclude(judge, CHECK_PASS, "%zu reads, %.3g s behind at most%s", lag.reads,
+        judge_conclude(judge, CHECK_PASS, "%zu reads were at most %.3g s stale%s", lag.reads,
                        judge_seconds(lag.longest_ns), back);
     }
 }

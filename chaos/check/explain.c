@@ -1,9 +1,10 @@
-/* A core told to people: a line and a bar for each operation, and one sentence why.
+/* Explains why a register is not linearizable. It prints a line with a time bar for each operation
+ * of the counterexample, and gives the reason in one sentence.
  *
- * The sentence is looked for from the plainest reason to the least: a value that nobody wrote, a
- * value older than one that was there already (stale read, lost write), more successful cas from a
- * value than there were writes of it, a cas that failed though its value was there. Each is a proof
- * on its own of the core's failure; where none holds, the sentence says only what is certain. */
+ * The reasons are tried from the simplest on: a value that nobody wrote, a value that had been
+ * overwritten (a stale read or a lost write), more successful cas operations from a value than
+ * writes of it, and a cas that failed although its expected value was present. Each of them proves
+ * the failure by itself. If none applies, the sentence only states that no order exists. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -221,7 +222,7 @@ static bool tell_never_written(const struct story *story)
         const struct history_operation *failed =
             find_failed(story, value, 0, story->core[i].return_ns);
         if (failed)
-            text_append(story->out, ", which nobody had written but %s, whose write failed.\n",
+            text_append(story->out, ", but the only write of that value, on %s, had failed.\n",
                         actor_of(failed, name));
         else if (later)
             text_append(story->out, " before anybody had begun to write %s.\n", text);
@@ -268,10 +269,10 @@ static void append_meaning(const struct story *story, size_t at, int64_t newer)
     bool read = told(story, at)->function == HISTORY_READ;
     value_text(story, newer, value);
     if (read && is_seen(story, newer, story->core[at].return_ns))
-        text_append(story->out, "; %s was seen later: a stale read", value);
+        text_append(story->out, "; %s was seen later, so this is a stale read", value);
     else if (!is_seen(story, newer, 0))
-        text_append(story->out, "; nobody ever saw %s: %s", value,
-                    read ? "a stale read, or a lost write" : "the write is lost");
+        text_append(story->out, "; nobody ever saw %s, so %s", value,
+                    read ? "this is a stale read or a lost write" : "the write is lost");
 }
 
 /* That `at` saw the value though nobody had written it again since `newer`. */
@@ -284,10 +285,9 @@ static void append_between(const struct story *story, size_t at, int64_t value,
     if (value == HISTORY_NIL)
         text_append(story->out, ", as if nothing had been written");
     else
-        text_append(story->out, ", and no write of %s lies between",
-                    value_text(story, value, text));
+        text_append(story->out, ", and nobody wrote %s in between", value_text(story, value, text));
     if (failed)
-        text_append(story->out, " but that of %s, which failed", actor_of(failed, name));
+        text_append(story->out, " except %s, whose write failed", actor_of(failed, name));
     else
         append_meaning(story, at, newer->value);
 }
@@ -357,8 +357,8 @@ static bool tell_double_cas(const struct story *story)
             continue;
         char one[NAME_SIZE], two[NAME_SIZE], value[VALUE_SIZE];
         text_append(story->out,
-                    "%s and %s both swapped from %s, but %s was there %s: the second of them must "
-                    "have found another value.\n",
+                    "%s and %s both swapped from %s, but the register held %s %s, so one of them "
+                    "must have found a different value.\n",
                     actor(story, i, one), actor(story, second, two),
                     value_text(story, first->expected, value), value,
                     writes == 1 ? "only once" : "fewer times than it was swapped");
@@ -388,14 +388,14 @@ static bool tell_false_mismatch(const struct story *story)
         if (!alone)
             continue;
         char name[NAME_SIZE], value[VALUE_SIZE];
-        text_append(story->out, "%s's cas found another value than %s, but ", actor(story, i, name),
+        text_append(story->out, "%s's cas failed to find %s, but ", actor(story, i, name),
                     value_text(story, cas->expected, value));
         if (source == SIZE_MAX) {
             text_append(story->out, "nothing had been written.\n");
             return true;
         }
         append_change(story, source);
-        text_append(story->out, " had returned, and no other write lies between.\n");
+        text_append(story->out, " had returned, and nothing else was written in between.\n");
         return true;
     }
     return false;
@@ -404,10 +404,10 @@ static bool tell_false_mismatch(const struct story *story)
 static void tell_generic(const struct story *story)
 {
     text_append(story->out,
-                "whatever the order of these %zu operations, one of them saw a value that was not "
-                "there%s.\n",
+                "in every order of these %zu operations, one of them sees a value that the "
+                "register does not hold%s.\n",
                 story->count,
-                story->result->smallest ? "; without any one of them an order exists" : "");
+                story->result->smallest ? "; removing any one of them leaves a valid order" : "");
 }
 
 void check_linearizable_explain(const struct history *history,
@@ -420,8 +420,9 @@ void check_linearizable_explain(const struct history *history,
         return;
     }
     if (result->core_count > TOLD_MAX) {
-        text_append(out, "  %zu operations can't be ordered%s\n", result->core_count,
-                    result->smallest ? "" : "; the search for the few that show it ran out");
+        text_append(
+            out, "  %zu operations have no valid order%s\n", result->core_count,
+            result->smallest ? "" : "; the search for a smaller counterexample reached its limit");
         return;
     }
     struct story story = {.history = history, .result = result, .out = out};

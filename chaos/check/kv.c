@@ -1,7 +1,7 @@
-/* Each key is judged alone, several at once where there are cores: as a register by its zones,
- * which tell almost always, else by trying orders. So that a hard key doesn't take the steps of all
- * others, each gets a few at first, and those that need more eight times as many, again and again.
- */
+/* Checks each key separately, in parallel where there are several cores. A key is first checked as
+ * a register by its zones, which nearly always decides it, and otherwise by a search through
+ * orders. To keep one hard key from using up the whole budget, each key first gets a few steps, and
+ * undecided keys get eight times as many in each further round. */
 #include "chaos/check/kv.h"
 
 #include <inttypes.h>
@@ -165,7 +165,8 @@ static void set_fail(struct check *check, const struct kv_part *part,
     for (uint32_t i = 0; i < part->count && !registers->roles; i++)
         result->core[result->core_count++] = members[i];
     snprintf(result->reason, sizeof(result->reason),
-             "no order of the operations of key '%s' fits what they saw; %zu of them show it",
+             "no order of the operations of key '%s' explains their results; the counterexample "
+             "has %zu operations",
              result->key, result->core_count);
 }
 
@@ -176,8 +177,8 @@ static void set_unknown(const struct check *check, const struct kv_part *part,
     result->verdict = CHECK_UNKNOWN;
     snprintf(result->key, sizeof(result->key), "%s", part->name);
     snprintf(result->reason, sizeof(result->reason),
-             "ran out of %s after %zu of %" PRIu32 " operations of key '%s', in which what was "
-             "appended can't be told apart",
+             "ran out of %s after %zu of %" PRIu32
+             " operations of key '%s', whose appended strings are ambiguous",
              found->out_of_memory ? "memory"
              : is_stopped(check)  ? "time"
                                   : "steps",
@@ -188,9 +189,8 @@ static void set_untested(struct check_linearizable *result)
 {
     result->verdict = CHECK_UNKNOWN;
     snprintf(result->reason, sizeof(result->reason), "not tested: %s",
-             result->checked == 0
-                 ? "no operation was acknowledged"
-                 : "no change was acknowledged under a key that a get then looked at");
+             result->checked == 0 ? "no operation was acknowledged"
+                                  : "no get could have seen an acknowledged change");
 }
 
 static void conclude(struct check *check, struct kv_registers *registers,

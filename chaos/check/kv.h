@@ -1,5 +1,5 @@
-/* Is a store of strings linearizable? Each key is judged alone, as a register whose values are
- * strings: see kv_key.c. */
+/* Checks whether a store of strings is linearizable. Each key is checked separately, as a register
+ * whose values are strings (see kv_key.c). */
 #ifndef SEVER_CHAOS_CHECK_KV_H
 #define SEVER_CHAOS_CHECK_KV_H
 

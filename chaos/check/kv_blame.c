@@ -1,4 +1,5 @@
-/* What shows that a key can't be ordered: the operations, and what the gets say of each. */
+/* Builds the counterexample of a key that is not linearizable: the operations, and what the gets
+ * show about each of them. */
 #include <stdlib.h>
 #include <string.h>
 

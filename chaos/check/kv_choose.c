@@ -1,16 +1,17 @@
-/* Theory of operation. Appends of the same do the same, so that only their times tell which of them
- * made a place. The choice made here is one of many. If there is an order with it, there is one;
- * if not, that says nothing yet.
+/* Appends of the same text have the same effect, so only their times suggest which of them created
+ * a position in a string (a "place"). This file picks one of the possible assignments. If that
+ * assignment has a valid order, the key is linearizable. If it has none, nothing is decided.
  *
- * First the places are put in a row. Those of one string that was put and what was appended to it
- * are a block, and stand together. Of two blocks one must come first if it returned before the
- * other was called, by whatever belongs to them (see zones_decide.c): then the sum of its earliest
- * return and its latest call is the lesser one. So the blocks stand in the order of these sums.
+ * First the places are sorted. The places of one put and of the appends that follow it form a
+ * block, and stay together. One block must precede another if one of its operations returned before
+ * an operation of the other was called (see zones_decide.c). In that case the sum of its earliest
+ * return and its latest call is the smaller one, so the blocks are sorted by these sums.
  *
- * Then a walk along the row, as late as possible: when an operation returns, the walk goes on to
- * its place. Each place on the way takes, of those appends of its text that were called, the one
- * that returns first. An append that returns and was not taken either makes the next place of its
- * text, or was between two blocks, where nobody looked, if more appended this than was seen. */
+ * Then a walk moves along the places as late as possible: when an operation returns, the walk
+ * advances to its place. Each place on the way takes the append of its text that returns first,
+ * among those that have been called. An append that returns without having been taken creates the
+ * next place of its text. If the text was appended more often than it was seen, the append may
+ * instead have happened between two blocks, where no get observed it. */
 #include <stdlib.h>
 #include <string.h>
 

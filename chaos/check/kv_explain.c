@@ -1,5 +1,6 @@
-/* A failure of a store of strings told to people: the operations that show it, each append with the
- * get that shows its place, and one sentence why. */
+/* Explains why a store of strings is not linearizable. It prints the operations of the
+ * counterexample, names the get that shows the position of each append, and gives the reason in one
+ * sentence. */
 #include <string.h>
 
 #include "chaos/check/kv.h"
@@ -69,19 +70,20 @@ static bool tell_strange(const struct story *story, size_t get)
         return false;
     text_append(story->out, "line %zu read ", told(story, get)->end_line);
     if (piece == KV_NOBODY) {
-        text_append(story->out, "what isn't made of strings that were put and appended.\n");
+        text_append(story->out, "a string that does not consist of what was put and appended.\n");
         return true;
     }
     append_string(story, piece);
     uint32_t shown_by = role_of(story, piece)->shown_by;
     if (told(story, piece)->function == KV_PUT)
-        text_append(story->out, " behind another string, but it was put, not appended.\n");
+        text_append(story->out, " after another string, but it was put, not appended.\n");
     else if (role_of(story, piece)->times > 1)
-        text_append(story->out, " in one place more than it was appended.\n");
+        text_append(story->out, " in more positions than it was appended.\n");
     else if (shown_by == get)
         text_append(story->out, " twice, but it was appended once.\n");
     else
-        text_append(story->out, " in another place than line %zu, but it was appended once.\n",
+        text_append(story->out,
+                    " in a different position than line %zu, but it was appended once.\n",
                     told(story, shown_by)->end_line);
     return true;
 }
@@ -174,7 +176,8 @@ static bool tell_pair(const struct story *story, size_t early, size_t later)
         text_append(story->out, ".\n");
     } else if (!story->puts && one->function == KV_GET && two->function == KV_GET &&
                two->value.length < one->value.length) {
-        text_append(story->out, "line %zu read less than line %zu had: a stale read.\n",
+        text_append(story->out,
+                    "line %zu read a shorter string than line %zu, so it is a stale read.\n",
                     two->end_line, one->end_line);
     } else {
         return false;
@@ -208,11 +211,12 @@ static bool tell_early(const struct story *story, size_t operation)
         return false;
     append_string(story, change);
     if (role_of(story, change)->alike)
-        text_append(story->out,
-                    " had been appended %zu times by line %zu, but called were %zu such appends.\n",
-                    shown, one->end_line, called);
+        text_append(
+            story->out,
+            " had been appended %zu times by line %zu, but only %zu such appends had begun.\n",
+            shown, one->end_line, called);
     else
-        text_append(story->out, " was there in line %zu, before line %zu called its %s.\n",
+        text_append(story->out, " was visible in line %zu, before line %zu invoked its %s.\n",
                     one->end_line, told(story, change)->invoke_line,
                     function_of(told(story, change)));
     return true;
@@ -251,11 +255,11 @@ static bool tell_fork(const struct story *story, size_t one, size_t other)
     append_string(story, one);
     text_append(story->out, " and ");
     append_string(story, other);
-    text_append(story->out,
-                before == KV_START ? " were both the first" : " were both appended right behind ");
+    text_append(story->out, before == KV_START ? " were both appended to the empty string"
+                                               : " were both appended directly after ");
     if (before != KV_START)
         append_string(story, before);
-    text_append(story->out, ": neither knew of the other.\n");
+    text_append(story->out, ", so neither append saw the other.\n");
     return true;
 }
 
@@ -286,7 +290,8 @@ static bool tell_short(const struct story *story)
     if (!kv_length_find(story->history, story->result->key, &found))
         return false;
     size_t before = found.since ? found.since->value.length : 0;
-    text_append(story->out, "line %zu read a string of length %zu, but it had at least %zu: ",
+    text_append(story->out,
+                "line %zu read a string of length %zu, but the length had to be at least %zu: ",
                 found.get->end_line, found.get->value.length, before + found.bytes);
     if (found.since)
         text_append(story->out, "%zu at the %s of line %zu%s", before, function_of(found.since),
@@ -315,12 +320,13 @@ void kv_explain(const struct kv_history *history, const struct kv_registers *reg
 {
     struct story story = {history, registers, result, false, false, out};
     if (result->core_count > TOLD_MAX)
-        text_append(out, "  %zu operations can't be ordered\n", result->core_count);
+        text_append(out, "  %zu operations have no valid order\n", result->core_count);
     else
         for (size_t i = 0; i < result->core_count; i++)
             tell_operation(&story, result->core[i]);
     text_append(out, "  why: ");
     find_puts(&story);
     if (!tell_roles(&story) && !tell_short(&story))
-        text_append(out, "whatever their order, one of them saw a string that was not there.\n");
+        text_append(out, "in every order of these operations, one of them sees a string that the "
+                         "key does not hold.\n");
 }

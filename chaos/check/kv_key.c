@@ -1,14 +1,16 @@
-/* Theory of operation. Where no piece that was put or appended is the beginning of another, a
- * string can be taken apart in one way only. So one that was read says which appends had come, and
- * in which order: each place in it, a string with one piece more than the place before, was made by
- * an append of that piece. As strings grow until another is put, a place is there once. So an
- * append that made a place is a cas: from the string before it to the same with its piece. An
- * append whose piece nobody saw is a write of a value that nobody saw: no get saw a string with the
- * piece in it, so what comes next and was seen, or looked, must come after a put.
+/* Converts one key of a store of strings to a register, which zones_decide.c then checks.
  *
- * So the key becomes a register, which zones_decide.c judges. A place that more were seen to make
- * than appended its piece was made by nobody. Two puts of the same are one value that two wrote. An
- * empty append changes nothing, and is left out. Who of several made a place: kv_makers.c. */
+ * If no piece that was put or appended is a prefix of another, a string can be split into pieces in
+ * only one way. A string that was read then shows which appends had happened, and in which order.
+ * Each "place" in it is a prefix with one piece more than the place before, and was created by an
+ * append of that piece. Strings only grow until the next put, so each place occurs once. An append
+ * that created a place is therefore a cas from the previous string to that string plus the piece.
+ * An append whose piece no get saw is a write of a value that nobody read, so a put must separate
+ * it from the next operation that was observed.
+ *
+ * If a piece was seen in more places than it was appended, the extra places have no writer. Two
+ * puts of the same text are one value with two writers. An empty append changes nothing and is left
+ * out. kv_makers.c decides which of several appends created a place. */
 #include "chaos/check/kv_key.h"
 
 #include <assert.h>

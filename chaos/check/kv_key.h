@@ -1,5 +1,5 @@
-/* One key of a store of strings as a register, whose values are the strings that were seen: see
- * kv_key.c. Internal to chaos/check. */
+/* Represents one key of a store of strings as a register whose values are the strings that were
+ * seen (see kv_key.c). This header is internal to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_KV_KEY_H
 #define SEVER_CHAOS_CHECK_KV_KEY_H
 

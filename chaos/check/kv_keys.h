@@ -1,4 +1,4 @@
-/* A history of strings taken apart into its keys. Internal to chaos/check. */
+/* Splits a history of strings by key. This header is internal to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_KV_KEYS_H
 #define SEVER_CHAOS_CHECK_KV_KEYS_H
 

@@ -1,6 +1,6 @@
-/* Theory of operation. While nothing is put, a string only grows. So a get reads at least as many
- * bytes as an earlier get or put knew, and those of all appends that lie wholly between the two.
- * Each get looks back as far as the last put, the nearest first. */
+/* A string only grows between two puts. A get must therefore return at least as many bytes as an
+ * earlier get or put showed, plus the bytes of all appends that lie entirely between the two. Each
+ * get is compared with the earlier operations, from the nearest one back to the last put. */
 #include "chaos/check/kv_length.h"
 
 #include <stdlib.h>

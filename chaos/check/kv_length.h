@@ -1,5 +1,6 @@
-/* A reason for a failure that only many operations show together, as where thousands append the
- * same: a get read a string that is too short. Internal to chaos/check. */
+/* Finds a get that returned a string that is too short. This explains failures that only many
+ * operations show together, such as thousands of appends of the same text. This header is internal
+ * to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_KV_LENGTH_H
 #define SEVER_CHAOS_CHECK_KV_LENGTH_H
 

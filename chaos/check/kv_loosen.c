@@ -1,7 +1,8 @@
-/* Theory of operation. Each place is made by one that was called with the first and returned with
- * the last of all that could have made it. Of those that nobody saw it is only known that they came
- * between the first call and the last return of all. Whoever made which place, an order that there
- * is then is one of these, too. So if these have none, nor has the key. */
+/* Relaxes the times of equal appends. Each place is created by one operation that spans from the
+ * first call to the last return of all appends that could have created it. Appends that no get saw
+ * are only known to lie between the first call and the last return of them all. A valid order for
+ * any real assignment is also valid for these relaxed operations, so if they have no order, the key
+ * is not linearizable. */
 #include <stdlib.h>
 
 #include "chaos/check/kv_key.h"

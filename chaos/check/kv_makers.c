@@ -1,7 +1,8 @@
-/* Who made each place is certain where only one appended its piece, or put it. Of all places it is
- * known when they were made: after the latest call of what came before, and before the earliest
- * return of what shows them. Where only one append of the piece was there then, it is certain, too,
- * and tells more about the places around. */
+/* Determines which operation created each place. That is certain if only one operation appended or
+ * put its piece. Otherwise the time of the place narrows the choice: it was created after the
+ * latest call of what precedes it, and before the earliest return of what shows it. If only one
+ * append of the piece was in flight then, that append is the creator, which in turn narrows the
+ * times of the neighbouring places. */
 #include "chaos/check/kv_parts.h"
 #include "proxy/base/text.h"
 

@@ -1,11 +1,11 @@
-/* Theory of operation. The strings that begin with one put, or with nothing, are a block: each of
- * them is there once, and they only grow, until something else is put for good. So few operations
- * show what went wrong in a block, however long its strings are:
+/* Finds a short counterexample, however long the strings are. The strings that start with the same
+ * put, or with the empty string, form a block. Each of them occurs once, and they only grow until
+ * another put ends the block. A failure in a block therefore has one of two forms:
  *
- *   one had returned that knew more of the block than another one saw that was called later;
- *   a change that no string of the block has came between two that know the block.
+ * - An operation saw less of the block than another one that had returned before it was called.
+ * - A change that is in no string of the block lies between two operations that saw the block.
  *
- * This holds where nothing was put or appended twice. */
+ * This holds only if no text was put or appended twice. */
 #include <stdlib.h>
 #include <string.h>
 

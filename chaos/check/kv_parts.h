@@ -1,4 +1,5 @@
-/* What a key (kv_key.h) consists of, and the steps that find it out. Internal to chaos/check. */
+/* Declares the parts of a key (kv_key.h) and the steps that compute them. This header is internal
+ * to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_KV_PARTS_H
 #define SEVER_CHAOS_CHECK_KV_PARTS_H
 

@@ -1,14 +1,14 @@
-/* Theory of operation. Wing and Gong's search with Lowe's memory of what was tried (see register.c,
- * which has it for numbers): an operation may come next if it was called before any of those left
- * had returned. A get that fits goes first, as it changes nothing; nothing else is tried in its
- * place then.
+/* Implements the search of Wing and Gong with Lowe's memoization for strings; register.c has the
+ * same for numbers. An operation may come next if it was called before any remaining operation
+ * returned. A get that matches the current string is taken first and without alternatives, because
+ * it changes nothing.
  *
- * The string is not kept but its polynomial hash, to two bases modulo 2^61 - 1: that of a string
- * with a piece behind it follows from both. Strings that differ have the same with a chance of some
- * 2^-90 for a million bytes, so nothing more is compared.
+ * The state is not the string but its polynomial hash, to two bases modulo 2^61 - 1. The hash after
+ * an append follows from the hashes of the string and of the piece. Two different strings of a
+ * million bytes collide with a probability of about 2^-90, so the bytes are not compared.
  *
- * A string with which nothing begins that a get saw is as good as any other such, whatever is
- * appended to it: all are one, LOST. */
+ * Strings that are not a prefix of any string that a get returned are equivalent, whatever is
+ * appended to them. They share one state, LOST. */
 #include "chaos/check/kv_search.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* Keys of strings whose pieces can't be told apart: every order is tried. Internal to chaos/check.
- */
+/* Searches through all orders for a key whose strings cannot be split into pieces unambiguously.
+ * This header is internal to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_KV_SEARCH_H
 #define SEVER_CHAOS_CHECK_KV_SEARCH_H
 

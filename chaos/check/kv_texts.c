@@ -1,4 +1,5 @@
-/* What was put and appended under one key: equal ones together, in the order of their bytes. */
+/* Collects the texts that were put and appended under one key. Equal texts are grouped, and the
+ * groups are sorted by their bytes. */
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>

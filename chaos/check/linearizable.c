@@ -1,13 +1,11 @@
-/* Theory of operation. A register's operations say nothing about another's, so a history is
- * linearizable when each key's part is (Herlihy and Wing's locality; Horn and Kroening). Parts may
- * be judged on several cores; the verdict is about the first in the order of keys that fails. One
- * that runs out of its bound doesn't end the check: a failure of another key is worth more than
- * "unknown". So that a hard key doesn't take the steps and the time of all others, each is first
- * given a few, and those that need more share what is left.
+/* A history is linearizable if the operations of each key are (locality, by Herlihy and Wing; see
+ * also Horn and Kroening). The keys may be checked on several cores, and the verdict names the
+ * first failing key in sorted order. A key that exhausts its budget does not end the check, because
+ * a failure of another key is more useful than an unknown verdict. To keep one hard key from using
+ * up all steps and time, each key first gets a small budget, and the undecided keys share the rest.
  *
- * Nothing can be wrong with a history in which nothing was acknowledged, or nothing looked. It has
- * an order, but that is no pass: without an acknowledged change, and an answer under the same key
- * that could have shown it, the verdict is unknown. */
+ * A history without an acknowledged change, or without a response under the same key that could
+ * have shown it, cannot be wrong. It has a valid order, but its verdict is unknown. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,8 +58,9 @@ static void set_fail(struct check_linearizable *result, const struct part *part,
     result->verdict = CHECK_FAIL;
     snprintf(result->key, sizeof(result->key), "%s", key);
     snprintf(result->reason, sizeof(result->reason),
-             "no order of the operations of key '%s' fits what they saw; %zu of them show it", key,
-             core);
+             "no order of the operations of key '%s' explains their results; the counterexample "
+             "has %zu operations",
+             key, core);
     result->core = memory_allocate_zeroed(core, sizeof(result->core[0]));
     result->core_count = core;
     result->smallest = steps > 0;
@@ -73,9 +72,8 @@ static void set_untested(struct check_linearizable *result)
 {
     result->verdict = CHECK_UNKNOWN;
     snprintf(result->reason, sizeof(result->reason), "not tested: %s",
-             result->checked == 0
-                 ? "no operation was acknowledged"
-                 : "no change was acknowledged under a key that a read or cas then looked at");
+             result->checked == 0 ? "no operation was acknowledged"
+                                  : "no read or cas could have seen an acknowledged change");
 }
 
 /* ---- rounds ------------------------------------------------------------------------------------

@@ -187,12 +187,12 @@ static void tell_reversal(struct judge *judge, const struct reversal *found)
         judge_add_evidence(judge, first->added);
     judge_add_evidence(judge, found->known.told);
     judge_add_evidence(judge, second->added);
-    judge_conclude(judge, CHECK_FAIL,
-                   "%zu of %zu answers stand before what they answer: c%u %s %" PRId64
-                   " on %s, then added %" PRId64 ", which stands before it",
-                   found->reversed, found->answers, added->client,
-                   told->function == HISTORY_ADD ? "added" : "read", first->value, added->node,
-                   second->value);
+    judge_conclude(
+        judge, CHECK_FAIL,
+        "%zu of %zu additions are ordered before an element that their client knew: c%u %s %" PRId64
+        " on %s, then added %" PRId64 ", which comes before it",
+        found->reversed, found->answers, added->client,
+        told->function == HISTORY_ADD ? "added" : "read", first->value, added->node, second->value);
 }
 
 void judge_order(struct judge *judge)
@@ -208,10 +208,12 @@ void judge_order(struct judge *judge)
     else if (!judge->history->final.read)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: the elements were not read at the end");
     else if (found.answers == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: nobody added anything after reading what others had added");
+        judge_conclude(
+            judge, CHECK_UNKNOWN,
+            "not tested: no client added an element after reading one from another client");
     else
-        judge_conclude(judge, CHECK_PASS, "%zu answers, each behind what it answers",
+        judge_conclude(judge, CHECK_PASS,
+                       "%zu additions are ordered after all that their client had read",
                        found.answers);
     free(ledger.places);
 }

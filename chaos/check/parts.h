@@ -1,4 +1,4 @@
-/* A history taken apart into its keys. Internal to chaos/check. */
+/* Splits a history by key. This header is internal to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_PARTS_H
 #define SEVER_CHAOS_CHECK_PARTS_H
 

@@ -1,42 +1,41 @@
-/* Theory of operation. The search of Wing and Gong in the shape that Lowe gave it: calls and
- * returns stand in a doubly linked list in time order; an operation may come next in the order if
- * its call stands before the first return; taking it lifts its call and return out of the list, and
- * when no operation can be taken the last one is put back. A configuration (set of operations
- * taken, value of the register) that was left once is not entered again.
+/* Implements the search of Wing and Gong in Lowe's form. Calls and returns are kept in a doubly
+ * linked list in order of time. An operation may come next if its call precedes the first return.
+ * Taking it removes its call and return from the list, and when no operation can be taken, the last
+ * one is put back. A configuration (the set of taken operations and the value of the register) is
+ * never entered twice.
  *
- * What makes it fast here, each without changing the verdict:
+ * These optimizations make the search fast, and none of them changes the verdict:
  *
- * - What changes nothing goes first. A read of the present value, a mismatch whose expected value
- * is not the present one: if any order goes on from here, so does one that begins with it (move it
- * to the front: it changes no value, and it may stand there as its call is before every return). So
- *   it is taken at once, and going back never tries anything else in its place.
- * - Unknown operations ("optional") have no return and are tried last, and only where they change
- * the value. Leaving one out is always allowed, so one without effect is never worth taking.
- * - An optional operation is taken only for one that sees its value at once: a call before the
- *   first return that reads it, swaps from it, or is a mismatch that fails on the present value
- * only, or another optional cas from it that is worth taking. In an order, whatever stands after it
- * next must be such a one, and be available; else (a write, or nothing) nobody saw the value, and
- * it can be left out.
- * - A value is not left while an operation must still see it that returns before anybody can make
- *   the value once more. Where values are seldom written twice, this leaves hardly a choice.
- * - Optional operations that do the same are taken in the order of their calls. If an order takes a
- *   later-called one first, exchange the two: the earlier-called may stand where the later did, and
- *   the later may stand further back, as neither returns.
- * - What is urgent goes first: what returns soon, or makes a value that one waits for that does.
- * - Values that no read saw and no cas expects are one value, "other": no operation can tell them
- *   apart.
- * - An optional operation that makes the register "other" is dropped when no mismatch can come
- * after its call. It is sound one way because an order of the rest stays one with the dropped
- * operations at its end (a write always can happen; a cas with unknown result needs not). It is
- * sound the other way because in an order with it, the operations that stand between it and the
- * next change are none: reads and successful cas see a tracked value, so not "other", and there are
- * no mismatches; taking it away then changes what nobody saw. A mismatch *can* depend on such an
- *   operation (that is why the value was another), hence the condition.
+ * - An operation that changes nothing goes first, without alternatives. That is a read of the
+ *   current value, or a failed cas (a "mismatch") that expected another value. If any order
+ *   continues from here, so does the order with this operation moved to its front, because it
+ *   changes no value and its call precedes every return.
+ * - Operations with an unknown outcome ("optional" ones) have no return. They are tried last, and
+ *   only if they change the value, since leaving one out is always allowed.
+ * - An optional operation is taken only if an available operation observes its value at once. That
+ *   is a read of the value, a cas from it, a mismatch that expected the current value, or another
+ *   optional cas from it that is worth taking. If a write or nothing follows instead, nobody saw
+ *   the value, and the optional operation can be left out.
+ * - The search does not leave a value while an operation still has to see it and returns before the
+ *   value can be written again. If values are rarely written twice, this leaves almost no choice.
+ * - Optional operations with the same effect are taken in the order of their calls. In any order
+ *   that does otherwise the two can be exchanged, because neither has a return.
+ * - Urgent operations go first: those that return soon, and those that write a value for which such
+ *   an operation waits.
+ * - Values that no read saw and no cas expects are merged into one value, "other", because no
+ *   operation can distinguish them.
+ * - An optional operation that writes "other" is dropped if no mismatch can follow its call. An
+ *   order of the remaining operations stays valid with the dropped ones at its end, because a write
+ *   can always happen and an unknown cas need not. Conversely, in an order that has the operation,
+ *   nothing lies between it and the next change: reads and successful cas operations see tracked
+ *   values, and there are no mismatches. Removing it therefore changes nothing that was observed. A
+ *   mismatch can depend on such an operation, which is the reason for the condition.
  *
- * The set of taken operations is kept as a 128-bit fingerprint: the exclusive or of a random word
- * for each. Two different configurations that meet would hide one from the search; for n
- * configurations the chance is n^2 / 2^129, under 1e-22 for a hundred million. A step costs the
- * operations in flight, not the length of the history, and a configuration 16 bytes. */
+ * The set of taken operations is stored as a 128-bit fingerprint, the exclusive or of a random word
+ * for each operation. A collision would hide a configuration from the search. For n configurations
+ * its probability is n^2 / 2^129, which is below 1e-22 for a hundred million. The cost of a step
+ * depends on the operations in flight, not on the length of the history, and a configuration takes
+ * 16 bytes. */
 #include <stdlib.h>
 
 #include "chaos/check/register_search.h"

@@ -1,5 +1,5 @@
-/* The search for one register: is there an order of these operations that respects both real time
- * and what each of them saw? Internal to chaos/check. */
+/* Searches for an order of the operations on one register that respects both real time and the
+ * results of the operations. This header is internal to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_REGISTER_H
 #define SEVER_CHAOS_CHECK_REGISTER_H
 

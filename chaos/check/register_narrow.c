@@ -1,10 +1,10 @@
-/* Theory of operation. Where the zones tell of a failure, they tell at once, so it can be looked
- * for when it first showed: by halves, over the returns of those that saw something. Until a time T
- * the history is what was called by then, where nothing is known of what returned later: a cas
- * becomes unknown, a read is left out. If it fails by T, it fails by every later time.
+/* Finds the time at which a history first fails. The zones decide quickly, so a binary search over
+ * the returns of the observing operations is affordable. The history up to a time T has the
+ * operations that were called by then. If they returned later, a cas becomes unknown and a read is
+ * left out. A history that fails by T also fails by every later time.
  *
- * The operations that the zones name then rest on one another: each with the change that it saw. So
- * if the history had an order, they would have one too. */
+ * The zones then name a set of operations that includes the change that each of them saw. If the
+ * whole history had a valid order, this set would have one too. */
 #include <stdlib.h>
 #include <string.h>
 

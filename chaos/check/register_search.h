@@ -1,5 +1,5 @@
-/* What the search for one register works on, and how it is set up. Internal to register.c,
- * register_prepare.c and register_stock.c. */
+/* Declares the state of the search for one register, and its setup. This header is internal to
+ * register.c, register_prepare.c and register_stock.c. */
 #ifndef SEVER_CHAOS_CHECK_REGISTER_SEARCH_H
 #define SEVER_CHAOS_CHECK_REGISTER_SEARCH_H
 

@@ -1,5 +1,5 @@
-/* The ways to decide about one register, from the fastest on: by zones, which tells almost always
- * where each value was written once, and by search. */
+/* Decides one register with the fastest method that applies. The zones nearly always decide if each
+ * value was written once. Otherwise the search does. */
 #include <stdlib.h>
 
 #include "chaos/check/register.h"

@@ -1,4 +1,5 @@
-/* What is left of each value while the search goes on: who must see it, and who can make it. */
+/* Tracks, for each value during the search, the remaining operations that must see it and those
+ * that can write it. */
 #include <stdlib.h>
 
 #include "chaos/check/register_search.h"

@@ -1,20 +1,23 @@
-/* Theory of operation. A core must be *evidence*: what can't be ordered in it must be a fault of
- * the history, not of what was left out. Taking the only write of 7 away makes every read of 7
- * wrong, which proves nothing. So operations are taken away together with what may depend on them:
+/* Shrinks a failing history to a minimal counterexample (the "core"). The counterexample must fail
+ * because of the history, not because of what was left out: removing the only write of 7 makes
+ * every read of 7 wrong, which proves nothing. Operations are therefore removed together with all
+ * that may depend on them.
  *
- *   c may depend on p, if p may be the last change before c: p makes a value that c can have seen
- *   (read and cas: the same value; mismatch: any other than the expected), p was called before c
- *   returned, and no change q lies surely between them (called after p returned, returned before c
- *   was called).
+ * Operation c may depend on p if p may be the last change before c. That is the case if p writes a
+ * value that c can have seen (the same value for a read or cas, any but the expected one for a
+ * mismatch), p was called before c returned, and no change q certainly lies between them (q was
+ * called after p returned, and returned before c was called).
  *
- * If a set can be ordered, so can the rest after such a removal: in that order every operation that
- * is left saw a change that is left too, and nothing stands between them that wasn't there. Turned
- * round: if the rest can't be ordered, neither can the whole. That holds for every step, so the
- * core shows the fault of the whole history. A value that nobody wrote remains alone, as it should.
+ * If a set of operations has a valid order, it still has one after such a removal, because each
+ * remaining operation saw a change that also remains, and nothing new lies between them.
+ * Conversely, if the rest has no order, the whole has none. This holds for every step, so the
+ * counterexample proves the failure of the whole history. A read of a value that nobody wrote
+ * remains on its own.
  *
- * Removal goes in halves, quarters, and so on to single operations, until no single one can go.
- * Where thousands overlap and each depends on another, none can, and to find that out takes cubic
- * time. So the search ends when it has looked at too many since it last removed any. */
+ * The algorithm removes halves, quarters and so on down to single operations, until none can be
+ * removed. If thousands of operations overlap and depend on each other, none can be removed, and
+ * finding that out takes cubic time. The algorithm therefore stops when it has examined too many
+ * operations since its last removal. */
 #include "chaos/check/register.h"
 
 #include <stdlib.h>

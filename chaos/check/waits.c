@@ -50,19 +50,18 @@ void judge_writes_wait(struct judge *judge)
     if (stretches == 0)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: no link was ever cut");
     else if (waits.early > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu writes were acknowledged later than %.3g s after the cut, before the "
-                       "heal",
-                       waits.early, allowed);
+        judge_conclude(
+            judge, CHECK_FAIL,
+            "%zu writes were acknowledged more than %.3g s after the cut and before the heal",
+            waits.early, allowed);
     else if (waits.waited == 0)
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: of %zu writes begun during the cut none was acknowledged after "
-                       "the heal",
+                       "not tested: none of the %zu writes that began during the cut was "
+                       "acknowledged after the heal",
                        waits.begun);
     else
-        judge_conclude(
-            judge, CHECK_PASS,
-            "none was acknowledged from %.3g s after the cut to the heal; %zu waited for "
-            "that",
-            allowed, waits.waited);
+        judge_conclude(judge, CHECK_PASS,
+                       "no write was acknowledged from %.3g s after the cut until the heal; %zu "
+                       "waited for the heal",
+                       allowed, waits.waited);
 }

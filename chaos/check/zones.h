@@ -1,8 +1,9 @@
-/* What the way by zones works on: see zones_decide.c for how it decides. Internal to chaos/check.
+/* Declares the state of the zone algorithm, which zones_decide.c describes. This header is internal
+ * to chaos/check.
  *
- * Time is told in calls: the n-th operation in invocation order has call n (from 1), and returns
- * before the first call that comes after its return; count + 1 when there is none. So operation a
- * is over before b begins when a's return <= b's call. */
+ * Time is counted in calls. The n-th operation in order of invocation has call n, starting from 1.
+ * Its return is the number of the first call after it returned, or count + 1 if there is none.
+ * Operation a therefore ends before b begins if a's return <= b's call. */
 #ifndef SEVER_CHAOS_CHECK_ZONES_H
 #define SEVER_CHAOS_CHECK_ZONES_H
 

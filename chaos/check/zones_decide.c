@@ -1,36 +1,35 @@
-/* Theory of operation. Where each value that somebody saw was made by one change only, as our
- * workloads see to, a register needs no search: the times at which each value must have been there
- * tell, in n log n steps however many clients there are (Gibbons and Korach, "Testing shared
+/* Decides a register without a search if each observed value was written by only one operation, as
+ * Sever's workloads ensure. The times at which each value must have been present then give the
+ * verdict in O(n log n) steps for any number of clients (Gibbons and Korach, "Testing shared
  * memories", 1997).
  *
- * Blocks. All that saw a value come after the change that made it and before the next change. A cas
- * that swapped comes at once after those that saw what it took away. So a write, what saw its
- * value, the cas from it, what saw that one's value, and so on, stand together in every order: a
- * block. Two cas from one value, or a ring of them, can't be. What was there at first is a block
- * too, and the first.
+ * All operations that saw a value come after the change that wrote it and before the next change. A
+ * successful cas directly follows the operations that saw the value it replaced. A write, its
+ * readers, the cas from its value, the readers of that cas, and so on, are therefore adjacent in
+ * every order. They form a block. Two successful cas operations from one value, or a cycle of them,
+ * are impossible. The initial value forms the first block.
  *
- * In a block, changes have an order, and reads one between two changes. Each must have been called
- * before all behind it had returned: if that holds for every two, an order of all exists. (A cycle
- * of "must come before" by time and by rank could only go on upwards in rank.) So a change takes
- * effect `from` the latest call of those before it on and `by` the earliest return of itself and
- * those after it, and needs from < by.
+ * Within a block the changes have a fixed order, and each read lies between two changes. Each
+ * operation must have been called before all later ones returned. If that holds for every pair, the
+ * block has a valid order, because a cycle of constraints could only move upwards in rank. A change
+ * therefore takes effect between `from`, the latest call of what precedes it, and `by`, the
+ * earliest return of itself and of what follows it. This requires from < by.
  *
- * Between blocks, A must come before B when something of A returned before something of B was
- * called: when A's `by`, its earliest return, lies before B's `until`, its latest call. An order of
- * all exists if and only if there are no two blocks that must each come before the other. For say
- * there is a longer cycle of such, and X is the block in it with the earliest `by`. Every block in
- * the cycle has one before it, so its `until` is later than that one's `by`, and so than X's: X
- * must come before them all, also before the one that must come before X. These are two.
+ * Block A must precede block B if an operation of A returned before one of B was called, that is,
+ * if A's `by` (its earliest return) is before B's `until` (its latest call). An order of all blocks
+ * exists if and only if no two blocks must each precede the other. To see this, suppose that there
+ * is a longer cycle, and let X be its block with the earliest `by`. Every block of the cycle has a
+ * predecessor, so its `until` is later than that predecessor's `by`, and thus later than X's. X
+ * must then precede all of them, including its own predecessor, which gives a cycle of two.
  *
- * Unknown writes never return. If nobody saw them they fit at the end of every order. An unknown
- * cas happened if one that surely happened saw its value, be it by way of others; else it can be
- * left out.
+ * A write with an unknown outcome never returns. If nobody saw it, it fits at the end of every
+ * order. An unknown cas happened if an operation that certainly happened saw its value, directly or
+ * through other such operations. Otherwise it can be left out.
  *
- * What is left are the cas that failed, which saw anything but the value that they expected:
- * zones_mismatch.c. Without them, a failure here is one of the whole history.
+ * A failed cas saw any value but the one it expected; zones_mismatch.c places those. A failure that
+ * is found without them is a failure of the whole history.
  *
- * Undecided, and left to the search, are histories in which a value that was seen had two
- * makers. */
+ * If an observed value has two writers, the history is left to the search. */
 #include "chaos/check/zones.h"
 
 #include <assert.h>

@@ -1,21 +1,22 @@
-/* Theory of operation. A cas that failed saw something else than the value that it expected. Blocks
- * (zones_decide.c) that have an order may have many; such a mismatch needs one in which another
- * value was there between its call and its return.
+/* Places the failed cas operations ("mismatches"). The blocks of zones_decide.c may have many valid
+ * orders. A mismatch needs one in which the register held another value than the expected one at
+ * some time between its call and its return.
  *
- * Most are free: in every order a change lies in that time, or another value. If the expected one
- * was there all the time, in every order, the history fails. Each of the rest can be placed in one
- * of these ways, and there are no others:
+ * Most mismatches impose nothing, because every order has a change or another value in that time.
+ * If the expected value was present throughout in every order, the history fails. Each remaining
+ * mismatch can be placed in exactly these ways:
  *
- * - before the expected value came, which must not be before the mismatch was called;
- * - after a cas took it away, which must be before the mismatch returned: one that is there, or an
- *   unknown one that nobody needed;
- * - in another block, as if the mismatch had been a read there.
+ * - It comes before the expected value was written, which must not be before its call.
+ * - It comes after a cas replaced the value, which must be before its return. That cas is either a
+ *   known one or an unknown one that nothing else needed.
+ * - It lies in another block, like a read of that block.
  *
- * Each only moves a bound of one block, so that the rule for blocks tells whether all still fit.
- * One after the other is placed in the first way that fits. One that then finds no place is moved
- * to the front, and all begins anew; for those moved there, all ways are tried in turn. If they run
- * out, no order has a place for these few together, and the history fails. This may take long, but
- * hardly ever does: what takes more than some steps for each operation is left to the search. */
+ * Each way only moves a bound of one block, so the rule for blocks decides whether everything still
+ * fits. The mismatches are placed one after the other, each in the first way that fits. One that
+ * finds no place is moved to the front, and the process restarts; all ways are tried for the
+ * mismatches at the front. If those run out, no order has a place for these few together, and the
+ * history fails. This can take long but rarely does. A case that needs more than a few steps for
+ * each operation is left to the search. */
 #include <stdlib.h>
 #include <string.h>
 

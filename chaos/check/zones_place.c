@@ -1,7 +1,7 @@
-/* Each way to place a mismatch asks more of one block: that it takes effect later, or earlier, or
- * is there at a certain time. What is asked is the same as if an operation of that block had been
- * called later or had returned earlier, so that the rules of zones_decide.c go on to tell whether
- * all blocks still fit, in a few steps for each. */
+/* Each way to place a mismatch adds a constraint to one block: it must take effect later or
+ * earlier, or be present at a certain time. That is equivalent to an operation of the block being
+ * called later or returning earlier. The rules of zones_decide.c therefore still decide, in a few
+ * steps, whether all blocks fit. */
 #include "chaos/check/zones_place.h"
 
 #include <stdlib.h>

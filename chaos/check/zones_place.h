@@ -1,5 +1,5 @@
-/* Places for failed comparisons in an order that stands otherwise: what zones_mismatch.c tries.
- * Internal to chaos/check. */
+/* Declares the placements of failed cas operations that zones_mismatch.c tries in an otherwise
+ * valid order. This header is internal to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_ZONES_PLACE_H
 #define SEVER_CHAOS_CHECK_ZONES_PLACE_H
 

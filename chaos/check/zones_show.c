@@ -1,5 +1,6 @@
-/* The few operations that show why no order exists, for people to look at. Each is marked with what
- * it rests on, so that what they show is a fault of the whole history (shrink.c). */
+/* Selects the few operations of a counterexample. Each is selected together with the changes that
+ * it depends on, so that the counterexample proves a failure of the whole history (see shrink.c).
+ */
 #include "chaos/check/zones.h"
 
 void zones_show(struct zones *zones, uint32_t operation)

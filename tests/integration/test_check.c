@@ -204,8 +204,7 @@ static void json_for_machines(void **state)
          "{\"verdict\":\"pass\",\"transactions\":2,\"model\":\"strict-serializable\"}", PASS},
         {"none.txt", "0 :invoke :write 1\n",
          "{\"verdict\":\"unknown\",\"operations\":1,\"model\":\"linearizable\","
-         "\"reason\":\"not tested: no change was acknowledged under a key that a read or cas then "
-         "looked at\"}",
+         "\"reason\":\"not tested: no read or cas could have seen an acknowledged change\"}",
          UNKNOWN},
     };
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {

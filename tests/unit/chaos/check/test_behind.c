@@ -27,20 +27,21 @@ static void a_read_is_behind_since_its_value_was_replaced(void **state)
 {
     (void)state;
     static const char *const old[] = {WRITE("5"), WRITE("6"), READ("6"), READ("5"), NULL};
-    expect(old, 2, CHECK_FAIL,
-           "1 of 2 reads were further behind, one by 3e-09 s: c1 read 5 from k1 on n1 so long "
-           "after it had been replaced; c1 read for 1e-09 s what it had itself seen replaced");
-    expect(old, 3, CHECK_PASS,
-           "2 reads, 3e-09 s behind at most; c1 read for 1e-09 s what it had itself seen replaced");
-    expect(old, 5, CHECK_UNKNOWN,
-           "not tested: no read began 5e-09 s after something had been replaced");
-    static const char *const nothing[] = {WRITE("5"), WRITE("6"), READ("null"), NULL};
     expect(
-        nothing, 0, CHECK_FAIL,
-        "1 of 1 reads were further behind, one by 1e-09 s: c1 read nothing from k1 on n1 so long "
-        "after it had been replaced");
+        old, 2, CHECK_FAIL,
+        "1 of 2 reads were too stale, the worst by 3e-09 s: c1 read 5 from k1 on n1 that long "
+        "after it had been overwritten; c1 read a value 1e-09 s after it had seen it overwritten");
+    expect(old, 3, CHECK_PASS,
+           "2 reads were at most 3e-09 s stale; c1 read a value 1e-09 s after it had seen it "
+           "overwritten");
+    expect(old, 5, CHECK_UNKNOWN,
+           "not tested: no read began 5e-09 s after a value had been overwritten");
+    static const char *const nothing[] = {WRITE("5"), WRITE("6"), READ("null"), NULL};
+    expect(nothing, 0, CHECK_FAIL,
+           "1 of 1 reads were too stale, the worst by 1e-09 s: c1 read nothing from k1 on n1 that "
+           "long after it had been overwritten");
     static const char *const new[] = {WRITE("5"), WRITE("6"), READ("6"), NULL};
-    expect(new, 0, CHECK_PASS, "1 reads, 0 s behind at most");
+    expect(new, 0, CHECK_PASS, "1 reads were at most 0 s stale");
 }
 
 static void a_reader_goes_back_from_what_it_has_seen_itself(void **state)
@@ -49,14 +50,16 @@ static void a_reader_goes_back_from_what_it_has_seen_itself(void **state)
     static const char *const back[] = {WRITE("5"), WRITE("6"), READ("6"), READ("6"),
                                        READ("5"),  READ("6"),  READ("5"), NULL};
     expect(back, 9, CHECK_PASS,
-           "5 reads, 9e-09 s behind at most; c1 read for 7e-09 s what it had itself seen replaced");
+           "5 reads were at most 9e-09 s stale; c1 read a value 7e-09 s after it had seen it "
+           "overwritten");
     static const char *const own[] = {WRITE("5"), WRITE("6"), "0 > read k1 null", "0 < read k1 5",
                                       NULL};
     expect(own, 1, CHECK_PASS,
-           "1 reads, 1e-09 s behind at most; c0 read for 1e-09 s what it had itself seen replaced");
+           "1 reads were at most 1e-09 s stale; c0 read a value 1e-09 s after it had seen it "
+           "overwritten");
     static const char *const another[] = {WRITE("5"),      WRITE("6"), "2 > read k1 null",
                                           "2 < read k1 6", READ("5"),  NULL};
-    expect(another, 3, CHECK_PASS, "2 reads, 3e-09 s behind at most");
+    expect(another, 3, CHECK_PASS, "2 reads were at most 3e-09 s stale");
 }
 
 /* Neither of two writes at once has replaced the other, nor has one that may not have happened. */
@@ -66,13 +69,13 @@ static void what_may_be_new_is_not_behind(void **state)
     static const char *const at_once[] = {
         "0 > write k1 5", "2 > write k1 6", "0 < write k1 5", "2 < write k1 6",
         READ("5"),        READ("6"),        READ("5"),        NULL};
-    expect(at_once, 0, CHECK_PASS, "3 reads, 0 s behind at most");
+    expect(at_once, 0, CHECK_PASS, "3 reads were at most 0 s stale");
     static const char *const unknown[] = {WRITE("5"), "2 > write k1 6", "2 ? write k1 6", READ("5"),
                                           NULL};
-    expect(unknown, 0, CHECK_PASS, "1 reads, 0 s behind at most");
+    expect(unknown, 0, CHECK_PASS, "1 reads were at most 0 s stale");
     static const char *const other_key[] = {WRITE("5"), "2 > write k2 6", "2 < write k2 6",
                                             READ("5"), NULL};
-    expect(other_key, 0, CHECK_PASS, "1 reads, 0 s behind at most");
+    expect(other_key, 0, CHECK_PASS, "1 reads were at most 0 s stale");
 }
 
 /* A write that nobody was told of has happened when somebody has read it. */
@@ -82,8 +85,8 @@ static void a_read_tells_that_a_value_was_there(void **state)
     static const char *const lines[] = {"2 > write k1 5", "2 ? write k1 5", READ("5"),
                                         WRITE("6"),       READ("5"),        NULL};
     expect(lines, 0, CHECK_FAIL,
-           "1 of 2 reads were further behind, one by 1e-09 s: c1 read 5 from k1 on n1 so long "
-           "after it had been replaced");
+           "1 of 2 reads were too stale, the worst by 1e-09 s: c1 read 5 from k1 on n1 that long "
+           "after it had been overwritten");
 }
 
 /* It counts from the last time that it was written before the read returned. */
@@ -93,15 +96,15 @@ static void what_was_written_again_is_behind_too(void **state)
     static const char *const again[] = {WRITE("5"), WRITE("6"), WRITE("5"), READ("5"),
                                         WRITE("6"), READ("5"),  NULL};
     expect(again, 0, CHECK_FAIL,
-           "1 of 2 reads were further behind, one by 1e-09 s: c1 read 5 from k1 on n1 so long "
-           "after it had been replaced");
+           "1 of 2 reads were too stale, the worst by 1e-09 s: c1 read 5 from k1 on n1 that long "
+           "after it had been overwritten");
     static const char *const later[] = {WRITE("5"), WRITE("6"), READ("5"), WRITE("5"), NULL};
     expect(later, 0, CHECK_FAIL,
-           "1 of 1 reads were further behind, one by 1e-09 s: c1 read 5 from k1 on n1 so long "
-           "after it had been replaced");
+           "1 of 1 reads were too stale, the worst by 1e-09 s: c1 read 5 from k1 on n1 that long "
+           "after it had been overwritten");
     static const char *const open[] = {WRITE("5"), "2 > write k1 5", "2 ? write k1 5",
                                        WRITE("6"), READ("5"),        NULL};
-    expect(open, 0, CHECK_PASS, "1 reads, 0 s behind at most");
+    expect(open, 0, CHECK_PASS, "1 reads were at most 0 s stale");
 }
 
 static void what_nobody_had_written_is_no_answer(void **state)
@@ -109,14 +112,14 @@ static void what_nobody_had_written_is_no_answer(void **state)
     (void)state;
     static const char *const never[] = {WRITE("5"), WRITE("6"), READ("7"), READ("6"), NULL};
     expect(never, 9, CHECK_FAIL,
-           "1 of 2 reads found what nobody had written: c1 read 7 from k1 on n1");
+           "1 of 2 reads returned a value that nobody had written: c1 read 7 from k1 on n1");
     static const char *const refused[] = {WRITE("5"), "2 > write k1 6", "2 ! write k1 6", READ("6"),
                                           NULL};
     expect(refused, 9, CHECK_FAIL,
-           "1 of 1 reads found what nobody had written: c1 read 6 from k1 on n1");
+           "1 of 1 reads returned a value that nobody had written: c1 read 6 from k1 on n1");
     static const char *const early[] = {WRITE("5"), READ("6"), WRITE("6"), NULL};
     expect(early, 9, CHECK_FAIL,
-           "1 of 1 reads found what nobody had written: c1 read 6 from k1 on n1");
+           "1 of 1 reads returned a value that nobody had written: c1 read 6 from k1 on n1");
 }
 
 static void an_old_read_is_shown_with_its_write_and_what_replaced_it(void **state)

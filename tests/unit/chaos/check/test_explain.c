@@ -48,8 +48,8 @@ static void a_stale_read(void **state)
                            "  c2 n2 write k1=17 ok |               ========                |\n"
                            "  c4 n4 read k1=12 ok  |                              =========|\n"
                            "                       0s                                  +50ms\n"
-                           "  why: n4 read 12 after n2's write of 17 had returned, and no write "
-                           "of 12 lies between; 17 was seen later: a stale read.\n");
+                           "  why: n4 read 12 after n2's write of 17 had returned, and nobody "
+                           "wrote 12 in between; 17 was seen later, so this is a stale read.\n");
 }
 
 static void an_unknown_outcome_is_open(void **state)
@@ -63,8 +63,7 @@ static void an_unknown_outcome_is_open(void **state)
                            "  c2 n2 read k1=5 ok       |     ==================            |\n"
                            "  c3 n3 read k1=nil ok     |                            =======|\n"
                            "                           +10ms                           +40ms\n"
-                           "  why: n3 read nil after n2 read 5, as if nothing had been "
-                           "written.\n");
+                           "  why: n3 read nil after n2 read 5, as if nothing had been written.\n");
 }
 
 static void a_lost_write(void **state)
@@ -75,13 +74,13 @@ static void a_lost_write(void **state)
     add(&history, 2, HISTORY_WRITE, HISTORY_OK, 0, 17, 20, 30);
     add(&history, 4, HISTORY_READ, HISTORY_OK, 0, 12, 40, 50);
     add(&history, 3, HISTORY_READ, HISTORY_OK, 0, 12, 60, 70);
-    expect_why(&history, "n4 read 12 after n2's write of 17 had returned, and no write of 12 lies "
-                         "between; nobody ever saw 17: a stale read, or a lost write.\n");
+    expect_why(&history, "n4 read 12 after n2's write of 17 had returned, and nobody wrote 12 in "
+                         "between; nobody ever saw 17, so this is a stale read or a lost write.\n");
     add(&history, 1, HISTORY_WRITE, HISTORY_OK, 0, 12, 0, 10);
     add(&history, 2, HISTORY_WRITE, HISTORY_OK, 0, 17, 20, 30);
     add(&history, 4, HISTORY_CAS, HISTORY_OK, 12, 18, 40, 50);
-    expect_why(&history, "n4's cas found 12 after n2's write of 17 had returned, and no write of "
-                         "12 lies between; nobody ever saw 17: the write is lost.\n");
+    expect_why(&history, "n4's cas found 12 after n2's write of 17 had returned, and nobody wrote "
+                         "12 in between; nobody ever saw 17, so the write is lost.\n");
 }
 
 static void a_value_from_nowhere(void **state)
@@ -109,14 +108,13 @@ static void a_write_that_failed_and_shows(void **state)
     add(&history, 1, HISTORY_WRITE, HISTORY_OK, 0, 12, 0, 10);
     add(&history, 2, HISTORY_WRITE, HISTORY_FAIL, 0, 13, 20, 30);
     add(&history, 4, HISTORY_READ, HISTORY_OK, 0, 13, 40, 50);
-    expect_why(&history, "n4 read 13, which nobody had written but n2, whose write failed.\n");
+    expect_why(&history, "n4 read 13, but the only write of that value, on n2, had failed.\n");
     add(&history, 1, HISTORY_WRITE, HISTORY_OK, 0, 12, 0, 10);
     add(&history, 1, HISTORY_WRITE, HISTORY_OK, 0, 17, 20, 30);
     add(&history, 2, HISTORY_WRITE, HISTORY_FAIL, 0, 12, 32, 35);
     add(&history, 4, HISTORY_READ, HISTORY_OK, 0, 12, 40, 50);
-    expect_why(&history,
-               "n4 read 12 after n1's write of 17 had returned, and no write of 12 lies between "
-               "but that of n2, which failed.\n");
+    expect_why(&history, "n4 read 12 after n1's write of 17 had returned, and nobody wrote 12 in "
+                         "between except n2, whose write failed.\n");
 }
 
 static void two_cas_from_one_value(void **state)
@@ -126,8 +124,8 @@ static void two_cas_from_one_value(void **state)
     add(&history, 1, HISTORY_WRITE, HISTORY_OK, 0, 5, 0, 10);
     add(&history, 2, HISTORY_CAS, HISTORY_OK, 5, 7, 15, 30);
     add(&history, 4, HISTORY_CAS, HISTORY_OK, 5, 8, 20, 50);
-    expect_why(&history, "n2 and n4 both swapped from 5, but 5 was there only once: the second of "
-                         "them must have found another value.\n");
+    expect_why(&history, "n2 and n4 both swapped from 5, but the register held 5 only once, so one "
+                         "of them must have found a different value.\n");
 }
 
 static void a_mismatch_that_was_none(void **state)
@@ -136,10 +134,10 @@ static void a_mismatch_that_was_none(void **state)
     struct history history = {0};
     add(&history, 1, HISTORY_WRITE, HISTORY_OK, 0, 5, 0, 10);
     add(&history, 2, HISTORY_CAS, HISTORY_MISMATCH, 5, 7, 15, 30);
-    expect_why(&history, "n2's cas found another value than 5, but n1's write of 5 had returned, "
-                         "and no other write lies between.\n");
+    expect_why(&history, "n2's cas failed to find 5, but n1's write of 5 had returned, and nothing "
+                         "else was written in between.\n");
     add(&history, 2, HISTORY_CAS, HISTORY_MISMATCH, HISTORY_NIL, 7, 15, 30);
-    expect_why(&history, "n2's cas found another value than nil, but nothing had been written.\n");
+    expect_why(&history, "n2's cas failed to find nil, but nothing had been written.\n");
 }
 
 static void no_common_pattern(void **state)
@@ -152,8 +150,8 @@ static void no_common_pattern(void **state)
     add(&history, 3, HISTORY_READ, HISTORY_OK, 0, 2, 30, 40);
     add(&history, 3, HISTORY_READ, HISTORY_OK, 0, 1, 50, 60);
     expect_why(&history,
-               "whatever the order of these 5 operations, one of them saw a value that was not "
-               "there; without any one of them an order exists.\n");
+               "in every order of these 5 operations, one of them sees a value that the register "
+               "does not hold; removing any one of them leaves a valid order.\n");
 }
 
 static void what_passes_is_told_in_a_line(void **state)

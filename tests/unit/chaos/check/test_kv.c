@@ -49,22 +49,21 @@ static void what_was_read_too_early_is_told(void **state)
     (void)state;
     assert_told(CALL("0", "get", "") END("0", "get", "one ") CALL("1", "put", "one ")
                     END("1", "put", "one "),
-                "\"one \" was there in line 2, before line 3 called its put.\n");
-    assert_told(CALL("0", "append", "one ") END("0", "append", "one ") CALL("0", "get", "")
-                    END("0", "get", "one one ") CALL("0", "append", "one ")
-                        END("0", "append", "one "),
-                "\"one \" had been appended 2 times by line 4, but called were 1 such appends.\n");
+                "\"one \" was visible in line 2, before line 3 invoked its put.\n");
+    assert_told(
+        CALL("0", "append", "one ") END("0", "append", "one ") CALL("0", "get", "")
+            END("0", "get", "one one ") CALL("0", "append", "one ") END("0", "append", "one "),
+        "\"one \" had been appended 2 times by line 4, but only 1 such appends had begun.\n");
 }
 
 /* An old string comes back, though another was put. */
 static void a_stale_read_is_told(void **state)
 {
     (void)state;
-    assert_told(
-        CALL("0", "put", "one ") END("0", "put", "one ") CALL("0", "put", "two ")
-            END("0", "put", "two ") CALL("1", "get", "") END("1", "get", "one "),
-        "line 6 read the string without \"two \", whose put had returned in line 4; it began "
-        "with the put of line 1.\n");
+    assert_told(CALL("0", "put", "one ") END("0", "put", "one ") CALL("0", "put", "two ")
+                    END("0", "put", "two ") CALL("1", "get", "") END("1", "get", "one "),
+                "line 6 read the string without \"two \", whose put had returned in line 4; it "
+                "began with the put of line 1.\n");
     assert_told(CALL("0", "put", "one ") END("0", "put", "one ") CALL("1", "get", "")
                     END("1", "get", ""),
                 "line 4 read the string without \"one \", whose put had returned in line 2.\n");
@@ -74,13 +73,12 @@ static void a_stale_read_is_told(void **state)
 static void a_fork_is_told(void **state)
 {
     (void)state;
-    assert_told(
-        CALL("0", "put", "one ") CALL("1", "append", "two ") CALL("2", "append", "six ")
-            CALL("3", "get", "") CALL("4", "get", "") END("0", "put", "one ")
-                END("1", "append", "two ") END("2", "append", "six ") END("3", "get", "one two ")
-                    END("4", "get", "one six "),
-        "\"two \" and \"six \" were both appended right behind \"one \": neither knew of the "
-        "other.\n");
+    assert_told(CALL("0", "put", "one ") CALL("1", "append", "two ") CALL("2", "append", "six ")
+                    CALL("3", "get", "") CALL("4", "get", "") END("0", "put", "one ")
+                        END("1", "append", "two ") END("2", "append", "six ")
+                            END("3", "get", "one two ") END("4", "get", "one six "),
+                "\"two \" and \"six \" were both appended directly after \"one \", so neither "
+                "append saw the other.\n");
 }
 
 /* One append of two was lost. Which of them is open, but not that it was. */
@@ -150,7 +148,7 @@ static void what_nobody_appended_is_told(void **state)
     text_append(&lines, CALL("1", "get", "") END("1", "get", "x,x,x,") CALL("1", "get", "")
                             END("1", "get", "x,x,yx,"));
     assert_told(text_get(&lines),
-                "line 124 read what isn't made of strings that were put and appended.\n");
+                "line 124 read a string that does not consist of what was put and appended.\n");
     text_free(&lines);
 }
 
@@ -169,9 +167,11 @@ static void one_lost_of_many_equal_appends_is_told(void **state)
 {
     (void)state;
     static const char *const cases[][3] = {
-        {"append", "x", "length 2000, but it had at least 2001: 2001 from 2001 appends that had"},
+        {"append", "x",
+         "length 2000, but the length had to be at least 2001: 2001 from 2001 appends that had"},
         {"put", "p", "at least 211: 1 at the put of line 2, then 210 from 210 appends"},
-        {"put", "xx", "line 424 read a string of length 211, but it had at least 212: 2 at"},
+        {"put", "xx",
+         "line 424 read a string of length 211, but the length had to be at least 212: 2 at"},
         {"get", "", "at least 210: 0 at the get of line 2, then 210 from 210 appends"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -138,7 +138,8 @@ static void a_failure_without_its_core(void **state)
     assert_compare(result.core_count, >, 1000);
     assert_true(!result.smallest);
     check_linearizable_explain(&history, &result, 0, 80, &text);
-    assert_non_null(strstr(text_get(&text), "the search for the few that show it ran out"));
+    assert_non_null(
+        strstr(text_get(&text), "the search for a smaller counterexample reached its limit"));
     check_linearizable_free(&result);
 
     atomic_bool over = true;
@@ -311,7 +312,7 @@ static void what_tests_nothing_is_no_pass(void **state)
     (void)state;
     static const char nothing[] = "not tested: no operation was acknowledged";
     static const char unseen[] =
-        "not tested: no change was acknowledged under a key that a read or cas then looked at";
+        "not tested: no read or cas could have seen an acknowledged change";
     struct history history = {0};
     expect_untested(&history, nothing);
     add(&history, 1, HISTORY_WRITE, HISTORY_FAIL, 0, 1, 0, 10);

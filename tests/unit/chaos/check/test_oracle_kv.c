@@ -208,8 +208,8 @@ static void assert_core_shows_it(struct kv_history *history, const struct kv_reg
     struct text why = {0};
     kv_explain(history, registers, result, &why);
     assert_non_null(strstr(text_get(&why), "  why: "));
-    if (strstr(text_get(&why), "why: whatever their order") && registers->roles &&
-        !puts_twice(history) && core_has_order(history, registers, result))
+    if (strstr(text_get(&why), "why: in every order") && registers->roles && !puts_twice(history) &&
+        core_has_order(history, registers, result))
         fail_msg("seed %llu: these have an order\n%s", (unsigned long long)seed, text_get(&why));
     text_free(&why);
 }

@@ -48,46 +48,50 @@ static void an_answer_stands_behind_what_it_answers(void **state)
 {
     (void)state;
     static const struct order_case cases[] = {
-        {{ADD_5, READ_5, ADD_6}, {5, 6}, CHECK_PASS, "1 answers, each behind what it answers", {0}},
+        {{ADD_5, READ_5, ADD_6},
+         {5, 6},
+         CHECK_PASS,
+         "1 additions are ordered after all that their client had read",
+         {0}},
         {{ADD_5, READ_5, ADD_6},
          {6, 5},
          CHECK_FAIL,
-         "1 of 1 answers stand before what they answer: c1 read 5 on n1, then added 6, which "
-         "stands before it",
+         "1 of 1 additions are ordered before an element that their client knew: c1 read 5 on n1, "
+         "then added 6, which comes before it",
          {0, 1, 2}},
         /* what one has added himself counts, too */
         {{ADD_5, READ_5, ADD_6, "1 > add set 7", "1 < add set 7"},
          {5, 7, 6},
          CHECK_FAIL,
-         "1 of 2 answers stand before what they answer: c1 added 6 on n1, then added 7, which "
-         "stands before it",
+         "1 of 2 additions are ordered before an element that their client knew: c1 added 6 on n1, "
+         "then added 7, which comes before it",
          {2, 3}},
         /* and what only an earlier read had; the addition itself may be unknown */
         {{ADD_5, READ_5, "1 > read set null", "1 < read set []", "1 > add set 6", "1 ? add set 6"},
          {6, 5},
          CHECK_FAIL,
-         "1 of 1 answers stand before what they answer: c1 read 5 on n1, then added 6, which "
-         "stands before it",
+         "1 of 1 additions are ordered before an element that their client knew: c1 read 5 on n1, "
+         "then added 6, which comes before it",
          {0, 1, 3}},
         /* who has read what stands before his own, too */
         {{ADD_5, ADD_6, "1 > read set null", "1 < read set [5,6]", "1 > add set 7",
           "1 < add set 7"},
          {5, 6, 7},
          CHECK_PASS,
-         "1 answers, each behind what it answers",
+         "1 additions are ordered after all that their client had read",
          {0}},
         /* who only adds answers himself */
         {{ADD_5, "0 > add set 6", "0 < add set 6"},
          {6, 5},
          CHECK_FAIL,
-         "1 of 1 answers stand before what they answer: c0 added 5 on n0, then added 6, which "
-         "stands before it",
+         "1 of 1 additions are ordered before an element that their client knew: c0 added 5 on n0, "
+         "then added 6, which comes before it",
          {0, 1}},
         /* what stands there twice counts where it comes first */
         {{ADD_5, READ_5, ADD_6},
          {5, 6, 5},
          CHECK_PASS,
-         "1 answers, each behind what it answers",
+         "1 additions are ordered after all that their client had read",
          {0}},
     };
     expect_order(cases, sizeof(cases) / sizeof(cases[0]));
@@ -101,24 +105,24 @@ static void what_nobody_had_seen_may_stand_anywhere(void **state)
         {{ADD_5, ADD_6},
          {6, 5},
          CHECK_UNKNOWN,
-         "not tested: nobody added anything after reading what others had added",
+         "not tested: no client added an element after reading one from another client",
          {0}},
         {{ADD_5, "1 > add set 6", "2 > read set null", "2 < read set [5]", "1 < add set 6"},
          {6, 5},
          CHECK_UNKNOWN,
-         "not tested: nobody added anything after reading what others had added",
+         "not tested: no client added an element after reading one from another client",
          {0}},
         /* what was refused, and came all the same, may have come later */
         {{"1 > add set 5", "1 ! add set 5", ADD_6},
          {6, 5},
          CHECK_UNKNOWN,
-         "not tested: nobody added anything after reading what others had added",
+         "not tested: no client added an element after reading one from another client",
          {0}},
         /* what is gone at the end */
         {{ADD_5, READ_5, ADD_6},
          {6},
          CHECK_UNKNOWN,
-         "not tested: nobody added anything after reading what others had added",
+         "not tested: no client added an element after reading one from another client",
          {0}},
         {{ADD_5, READ_5, ADD_6},
          {0},

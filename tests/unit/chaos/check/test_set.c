@@ -151,8 +151,9 @@ static void transactions_that_only_read_need_not_wait(void **state)
                                                       .length = i ? 0 : TXN_WRITES});
         add(&history, 1, HISTORY_TXN, HISTORY_OK, HISTORY_NIL, i, 7 * NS_PER_S, until_ns);
     }
-    expect(&wait, &history, true, CHECK_PASS,
-           "none was acknowledged from 1 s after the cut to the heal; 1 waited for that");
+    expect(
+        &wait, &history, true, CHECK_PASS,
+        "no write was acknowledged from 1 s after the cut until the heal; 1 waited for the heal");
     history_free(&history);
 }
 
@@ -166,18 +167,21 @@ static void writes_wait(void **state)
     put(&history, HISTORY_FAIL, 2, 7000, 7010);
     put(&history, HISTORY_UNKNOWN, 3, 8000, 9000);
     expect(&wait, &history, true, CHECK_UNKNOWN,
-           "not tested: of 2 writes begun during the cut none was acknowledged after the heal");
+           "not tested: none of the 2 writes that began during the cut was acknowledged after the "
+           "heal");
     put(&history, HISTORY_OK, 5, 5100, 6000); /* at the last allowed moment */
     put(&history, HISTORY_OK, 6, 5100, 12000);
-    expect(&wait, &history, true, CHECK_PASS,
-           "none was acknowledged from 1 s after the cut to the heal; 1 waited for that");
+    expect(
+        &wait, &history, true, CHECK_PASS,
+        "no write was acknowledged from 1 s after the cut until the heal; 1 waited for the heal");
     put(&history, HISTORY_OK, 4, 4900, 12010); /* begun before the cut, it waited all the same */
     add(&history, 1, HISTORY_READ, HISTORY_OK, 0, 1, 7000 * NS_PER_MS, 7001 * NS_PER_MS);
-    expect(&wait, &history, true, CHECK_PASS,
-           "none was acknowledged from 1 s after the cut to the heal; 2 waited for that");
+    expect(
+        &wait, &history, true, CHECK_PASS,
+        "no write was acknowledged from 1 s after the cut until the heal; 2 waited for the heal");
     put(&history, HISTORY_OK, 7, 5500, 6001);
     expect(&wait, &history, true, CHECK_FAIL,
-           "1 writes were acknowledged later than 1 s after the cut, before the heal");
+           "1 writes were acknowledged more than 1 s after the cut and before the heal");
     release(&history);
 }
 
