@@ -1,5 +1,5 @@
-/* `sever lesson`: plays an example as a lesson. Its story first, then a question, then the run,
- * then the answer. */
+/* `sever lesson` runs an example as a lesson. It prints the scenario and a question, runs the
+ * experiment, and then prints the answer. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,16 +13,16 @@
 static void print_usage(FILE *out)
 {
     fprintf(out, "usage: sever lesson [NAME | all]\n\n"
-                 "Plays one of these, or all in a row. Each takes five to twenty seconds:\n\n");
+                 "Runs one lesson, or all of them in order. Each takes 5 to 20 seconds.\n\n");
     for (size_t i = 0; i < lesson_count; i++)
         fprintf(out, "  %-10s %s\n", lessons[i].name, lessons[i].what);
-    fprintf(out, "\nOn a terminal it waits for your guess. Its files stay, to be changed and run\n"
-                 "again.\n"
-                 "exit: 0 it came out as it should, 1 not, 2 cannot run\n");
+    fprintf(out, "\nIn a terminal, a lesson waits for your guess before it runs. It leaves its\n"
+                 "files in sever-results, so you can change them and run them again.\n"
+                 "exit status: 0 the expected result, 1 another result, 2 cannot run\n");
 }
 
-/* Broken between words, to the width of the terminal. */
-static void tell_paragraph(const char *text)
+/* Prints text, wrapped to the width of the terminal. */
+static void print_paragraph(const char *text)
 {
     size_t width = command_width();
     while (*text) {
@@ -35,7 +35,7 @@ static void tell_paragraph(const char *text)
 
 /* Prints the comment that begins at `at`, up to a paragraph that begins with `until` (may be
  * NULL). Indented lines are commands, and stay whole. Returns where it has stopped. */
-static const char *tell_comment(const char *at, const char *until)
+static const char *print_comment(const char *at, const char *until)
 {
     struct text paragraph = {0};
     for (; *at == '#'; at += strcspn(at, "\n") + 1) {
@@ -47,27 +47,27 @@ static const char *tell_comment(const char *at, const char *until)
             text_append(&paragraph, "%s%.*s", paragraph.length ? " " : "", length, line);
             continue;
         }
-        tell_paragraph(text_get(&paragraph));
+        print_paragraph(text_get(&paragraph));
         text_clear(&paragraph);
         command_print_line(stdout, "%.*s", length, line);
     }
-    tell_paragraph(text_get(&paragraph));
+    print_paragraph(text_get(&paragraph));
     text_free(&paragraph);
     return at;
 }
 
 static void ask(const struct lesson *lesson)
 {
-    tell_paragraph(lesson->question);
+    print_paragraph(lesson->question);
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
         return;
-    printf("Guess, and press Enter. ");
+    printf("Make a guess, then press Enter. ");
     fflush(stdout);
     for (int c = getchar(); c != '\n' && c != EOF; c = getchar())
         ;
 }
 
-/* As `sever run FILE --out FOLDER/run -- ARGUMENT...`. */
+/* Runs `sever run FILE --out FOLDER/run -- ARGUMENT...`. */
 static enum report_outcome play(const struct lesson *lesson, const char *folder)
 {
     struct text file = {0}, out = {0};
@@ -87,12 +87,12 @@ static enum report_outcome play(const struct lesson *lesson, const char *folder)
     return outcome;
 }
 
-static int write_files(const struct lesson *lesson, char **told, struct error *error)
+static int write_files(const struct lesson *lesson, char **shown, struct error *error)
 {
     struct text name = {0};
     char *absolute = NULL;
     text_append(&name, "lesson-%s", lesson->name);
-    int folder = folder_make(NULL, text_get(&name), told, &absolute, error);
+    int folder = folder_make(NULL, text_get(&name), shown, &absolute, error);
     int code = folder < 0 ? folder : 0;
     for (size_t i = 0; code == 0 && i < INIT_FILES_MAX && lesson->files[i].name; i++)
         code = init_write_file(folder, &lesson->files[i], error);
@@ -103,32 +103,31 @@ static int write_files(const struct lesson *lesson, char **told, struct error *e
     return code;
 }
 
-/* Puts question and answer on the page of the run, for those who are only shown that. */
+/* Adds the question and the answer to the run's HTML report. */
 static enum report_outcome add_to_page(const struct lesson *lesson, const char *folder)
 {
     struct text run = {0}, file = {0};
     enum report_outcome outcome = REPORT_CANNOT_RUN;
-    json_t *told = json_pack("{s:s, s:s}", "question", lesson->question, "answer", lesson->answer);
+    json_t *json = json_pack("{s:s, s:s}", "question", lesson->question, "answer", lesson->answer);
     text_append(&run, "%s/run", folder);
     text_append(&file, "%s/run/lesson.json", folder);
-    if (json_dump_file(told, text_get(&file), JSON_INDENT(1)) == 0) {
+    if (json_dump_file(json, text_get(&file), JSON_INDENT(1)) == 0) {
         char name[] = "report", *argv[] = {name, run.data, NULL};
         printf("\nOpen in a browser: ");
         outcome = (enum report_outcome)report_command(2, argv);
     } else {
-        command_print_line(stderr, "sever: %s can't be written: %s", text_get(&file),
-                           strerror(errno));
+        command_print_line(stderr, "sever: cannot write %s: %s", text_get(&file), strerror(errno));
     }
-    json_decref(told);
+    json_decref(json);
     text_free(&run);
     text_free(&file);
     return outcome;
 }
 
-/* What the file says from "The lesson" on gives the answer away: it comes after the run. */
+/* The header from "The lesson" on gives the answer away, so it is printed after the run. */
 static enum report_outcome teach(const struct lesson *lesson, const char *folder)
 {
-    const char *rest = tell_comment(lesson->files[0].content, "The lesson");
+    const char *rest = print_comment(lesson->files[0].content, "The lesson");
     ask(lesson);
     printf("\n");
     enum report_outcome outcome = play(lesson, folder);
@@ -136,13 +135,13 @@ static enum report_outcome teach(const struct lesson *lesson, const char *folder
         return outcome;
     printf("\n");
     if (outcome != lesson->outcome) {
-        tell_paragraph("That is not what the lesson expects: look at its page.");
+        print_paragraph("The lesson expected a different verdict. See the run's report.html.");
         return REPORT_FAIL;
     }
-    tell_comment(rest, NULL);
+    print_comment(rest, NULL);
     printf("\n");
-    tell_paragraph(lesson->question);
-    tell_paragraph(lesson->answer);
+    print_paragraph(lesson->question);
+    print_paragraph(lesson->answer);
     return add_to_page(lesson, folder);
 }
 
@@ -159,7 +158,7 @@ static enum report_outcome give(const struct lesson *lesson)
     return outcome;
 }
 
-/* One that can't run, as for want of its database, keeps no other from being played. */
+/* Continues after a lesson that cannot run, for example because its database is missing. */
 static enum report_outcome give_all(void)
 {
     enum report_outcome worst = REPORT_PASS;
@@ -185,7 +184,7 @@ int lesson_command(int argc, char **argv)
         if (strcmp(argv[1], lessons[i].name) == 0)
             lesson = &lessons[i];
     if (!lesson || argc > 2) {
-        command_print_line(stderr, "sever: no lesson '%s': `sever lesson` lists them",
+        command_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list",
                            argv[lesson ? 2 : 1]);
         return REPORT_CANNOT_RUN;
     }

@@ -27,21 +27,23 @@ EMBED(lesson_hba, "postgres/pg_hba.conf");
 
 const struct lesson lessons[] = {
     {"quorum",
-     "a cable is cut, and one side goes on",
-     "One of three servers is cut off, and clients are on both sides. Who gets answers?",
+     "a network partition, and the side with a quorum keeps serving",
+     "A partition isolates one of three servers, and both sides have clients. Which side keeps "
+     "serving?",
      {{"quorum.yaml", lesson_three, false}},
      {NULL},
      REPORT_PASS,
-     "Two of three are a majority, and go on. One of three can't know what the others decide, and "
-     "refuses."},
+     "The side with two servers, because two of three are a majority (a quorum). The isolated "
+     "server cannot know what they decide, so it refuses requests."},
     {"five",
-     "the leader keeps a follower, and still must stop",
-     "The leader and one follower are cut off from three others. Which side goes on?",
+     "a leader with one follower has no quorum among five",
+     "A partition separates the leader and one follower from three other servers. Which side keeps "
+     "serving?",
      {{"five.yaml", lesson_five, false}},
      {NULL},
      REPORT_PASS,
-     "The three. A majority is counted over all five servers, so two are too few, even with the "
-     "leader among them."},
+     "The side with three. A quorum is a majority of all five servers, so two are too few, even if "
+     "one of them is the leader."},
     {"shutdown",
      "the minority shuts itself down (self-fencing)",
      "Five servers are partitioned into three and two, and each exits when it loses the majority. "
@@ -53,164 +55,171 @@ const struct lesson lessons[] = {
      "stored it, so the majority has every write, and the restarted servers copy what they "
      "missed."},
     {"half",
-     "somebody took n/2 for a majority",
-     "One server is cut off, and all three have a defect: they take 1 of 3 for a majority. What "
-     "will the two sides answer?",
+     "a wrong quorum size causes a split brain",
+     "One server is isolated, and all three have a bug: they count one of three as a majority. "
+     "What do clients see on the two sides?",
      {{"half.yaml", lesson_three, false}},
      {"--bug", "half-quorum"},
      REPORT_FAIL,
-     "Each side had a leader, and each told a story of its own: a split brain. No order of all "
-     "operations explains both."},
+     "Each side had a leader and accepted its own writes. This is a split brain. No single order "
+     "of the operations explains all responses, so the history is not linearizable."},
     {"available",
-     "the other choice: everybody answers",
-     "These servers answer even when they can't reach each other. Who waits, and what is an answer "
-     "worth?",
+     "an available store responds on both sides of a partition",
+     "These servers respond even when they cannot reach each other. Does any client wait, and are "
+     "the responses up to date?",
      {{"available.yaml", lesson_split, false}},
      {NULL},
      REPORT_PASS,
-     "Nobody waited. But neither side saw what the other wrote: add 'linearizable' to the "
-     "expectations, and run it again."},
+     "No client waited, but neither side saw the other's writes during the partition. Add "
+     "'linearizable' to the expectations and run it again to see a stale read."},
     {"likes",
-     "a number that both sides add to",
-     "Both sides count likes while they are apart. What is the sum after the heal?",
+     "a counter that merges without loss (CRDT)",
+     "Both sides of a partition count likes. Is the total correct after it heals?",
      {{"likes.yaml", lesson_counter, false}},
      {NULL},
      REPORT_PASS,
-     "It is exact, because each server keeps what each one has counted. Until the heal the sides "
-     "read different numbers, and both were too low."},
+     "Yes, because the counter stores a separate count for each server. During the partition the "
+     "two sides read different totals, and both were too low."},
     {"cart",
-     "a cart that is never closed",
-     "Customers fill one cart on both sides of a cut. What is in it after the heal?",
+     "a shopping cart that stays open (eventual consistency)",
+     "Customers change one cart on both sides of a partition. What does it contain after the "
+     "partition heals?",
      {{"cart.yaml", lesson_cart, false}},
      {NULL},
      REPORT_PASS,
-     "All that was put in and not taken out. For a while each side saw its own part only. What "
-     "somebody took out is gone on both; what was put in elsewhere meanwhile stays."},
+     "It contains every item that was added and not removed. For a while each side saw only its "
+     "own changes. A removed item is gone on both sides, and an item that was added elsewhere in "
+     "the meantime stays."},
     {"closed",
-     "the same cart on a store that must be right",
-     "This store refuses where it can't know. For how long is the shop closed, and to whom?",
+     "the same cart on a linearizable store",
+     "This store refuses requests when it has no quorum. For whom is the shop closed, and for how "
+     "long?",
      {{"closed.yaml", lesson_closed, false}},
      {NULL},
      REPORT_FAIL,
-     "To all who ask the server that is cut off, from the cut to the heal. Each of their writes is "
-     "a thing that wasn't sold."},
+     "It is closed for all customers of the isolated server, until the partition heals. Each of "
+     "their failed writes is a lost sale."},
     {"clock",
-     "the last write wins, by the clock on the wall",
-     "The last write wins, and the clock of a server is put back by an hour. What becomes of the "
-     "next write?",
+     "a clock jumps back in a last-write-wins store",
+     "The write with the latest timestamp wins, and a server's clock is set back by an hour. What "
+     "happens to the next write?",
      {{"clock.yaml", lesson_clocks, false}},
      {"--clock", "wall"},
      REPORT_FAIL,
-     "It is older than what was there, and lost, though its client was told OK. A logical clock "
-     "doesn't go back: run the file without '--clock wall'."},
+     "It looks older than the stored value, so it is lost, although it was acknowledged. A logical "
+     "clock never goes back: run the file without '--clock wall' to see that."},
     {"ledger",
-     "two milliseconds between two clocks",
-     "Two servers order one ledger by their clocks, of which one falls 2 ms behind. Who notices?",
+     "2 ms of clock skew reorder a ledger",
+     "Two servers order one ledger by their clocks, and one clock falls 2 ms behind. Does any "
+     "client notice?",
      {{"ledger.yaml", lesson_ledger, false}},
      {"--clock", "wall"},
      REPORT_FAIL,
-     "Whoever reads an entry and answers it within 2 ms: the answer stands before the entry. The "
-     "lessons 'hybrid', 'vector' and 'log' show three ways out."},
+     "Yes. If a client replies to an entry within 2 ms, the reply is sorted before the entry. The "
+     "lessons 'hybrid', 'vector' and 'log' show three solutions."},
     {"hybrid",
-     "the same ledger by a hybrid logical clock",
-     "One clock falls 2 ms behind, but a server stamps each entry later than all that it has seen. "
-     "Can an answer stand before what it answers?",
+     "the same ledger with a hybrid logical clock",
+     "One clock falls 2 ms behind, but a server gives each entry a later timestamp than any that "
+     "it has seen. Can a reply come before the entry that it replies to?",
      {{"hybrid.yaml", lesson_ledger, false}},
      {"--clock", "hybrid"},
      REPORT_PASS,
-     "No. The server had seen the entry, so the answer gets a later stamp, whatever its clock "
-     "says."},
+     "No. The server had seen the entry, so the reply gets a later timestamp, whatever the wall "
+     "clock says. This is a hybrid logical clock."},
     {"vector",
-     "the same ledger by vector clocks",
-     "One clock falls 2 ms behind, but each entry carries how many entries of each server came "
-     "before it. Can an answer stand before what it answers?",
+     "the same ledger with vector clocks",
+     "One clock falls 2 ms behind, but each entry records how many entries from each server came "
+     "before it. Can a reply come before the entry that it replies to?",
      {{"vector.yaml", lesson_ledger, false}},
      {"--clock", "vector"},
      REPORT_PASS,
-     "No. An answer has counted the entry that it answers, and no clock is asked."},
+     "No. The reply's counts include that entry, so the reply is ordered after it. This is a "
+     "vector clock, and it does not use the time at all."},
     {"log",
-     "the same ledger through Raft's log",
-     "One clock falls 2 ms behind, but a leader puts all entries into one log. Can an answer stand "
-     "before what it answers?",
+     "the same ledger in Raft's replicated log",
+     "One clock falls 2 ms behind, but a leader appends all entries to one log. Can a reply come "
+     "before the entry that it replies to?",
      {{"log.yaml", lesson_log, false}},
      {NULL},
      REPORT_PASS,
-     "No. What was read was in the log already, and the answer is appended behind it. The price is "
-     "a round to a majority for each entry."},
+     "No. The entry was already in the log when it was read, and the reply is appended after it. "
+     "The price is a round trip to a quorum for each entry."},
     {"picture",
-     "a cache with a time to live (needs python3)",
-     "Caches keep what they have read for 2 s. For how long does somebody see the old picture?",
+     "stale reads from a cache with a time to live (needs python3)",
+     "Caches keep each value for 2 s. For how long can a user see the old picture?",
      {{"picture.yaml", lesson_picture, false},
       {"cache.py", lesson_cache, true},
       {"driver.py", lesson_driver, true}},
      {NULL},
      REPORT_FAIL,
-     "Nearly as long as the cache may keep it. That can be promised, and expected: write 'at most "
-     "3s' in place of 1s, and run it again."},
+     "For almost the whole time to live. This is bounded staleness, and you can test it: change "
+     "'at most 1s' to 'at most 3s' and run the file again."},
     {"storm",
-     "a database that is back, and stays down",
-     "A database crashes, and a thousand clients ask again every second. How many get an answer "
-     "once it is back?",
+     "a retry storm keeps a restarted database down",
+     "A database crashes, and a thousand clients retry every second. How many are served after it "
+     "restarts?",
      {{"storm.yaml", lesson_storm, false}},
      {NULL},
      REPORT_FAIL,
-     "Some at first, and soon none: its queue grows until every client gives up before its turn. "
-     "The lesson 'backoff' has the same crash, and clients that know better."},
+     "A few at first, and soon none. The queue grows until every request times out before its "
+     "turn. The lesson 'backoff' has the same crash with better clients."},
     {"backoff",
-     "the same crash, and clients that wait longer each time",
+     "the same crash with exponential backoff and jitter",
      "A database crashes, and a thousand clients wait up to twice as long after each failure. Are "
-     "they served sooner or later than if they asked every second?",
+     "they served sooner or later than if they retried every second?",
      {{"backoff.yaml", lesson_backoff, false}},
      {NULL},
      REPORT_PASS,
-     "Sooner: few ask at once, so the queue stays short, and nearly every request is answered once "
-     "the database is back."},
+     "Sooner. Few clients retry at the same time, so the queue stays short, and almost every "
+     "request succeeds after the restart."},
     {"wish",
-     "one story for everybody, and an answer for everybody",
-     "A cable is cut, and a store that needs a majority is to stay both consistent and available. "
-     "Which wish fails?",
+     "the CAP theorem on a consistent store",
+     "A store that needs a quorum is expected to stay both consistent and available during a "
+     "partition. Which expectation fails?",
      {{"wish.yaml", lesson_wish, false}},
      {NULL},
      REPORT_FAIL,
-     "Availability: the server that is cut off can't know what the others decide, and refuses. The "
-     "lesson 'stale' asks the same of a store that always answers."},
+     "Availability fails. The isolated server cannot know what the others decide, so it refuses "
+     "requests. The lesson 'stale' tests a store that always responds."},
     {"stale",
-     "the same wish, to a store that always answers",
-     "A cable is cut, and a store whose servers answer on their own is to stay both consistent and "
-     "available. Which wish fails?",
+     "the CAP theorem on an available store",
+     "A store whose servers respond on their own is expected to stay both consistent and available "
+     "during a partition. Which expectation fails?",
      {{"stale.yaml", lesson_stale, false}},
      {NULL},
      REPORT_FAIL,
-     "Consistency: a client read a value that had been replaced, as its server had not heard of "
-     "that. While a network is parted no store grants both."},
+     "Consistency fails. A client read a value that had been overwritten, because its server had "
+     "not received the write. No store provides both during a partition."},
     {"bank",
-     "cash machines on both sides of a cut",
-     "One of a bank's three servers is cut off. Which cash machines pay, and is all the money "
+     "a consistent bank declines payments during a partition",
+     "One of a bank's three servers is isolated. Which cash machines pay, and is all the money "
      "still there?",
      {{"bank.yaml", lesson_declines, false}},
      {NULL},
      REPORT_PASS,
-     "Those of the majority pay, the one that is cut off declines, and the sum is the same at "
-     "every moment."},
+     "The machines on the majority side pay, and the isolated one declines. The total is the same "
+     "at every moment."},
     {"overdraft",
-     "the same bank on a store that always answers",
-     "One of a bank's three servers is cut off, and every cash machine goes on paying. What do the "
-     "accounts show after the heal?",
+     "an available bank pays the same money twice",
+     "One of a bank's three servers is isolated, and every cash machine keeps paying. What do the "
+     "accounts show after the partition heals?",
      {{"overdraft.yaml", lesson_overdraft, false}},
      {NULL},
      REPORT_FAIL,
-     "Both sides paid out the same money: accounts below 0 tell how much. The sum is "
-     "wrong for moments, even without a cut, as a transfer is two changes that arrive one by one."},
+     "Both sides paid out the same money, and the negative balances show how much. Even without a "
+     "partition the total is briefly wrong, because the two updates of a transfer arrive "
+     "separately."},
     {"isolation",
-     "money from nowhere in one database (needs Debian's postgresql-15)",
-     "Clients transfer money within one PostgreSQL, and nothing is cut. Does the sum stay the "
-     "same?",
+     "lost updates in one database (needs Debian's postgresql-15)",
+     "Clients transfer money within one PostgreSQL server, without any fault. Does the total stay "
+     "the same?",
      {{"isolation.yaml", lesson_bank, false},
       {"postgresql.conf", lesson_postgres, false},
       {"pg_hba.conf", lesson_hba, false}},
      {NULL},
      REPORT_FAIL,
-     "No: two transfers read one balance, and the second wrote over the first. That is 'read "
-     "committed', the default; 'repeatable read' refuses the second."},
+     "No. Two transfers read the same balance, and the second overwrote the first. The default "
+     "isolation level, 'read committed', allows this lost update. 'repeatable read' aborts the "
+     "second transfer."},
 };
 const size_t lesson_count = sizeof(lessons) / sizeof(lessons[0]);

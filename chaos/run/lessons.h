@@ -1,4 +1,4 @@
-/* The lessons that `sever lesson` plays: experiments of the examples, each with a question. */
+/* The lessons of `sever lesson`. Each is an example experiment with a question. */
 #ifndef SEVER_CHAOS_RUN_LESSONS_H
 #define SEVER_CHAOS_RUN_LESSONS_H
 
@@ -8,10 +8,10 @@
 struct lesson {
     const char *name, *what;
     const char *question;
-    struct init_file files[INIT_FILES_MAX]; /* the experiment first, which begins with its story */
+    struct init_file files[INIT_FILES_MAX]; /* the experiment comes first */
     const char *arguments[3];               /* for every node's command */
-    enum report_outcome outcome;            /* what comes out */
-    const char *answer;                     /* why */
+    enum report_outcome outcome;            /* the expected verdict */
+    const char *answer;                     /* printed after the run */
 };
 
 extern const struct lesson lessons[];

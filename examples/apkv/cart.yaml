@@ -1,20 +1,20 @@
-# The cart that is never closed.
+# A shopping cart that stays open during a partition.
 #
-# The story: a shop keeps its carts on three servers. At 3 s the cable of one is pulled, at 7 s it goes
-# back in, and on both sides customers put things into the cart, take things out, and look at it.
+# A shop keeps a cart on three apkv servers. From 3 s to 7 s a network partition isolates one of
+# them. Customers on both sides add items, remove items and look at the cart.
 #
-# The lesson: a shop would rather sell than be right about this very moment. So both sides take what
-# is put in, and neither sees what the other has. That is what "eventual consistency" means, and what
-# it doesn't: nothing that was put in is lost, and soon after the heal everybody sees all of it.
+# The lesson: a shop would rather sell than show an exact cart. Both sides accept changes, although
+# neither sees those of the other. No change is lost, and soon after the partition heals every
+# server has all of them. This is eventual consistency.
 #
-# What does it mean to take something out, where nobody sees all? A server can only take out what it
-# has seen. So that is what removal means here: what that server had is gone, on all servers and for
-# good, even from those that still had it; and what somebody put in elsewhere meanwhile stays, though
-# it be another bottle of the same milk. Stores that only compare what two sides have can't tell
-# "taken out here" from "put in there", and bring things back that were taken out long ago.
+# Removals need care, because a server can only remove what it has seen. An item that it removes
+# disappears from all servers for good. An item that was added elsewhere in the meantime stays, even
+# if it is another bottle of the same milk. This conflict-free replicated data type (CRDT) is called
+# an observed-remove set. A store that only compares the contents of two replicas cannot tell
+# "removed here" from "added there", so it brings removed items back.
 #
-# What must be right at every moment, such as a bank account, belongs into a store that refuses when it
-# can't know. What that costs this shop: sever lesson closed
+# Data that must be correct at every moment, such as a bank balance, belongs in a store that refuses
+# requests when it has no quorum. To see what that costs this shop, run `sever lesson closed`.
 name: the cart that is never closed
 seed: 1
 duration: 12s
@@ -30,6 +30,6 @@ timeline:
   - {at: 3s, isolate: n1, name: cable}
   - {at: 7s, heal: cable}
 expect:
-  - no acknowledged write lost                            # put in or taken out, on whichever side
-  - elements seen within 2s after faults                  # everybody sees all of it again
-  - availability of minority during faults at least 90%   # and nobody was sent away
+  - no acknowledged write lost                            # additions and removals on both sides
+  - elements seen within 2s after faults                  # the replicas converge
+  - availability of minority during faults at least 90%   # the isolated server keeps serving

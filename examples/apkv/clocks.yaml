@@ -1,12 +1,13 @@
-# A clock is set back by an hour, and the last write wins.
+# A clock is set back by an hour in a last-write-wins store.
 #
-# The story: one client writes and reads on one server, and nothing is cut. At 3 s the clock of that
-# server is put right, which was an hour ahead.
+# One client writes and reads on one server, and the network has no faults. The clock of that server
+# is an hour ahead. At 3 s it is corrected, so it jumps back.
 #
-# The lesson: where the last write wins, somebody has to say what is last. By the machine's clock
-# every write of the next hour is older than those before, and lost, though its client is told OK.
-# That is this file with `-- --clock wall`. Without it the servers have a hybrid logical clock, which
-# never goes behind what it has seen, and nothing is lost.
+# The lesson: a last-write-wins store needs timestamps to decide which write is the last. With
+# wall-clock timestamps, every write of the next hour looks older than the stored value. The server
+# acknowledges it and then discards it. Run this file with `-- --clock wall` to see that. By default
+# the servers use a hybrid logical clock, which never falls behind a timestamp that it has seen, and
+# nothing is lost.
 name: a clock is set back
 seed: 1
 duration: 6s
@@ -21,4 +22,4 @@ workload: {kind: register, clients: 1, keys: 3, rate: 50}
 timeline:
   - {at: 3s, clock: {node: n1, offset: -1h}}
 expect:
-  - linearizable            # one client, one server: what it wrote is what it reads
+  - linearizable            # the only client must read what it last wrote

@@ -1,13 +1,14 @@
-# Likes, counted on both sides of a split.
+# Likes are counted on both sides of a partition.
 #
-# The story: clients of three servers add likes to one counter, and read it. From 3 to 7 s one server is
-# cut off, and both sides go on counting.
+# The clients of three servers add likes to one counter and read it. From 3 s to 7 s a network
+# partition isolates one server, and both sides keep counting.
 #
-# The lesson: a server that always answers can't know the number as it is now, but it needn't lose
-# anything. A register would keep the last write of one side and forget the other's. apkv remembers what
-# each server has counted, so that the sum is right whatever was heard in which order. Reads are too low
-# while the sides are apart, and exact soon after the heal: the report tells how much too low, and how
-# soon. The same is true of sets, which carts are: SADD and SREM in place of INCRBY.
+# The lesson: a server that always responds cannot know the current total, but it does not have to
+# lose anything. A register would keep the last write of one side and discard that of the other.
+# apkv stores a separate count for each server, so the sum is correct in whatever order the updates
+# arrive. This is a conflict-free replicated data type (CRDT). Reads are too low during the
+# partition and exact soon after it heals. The report shows how far off they were, and for how long.
+# Sets such as shopping carts work the same way, with SADD and SREM instead of INCRBY.
 name: a counter that both sides add to
 seed: 1
 duration: 12s
@@ -16,7 +17,7 @@ cluster:
   system: apkv
   command: [apkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
             --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}",
-            --gossip, 50ms]                 # how often a server compares itself with another
+            --gossip, 50ms]                 # how often a server syncs with a peer
   ports: {client: 6379, peer: 16379}
   peers: "{name}={address}:{port.peer}"
 workload: {kind: counter, clients: 6, rate: 100}
@@ -25,4 +26,4 @@ timeline:
   - {at: 7s, heal: brain}
 expect:
   - counter adds up within 2s after faults
-  - availability of minority during faults at least 90%    # nobody waits for the other side
+  - availability of minority during faults at least 90%    # the isolated server keeps serving

@@ -1,15 +1,16 @@
-# Split brain with three servers that go on.
+# Three servers stay available during a partition.
 #
-# The story: at 3 s one server is cut off from the two others, at 8 s the cable goes back in, and both
-# sides have clients all the time.
+# From 3 s to 8 s a network partition separates one server from the other two. Both sides have
+# clients throughout.
 #
-# The lesson (CAP): apkv makes the other choice. Every server answers whatever it can't reach, so no
-# client waits, on either side. The price is what the answers are worth: during the split the two
-# sides tell different stories, and a read may miss what was written elsewhere a moment ago. Write
-# `linearizable` below the other expectations, and see the report name such an answer. After the heal
-# the servers find what they lack of each other's, and are equal again.
+# The lesson: the CAP theorem forces a choice between consistency and availability during a
+# partition, and apkv chooses availability. Every server responds from its own copy, so no client
+# waits. The price is that the two sides diverge, and a read can miss a write that was acknowledged
+# elsewhere. Add `linearizable` to the expectations, and the report shows such a stale read. After
+# the partition heals, the servers exchange what they missed and agree again. This is eventual
+# consistency.
 #
-# The first choice, in which the minority refuses: sever lesson quorum
+# To see the other choice, in which the minority refuses requests, run `sever lesson quorum`.
 name: split brain with three that go on
 seed: 1
 duration: 12s
@@ -22,7 +23,7 @@ cluster:
   peers: "{name}={address}:{port.peer}"
 workload:
   kind: register
-  clients: 6                # two for each server: both sides of the split have customers
+  clients: 6                # two for each server, so both sides have clients
   keys: 3
   rate: 200
 timeline:
@@ -31,4 +32,4 @@ timeline:
 expect:
   - availability of majority during faults at least 90%
   - availability of minority during faults at least 90%
-  - 99% of writes of minority within 200ms during faults    # nobody waits for the other side
+  - 99% of writes of minority within 200ms during faults    # no write waits for the other side

@@ -1,13 +1,13 @@
-# The impossible wish, on a store that always answers.
+# The CAP theorem, on a store that stays available.
 #
-# The story: at 3 s one of three servers is cut off, with clients on both sides. Expected is one story
-# for everybody and an answer for everybody, word for word as in `sever lesson wish`. Only the store is
-# another.
+# At 3 s a network partition isolates one of three servers. Both sides have clients. As in
+# `sever lesson wish`, the experiment expects both consistency (every read sees the latest write,
+# which is called linearizability) and availability (every server responds). Only the store is
+# different.
 #
-# The lesson (CAP): apkv answers on both sides, so nobody is sent away. But the sides tell different
-# stories, and the first wish is the one that fails: the report shows an answer that was old. While
-# the network holds, an answer is old only for as long as a write takes to reach the other servers.
-# While it is parted, there is no limit.
+# The lesson: apkv responds on both sides, so it is available. But the sides diverge, so it is not
+# linearizable, and the report shows a stale read. On a healthy network, a value is stale only until
+# the write reaches the other servers. During a partition there is no such limit.
 name: the impossible wish, available
 seed: 1
 duration: 12s
@@ -20,8 +20,8 @@ cluster:
   peers: "{name}={address}:{port.peer}"
 workload: {kind: register, clients: 6, keys: 3, rate: 200}
 timeline:
-  - {at: 3s, isolate: n1, name: cable}                      # P: the network is parted,
+  - {at: 3s, isolate: n1, name: cable}                      # P: a partition
   - {at: 8s, heal: cable}
 expect:
-  - linearizable                                            # C: nobody is told two stories,
-  - availability of minority during faults at least 90%     # A: and nobody is sent away
+  - linearizable                                            # C: consistency
+  - availability of minority during faults at least 90%     # A: availability

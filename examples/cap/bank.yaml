@@ -1,12 +1,12 @@
-# The bank that declines.
+# A bank that declines payments during a partition.
 #
-# The story: ten accounts with 100 in each, kept on three servers, and cash machines at all of them.
-# At 3 s one server is cut off. Its machines go on asking it.
+# Three servers keep ten accounts with 100 in each, and every server has a cash machine. At 3 s a
+# network partition isolates one server. Its cash machine keeps sending requests.
 #
-# The lesson: money must not be spent twice, so a machine that can't know what is left in the account
-# declines, whoever stands before it. Those at the other two servers pay out. The sum of all accounts
-# is 1000 at every moment that anybody looks. `sever lesson overdraft` is the same bank on a store
-# that always answers.
+# The lesson: money must not be spent twice. The isolated server has no quorum and cannot know the
+# current balance, so it declines every payment. The other two servers keep paying. Every read of
+# all accounts finds a total of 1000. `sever lesson overdraft` runs the same bank on a store that
+# always responds.
 name: the bank that declines
 seed: 1
 duration: 12s
@@ -22,6 +22,6 @@ timeline:
   - {at: 3s, isolate: n1, name: cable}
   - {at: 8s, heal: cable}
 expect:
-  - balances add up                                         # never more, never less
-  - availability of minority during faults at most 10%      # the lonely machine declines
+  - balances add up                                         # the total never changes
+  - availability of minority during faults at most 10%      # the isolated server declines
   - recovers within 3s

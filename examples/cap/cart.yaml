@@ -1,12 +1,13 @@
-# The cart that is closed.
+# A shopping cart that closes during a partition.
 #
-# The story is that of `sever lesson cart`: customers fill one cart on three servers, and at 3 s the
-# cable of one is pulled. But this store must be right at every moment.
+# As in `sever lesson cart`, customers fill one cart on three servers, and at 3 s a network
+# partition isolates one server. But this store is linearizable: every read must see the latest
+# write.
 #
-# The lesson: nobody sees an old cart, and nothing is lost here, either. But the shop is closed for all
-# who ask the lonely server, from the cut to the heal. The report tells for how long, and how many things
-# they would have put in: each is a sale that didn't happen. Whether that is better than a cart that
-# shows too little for a while, the shop must say. No store can.
+# The lesson: nobody sees a stale cart, and nothing is lost. But the shop is closed to the customers
+# of the isolated server until the partition heals. The report shows how long that took and how many
+# additions failed. Each of them is a lost sale. Whether that is better than a cart that is briefly
+# incomplete is a business decision, which no store can make.
 name: the cart that is closed
 seed: 1
 duration: 12s
@@ -24,4 +25,4 @@ timeline:
 expect:
   - no acknowledged write lost
   - elements seen within 2s after faults
-  - availability of writes of minority during faults at least 90%   # what was put in, or not
+  - availability of writes of minority during faults at least 90%   # additions to the cart

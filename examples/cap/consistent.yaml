@@ -1,12 +1,13 @@
-# The impossible wish, on a store that is consistent.
+# The CAP theorem, on a store that stays consistent.
 #
-# The story: at 3 s one of three servers is cut off, with clients on both sides. Expected is all that
-# one could want: one story for everybody, and an answer for everybody, too.
+# At 3 s a network partition isolates one of three servers. Both sides have clients. The experiment
+# expects both consistency (every read sees the latest write, which is called linearizability) and
+# availability (every server responds).
 #
-# The lesson (CAP): no store can grant it. Whoever answers on a side that can't hear the other must
-# sometimes tell what is old. raftkv holds to one story, so its minority refuses, and the second wish
-# is the one that fails. `sever lesson stale` asks the same of a store that always answers:
-# there it is the first.
+# The lesson: the CAP theorem says that no store can provide both during a partition. A server that
+# responds without hearing from the other side must sometimes return a stale value. raftkv stays
+# linearizable, so its minority refuses requests, and availability fails. `sever lesson stale` runs
+# the same experiment on a store that always responds. There, linearizability fails.
 name: the impossible wish, consistent
 seed: 1
 duration: 12s
@@ -19,8 +20,8 @@ cluster:
   leader: "role:leader"
 workload: {kind: register, clients: 6, keys: 3, rate: 200}
 timeline:
-  - {at: 3s, isolate: n1, name: cable}                      # P: the network is parted,
+  - {at: 3s, isolate: n1, name: cable}                      # P: a partition
   - {at: 8s, heal: cable}
 expect:
-  - linearizable                                            # C: nobody is told two stories,
-  - availability of minority during faults at least 90%     # A: and nobody is sent away
+  - linearizable                                            # C: consistency
+  - availability of minority during faults at least 90%     # A: availability

@@ -1,13 +1,14 @@
-# The bank that always pays.
+# A bank that always pays.
 #
-# The story: ten accounts with 100 in each, on three servers of a store that always answers. From
-# 3 to 8 s a server is cut off. Both sides look at their own copy of an account, and pay if it has enough.
+# Three servers of an always-available store keep ten accounts with 100 in each. From 3 s to 8 s a
+# network partition isolates one server. Each side checks its own copy of an account, and pays if
+# the balance is high enough.
 #
-# The lesson: no machine declines, so the same money is paid out twice. Neither side can see that
-# until the heal; then an account falls below 0, and no merging brings that money back. The report tells
-# how much. The sum is 1000 in the end, but not at every moment, even without a cut: a transfer is two
-# changes, and a reader can find one without the other. What must never be spent twice needs a majority
-# before, not a sum after.
+# The lesson: no cash machine declines, so the same money is paid out twice. Neither side can notice
+# until the partition heals. Then an account falls below 0, and no merge can bring the money back.
+# The report shows the amount. The total is 1000 in the end, but not at every moment, even without a
+# partition: a transfer is two updates, and a reader can see one without the other. To prevent
+# double spending, a quorum must agree before the payment.
 name: the bank that always pays
 seed: 1
 duration: 12s

@@ -1,7 +1,11 @@
-# .gitlab-ci.yml: an experiment on every push; each expectation is a test of the merge request. The
-# image is what `make image` has written:
-#   skopeo copy docker-archive:build/sever-image.tar:sever:latest docker://registry.example.com/sever
-# Your cluster's programs belong in it, too: a Dockerfile that begins with FROM registry.example.com/sever.
+# Copy this file to .gitlab-ci.yml to run an experiment on every push. Each expectation appears as a
+# test in the merge request.
+#
+# Build the image with `make image`, and push it to your registry:
+#     skopeo copy docker-archive:build/sever-image.tar:sever:latest docker://registry.example.com/sever
+#
+# To add your cluster's programs, write a Dockerfile that begins with FROM
+# registry.example.com/sever.
 split-brain:
   image: registry.example.com/sever
   script:

@@ -1,4 +1,4 @@
-# Three raftkv servers that know nothing of Sever. split.yaml beside this file puts them to the test.
+# Three raftkv servers with no Sever configuration. split.yaml in this directory tests them.
 name: shop
 x-server: &server
   image: sever # make image; docker load -i build/sever-image.tar
@@ -8,7 +8,7 @@ x-server: &server
     - >-
       exec raftkv --id $$HOSTNAME --data /data --bind 0.0.0.0 ${BUG:+--bug $BUG}
       --peers n1=10.78.0.11:16379,n2=10.78.0.12:16379,n3=10.78.0.13:16379
-services: # raftkv looks up no names, so each has an address that stays
+services: # raftkv does not resolve host names, so each service has a fixed address
   n1: {<<: *server, hostname: n1, networks: {default: {ipv4_address: 10.78.0.11}}}
   n2: {<<: *server, hostname: n2, networks: {default: {ipv4_address: 10.78.0.12}}}
   n3: {<<: *server, hostname: n3, networks: {default: {ipv4_address: 10.78.0.13}}}

@@ -1,18 +1,19 @@
-# A verdict on containers that run already. In this folder (with a rootless engine, without sudo):
+# This experiment tests containers that are already running.
 #
-#   docker compose up -d
-#   sudo sever run split.yaml                 # passes, as often as you like
-#   BUG=half-quorum docker compose up -d
-#   sudo sever run split.yaml                 # a split brain, caught
-#   docker compose down
+# Run these commands in this directory. With a rootless container runtime, leave out sudo.
+#     docker compose up -d
+#     sudo sever run split.yaml                 # passes, and can be repeated
+#     BUG=half-quorum docker compose up -d
+#     sudo sever run split.yaml                 # fails with a split brain
+#     docker compose down
 #
-# However a run ends, the containers are left running and connected. Each run has keys of its own.
+# However a run ends, it leaves the containers running and connected. Each run uses its own keys.
 name: split brain in containers
 duration: 16s
 cluster:
   adopt: shop               # the compose project; its services are the nodes
   system: raftkv
-  ports: {client: 6379}     # inside of the containers: it need not be published
+  ports: {client: 6379}     # the port inside the containers, which need not be published
 workload: {kind: register, clients: 6, keys: 3, rate: 200}
 timeline:
   - {at: 1s, kill: follower}

@@ -1,22 +1,21 @@
 # etcd: the leader is isolated.
 #
-# The story: at 4 s the leader's cable is pulled; at 12 s it goes back in. etcd's leader asks itself
-# whether a majority still answers (check-quorum, always on) and steps down when it has not heard
-# from one for an election timeout. The others elect a new one. Clients of the isolated member get
-# no write through, and no linearizable read either: both need the majority.
+# From 4 s to 12 s a network partition isolates the leader. An etcd leader checks that a quorum
+# still responds (check-quorum, which is always on), and steps down after an election timeout
+# without one. The other members elect a new leader. Clients of the isolated member can complete
+# neither writes nor linearizable reads, because both need a quorum.
 #
-# What it does answer is a serializable read, which asks nobody: it goes on, and it is stale. That is
-# no defect; it is what such a read is for. By hand, beside `sever wrap` with this file:
+# The isolated member still serves serializable reads, which use only its local state and can be
+# stale by design. To see one, start `sever wrap` with this file and run:
+#     severctl lab exec n2 -- etcdctl put greeting old
+#     severctl isolate n1
+#     severctl lab exec n2 -- etcdctl put greeting new      # repeat this if n1 was the leader
+#     severctl lab exec n1 -- etcdctl get greeting                        # an error, after 5 s
+#     severctl lab exec n1 -- etcdctl get greeting --consistency=s        # old
+#     severctl lab exec n2 -- etcdctl get greeting                        # new
 #
-#   severctl lab exec n2 -- etcdctl put greeting old
-#   severctl isolate n1
-#   severctl lab exec n2 -- etcdctl put greeting new      # again, if n1 led until now
-#   severctl lab exec n1 -- etcdctl get greeting                        # an error, after 5 s
-#   severctl lab exec n1 -- etcdctl get greeting --consistency=s        # old
-#   severctl lab exec n2 -- etcdctl get greeting                        # new
-#
-# With --pre-vote a member asks whether it could win before it raises its term. So the isolated one
-# comes back with the term it had, and the heal is no election.
+# With --pre-vote, a member checks that it could win an election before it raises its term. The
+# isolated member therefore returns with its old term, and healing causes no election.
 name: etcd, leader isolated
 seed: 1
 duration: 24s
@@ -52,5 +51,5 @@ expect:
   - recovers within 10s
   - availability of majority during faults at least 50%
   - availability of writes of minority during faults at most 5%
-  - availability of reads of minority during faults at most 5%    # these are linearizable
-  - terms rise by at most 1 after faults      # no term storm
+  - availability of reads of minority during faults at most 5%    # the reads are linearizable
+  - terms rise by at most 1 after faults      # healing does not cause repeated elections

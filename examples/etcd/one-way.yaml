@@ -1,13 +1,16 @@
-# etcd: the way from the leader to one follower is cut; all other ways are open.
+# etcd: an asymmetric partition drops the traffic from the leader to one follower.
 #
-# The story: from 4 s to 12 s one follower does not hear the leader any more, yet everybody hears
-# the follower. It wants an election. Without --pre-vote it raises its term each time that nobody
-# elects it; the others, who hear their leader, take no notice. But when the cut is healed, its
-# answer to the leader's first word carries the high term, and a leader that served well must step
-# down. With --pre-vote it asks first whether it could win, is told no, and keeps its term: nothing
-# happens but that one follower falls behind, and its clients wait.
+# From 4 s to 12 s one follower receives nothing from the leader. All other links work, so every
+# member still hears that follower. It times out and starts elections. Without --pre-vote, it raises
+# its term after each failed election. The others ignore it, because they still hear the leader.
+# When the partition heals, its first reply to the leader carries the higher term, and a healthy
+# leader has to step down.
 #
-# Try it: sever run examples/etcd/one-way.yaml -- --pre-vote=false
+# With --pre-vote, the follower first asks whether it could win. It is rejected and keeps its term.
+# The only effect is that it falls behind and its clients wait.
+#
+# To see the disruption, turn pre-vote off:
+#     sever run examples/etcd/one-way.yaml -- --pre-vote=false
 name: etcd, one-way cut
 seed: 1
 duration: 24s

@@ -1,14 +1,14 @@
-# etcd: transactions, while the leader is isolated.
+# etcd: transactions run while the leader is isolated.
 #
-# The story: clients read lists and append to them, several in one transaction. At 2 s the leader's
-# cable is pulled, at 7 s it goes back in. etcd has no lock to hold: a transaction reads its keys,
-# works out what is to be there, and writes it on condition that none of these keys has been written
-# since (a txn that compares each one's mod_revision). When one has, nothing happens, and the client
-# is told so. Who is beside the isolated leader gets neither: both requests need the majority.
+# Clients read lists and append to them, several in one transaction. From 2 s to 7 s a network
+# partition isolates the leader. The transactions are optimistic and hold no locks. Each reads its
+# keys, computes the new values, and writes them only if no key has changed since (a txn that
+# compares each mod_revision). If a key has changed, the transaction aborts and the client is
+# notified. Clients of the isolated leader can neither read nor commit, because both need a quorum.
 #
-# So all that was answered fits one order, in which each transaction comes after those that had ended
-# when it began: strict serializability, the most that can be asked of a database. What
-# examples/postgres/isolation.yaml shows can't be seen here at any setting.
+# All committed transactions therefore fit one order, in which each comes after those that ended
+# before it began. This is strict serializability, the strongest isolation level. The anomalies of
+# examples/postgres/isolation.yaml do not occur here with any setting.
 name: etcd, transactions
 seed: 1
 duration: 10s

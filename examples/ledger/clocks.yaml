@@ -1,20 +1,20 @@
-# Two milliseconds.
+# Two milliseconds of clock skew.
 #
-# The story: a ledger is kept on two servers, and on each somebody reads it and adds to it, as quickly
-# as he can. From 0.5 s on the clock of one server runs a little slow, until it is 2 ms behind.
+# Two servers keep a ledger. On each, a client reads the ledger and adds entries as fast as it can.
+# From 0.5 s the clock of one server runs slightly slow, until it is 2 ms behind. Such a difference
+# between clocks is called clock skew.
 #
-# The lesson: two milliseconds are enough. Somebody reads what was added elsewhere a moment ago, and
-# adds his answer; by the clocks on the wall the answer is the older of the two, and stands before
-# what it answers. No clock is that exact for long, and none needs to be: what must be right is the
-# order of things that knew of each other.
-#
-#   sever lesson ledger   # this file with -- --clock wall: answers stand first
-#   sever lesson hybrid   # as it is: a clock that is never behind what it has seen
-#   sever lesson vector   # with -- --clock vector: no clock, it counts what it has seen
-#   sever lesson log      # on Raft: no clock, one log for all
+# The lesson: 2 ms are enough to break the order. A client reads an entry that was just added on the
+# other server, and adds a reply. By wall-clock time the reply is older, so it is sorted before the
+# entry that it replies to. Real clocks do not stay that exact, and they do not have to. What
+# matters is causal order: an entry must come after every entry that its writer had seen.
+#     sever lesson ledger   # this file with -- --clock wall: replies come first
+#     sever lesson hybrid   # this file unchanged: a hybrid logical clock
+#     sever lesson vector   # this file with -- --clock vector: a vector clock
+#     sever lesson log      # Raft: one replicated log, and no clock
 name: two milliseconds
 seed: 1
-duration: 3s                                      # each read has the whole ledger: that adds up
+duration: 3s                                      # short, as each read returns the whole ledger
 cluster:
   system: apkv
   nodes: 2
@@ -24,6 +24,6 @@ cluster:
   peers: "{name}={address}:{port.peer}"
 workload: {kind: set, clients: 2, rate: 2000, mix: {add: 50, read: 50}}
 timeline:
-  - {at: 500ms, clock: {node: n2, offset: -2ms, slew: 0.4%}}  # it runs slow until it is 2 ms behind
+  - {at: 500ms, clock: {node: n2, offset: -2ms, slew: 0.4%}}  # runs slow until 2 ms behind
 expect:
-  - additions stand in order                      # an answer never stands before what it answers
+  - additions stand in order                      # a reply never precedes what it replies to

@@ -1,14 +1,14 @@
-# The same ledger, in the order of Raft's log.
+# The same ledger, ordered by Raft's log.
 #
-# The story is that of `sever lesson ledger`: two clients read a ledger and add to it, and the clock of
-# one server falls 2 ms behind. But this ledger is kept by three servers with a leader.
+# As in `sever lesson ledger`, two clients read a ledger and add entries, and the clock of one
+# server falls 2 ms behind. But this ledger is kept by three servers with a leader.
 #
-# The lesson: whoever has a majority needs no clock to say what is last. An entry stands behind all
-# that are in the log when it is added, and everybody reads one log. The price is a round through the
-# cluster for each entry, and no entry at all on the side without majority.
+# The lesson: a replicated log needs no clock, because the position in the log is the order. A new
+# entry goes after all existing entries, and every client reads the same log. The price is a round
+# trip to a quorum for each entry. A side without a quorum cannot add entries at all.
 name: two milliseconds, through Raft's log
 seed: 1
-duration: 3s                                      # each read has the whole ledger: that adds up
+duration: 3s                                      # short, as each read returns the whole ledger
 cluster:
   nodes: 3
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
@@ -18,7 +18,7 @@ cluster:
   leader: "role:leader"
 workload: {kind: set, clients: 2, rate: 2000, mix: {add: 50, read: 50}}
 timeline:
-  - {at: 500ms, clock: {node: n2, offset: -2ms, slew: 0.4%}}  # it runs slow until it is 2 ms behind
+  - {at: 500ms, clock: {node: n2, offset: -2ms, slew: 0.4%}}  # runs slow until 2 ms behind
 expect:
   - additions stand in order
   - no acknowledged write lost

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""broadcast: whoever gets a value tells all others, until they have it. Wrong: only once."""
+"""broadcast: a node sends each new value to all others, and retries until they acknowledge it.
+
+With `wrong`, it does not retry.
+"""
 from node import WRONG, Body, Node
 
 node = Node()

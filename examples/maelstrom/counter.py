@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
-"""g-counter, pn-counter: a sum in seq-kv, changed by compare-and-set. Wrong: by a plain write."""
+"""g-counter, pn-counter: the sum is stored in seq-kv and updated by compare-and-set.
+
+With `wrong`, it is updated by a plain write.
+"""
 from node import WRONG, Body, Node
 
 node = Node()
 
 
 async def change(delta: int) -> int:
-    """The version makes each cas a change, and seq-kv tries those on its newest state."""
+    """Adds delta. The version makes every cas a write, which seq-kv applies to its latest state."""
     while True:
         old = (await node.ask("seq-kv", {"type": "read", "key": "sum"})).get("value", [0, 0])
         new = [old[0] + delta, f"{node.name}-{next(node.msg_ids)}"]

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""unique-ids: the node's name, when it started, and a count. Wrong: the count alone."""
+"""unique-ids: an ID consists of the node's name, its start time and a counter.
+
+With `wrong`, the ID is only the counter.
+"""
 import itertools
 import time
 

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""kafka: the first node has the logs, and the others ask it. Wrong: each has logs of its own."""
+"""kafka: the first node stores the logs, and the others forward requests to it.
+
+With `wrong`, each node keeps its own logs.
+"""
 from node import WRONG, Body, Node
 
 node = Node()

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""lin-kv: the service of that name has the keys. Wrong: reads come from the node's own memory."""
+"""lin-kv: every request is forwarded to the lin-kv service.
+
+With `wrong`, reads are served from the node's own memory.
+"""
 from node import WRONG, Body, Node
 
 node = Node()

@@ -1,7 +1,7 @@
-"""What the nodes of this folder share: reading, answering and asking others.
+"""The message loop and RPC helpers that the nodes in this directory share.
 
-A handler gets the body of a request and returns the members of its answer. Each node has one
-well-known mistake, which it makes when it is started with the word `wrong`.
+A handler receives the body of a request and returns the fields of its response. Each node has one
+well-known bug, which the argument `wrong` turns on.
 """
 import asyncio
 import itertools
@@ -28,7 +28,7 @@ class Node:
         return {}
 
     def on(self, handler: Handler) -> Handler:
-        """Makes the function the handler of the type that it is named after."""
+        """Registers a function as the handler of the message type with the same name."""
         self.handlers[handler.__name__] = handler
         return handler
 
@@ -36,7 +36,7 @@ class Node:
         print(json.dumps({"src": self.name, "dest": dest, "body": body}), flush=True)
 
     async def ask(self, dest: str, body: Body, seconds: float = 5) -> Body:
-        """The answer; error 0 when none comes in time."""
+        """Sends a request and returns the response, or error 0 after a timeout."""
         msg_id = next(self.msg_ids)
         answer = self.waiting[msg_id] = asyncio.Future()
         self.send(dest, {**body, "msg_id": msg_id})
@@ -45,7 +45,7 @@ class Node:
         return answer.result() if answer.done() else {"type": "error", "code": 0}
 
     def tell_others(self, body: Body, again: bool = True) -> None:
-        """Sends it to each other node, again and again until that one has answered."""
+        """Sends a message to every other node. With `again`, retries until it is acknowledged."""
         async def tell(other: str) -> None:
             while (await self.ask(other, body, 0.5))["type"] == "error" and again:
                 pass

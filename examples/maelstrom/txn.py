@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""txn-rw-register: always available, and read committed. A transaction runs at once on the node
-that was asked; of two writes to a key the one with the later Lamport time wins everywhere.
-Wrong: other transactions run between its steps.
+"""txn-rw-register: an always-available store with read committed isolation.
+
+A transaction runs atomically on the node that receives it. Of two writes to a key, the one with
+the later Lamport timestamp wins on every node. With `wrong`, transactions interleave.
 """
 import asyncio
 

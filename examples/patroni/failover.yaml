@@ -1,16 +1,18 @@
-# PostgreSQL with Patroni: the primary is cut off, and another server takes over.
+# PostgreSQL with Patroni: the primary is isolated, and a standby takes over.
 #
-# The story: at 10 s the cable of the primary's machine is pulled, at 45 s it goes back in. Patroni
-# keeps in etcd who leads, for ttl (20 s) at a time. The old primary can't renew that any more and
-# steps down after some seconds; when the time is over, a standby is promoted.
+# From 10 s to 45 s a network partition isolates the primary's machine. Patroni keeps a leader lease
+# in etcd, which lasts for ttl (20 s). The old primary cannot renew it and steps down after a few
+# seconds. When the lease expires, a standby is promoted.
 #
-# Who was told "committed" in those seconds? With synchronous_mode nobody: a commit is acknowledged
-# when a standby has it, too, and only that standby may be promoted. Write synchronous_mode=false
-# below, which is Patroni's default: the old primary acknowledges alone until it steps down, the new
-# one never hears of it, and after the heal the old one is rewound to the new one's history. Then
-# "no acknowledged write lost" fails, with a hundred lost.
+# With synchronous_mode, the old primary acknowledges no commit in those seconds. A commit is
+# acknowledged only when a standby has it, and only that standby may be promoted.
 #
-# Needs (Debian): patroni python3-etcd etcd-server postgresql
+# To see data loss, set synchronous_mode=false below, which is Patroni's default. The old primary
+# then acknowledges commits until it steps down, and the new primary never receives them. After the
+# partition heals, the old primary is rewound to the new one's history. "no acknowledged write lost"
+# fails, with about a hundred lost writes.
+#
+# This example needs the Debian packages patroni, python3-etcd, etcd-server and postgresql.
 name: patroni, failover
 seed: 1
 duration: 60s
@@ -34,10 +36,10 @@ cluster:
   ports: {client: 5432}
   leader: "role:primary"
   ready: {within: 90s}
-  private: [/dev/shm]             # else what a killed PostgreSQL leaves there stays
+  private: [/dev/shm]             # a killed PostgreSQL would leave files in the host's /dev/shm
 workload:
   kind: set
-  clients: 6                      # two at each; standbys refuse theirs
+  clients: 6                      # two for each node; standbys refuse writes
   rate: 60
   timeout: 4s
 timeline:

@@ -1,18 +1,18 @@
-# PostgreSQL: money that comes from nowhere.
+# PostgreSQL: lost updates create and destroy money.
 #
-# The story: five accounts with 100 in each, and clients that transfer small amounts. Each reads both
-# balances, works out the new ones and writes them, as an application does. Nothing fails, and no
-# cable is cut.
+# Five accounts hold 100 each, and clients transfer small amounts between them. Like a typical
+# application, a transfer reads both balances, computes the new ones and writes them. No fault is
+# injected.
 #
-# The lesson: with the level that PostgreSQL has by default two transfers can read one balance before
-# either has written it, and the second then writes over what the first has done. Whoever reads all
-# accounts finds more, or less, than 500. The same file passes with these words behind its name:
+# The lesson: at PostgreSQL's default isolation level, read committed, two transfers can read the
+# same balance before either writes it. The second then overwrites the first. This is a lost update,
+# and a read of all accounts finds more or less than 500. The experiment passes with these arguments
+# after the file name:
+#     -- -c default_transaction_isolation='repeatable read'
 #
-#   -- -c default_transaction_isolation='repeatable read'
-#
-# There the server refuses the second one. So the better level isn't slower money: it is transfers
-# that must be tried again.
-name: postgres, a bank    # isolation.yaml beside this shows what "repeatable read" still lets through
+# At that level the server aborts the second transfer. The price of the stronger level is that the
+# application has to retry some transactions.
+name: postgres, a bank    # isolation.yaml shows what "repeatable read" still allows
 seed: 1
 duration: 5s
 cluster:
@@ -25,7 +25,7 @@ cluster:
          --auth, trust, --no-sync]
   command: [/usr/lib/postgresql/15/bin/postgres, -D, "{dir}/main",
             -c, "config_file={dir}/postgresql.conf", -c, synchronous_standby_names=, -c, fsync=off,
-            -c, deadlock_timeout=10ms]   # or two opposite transfers stop everybody for a second
+            -c, deadlock_timeout=10ms]   # by default, a deadlock blocks clients for a second
   ports: {client: 5432}
   ready: {within: 60s}
 workload: {kind: bank, clients: 8, keys: 5, rate: 1000}

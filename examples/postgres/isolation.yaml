@@ -1,14 +1,13 @@
-# PostgreSQL: what an isolation level lets through.
+# PostgreSQL: the anomalies that each isolation level allows.
 #
-# The story: no fault at all. Clients run transactions that read lists and append to them. By default
-# ("read committed") each statement sees what is committed when it begins: two transactions can each
-# miss what the other did, or see half of it. The report shows a smallest circle of them, each of which
-# must have been before the next. With "serializable" the server ends one of such transactions, whose
-# client is refused, and all others fit one order:
-#
-#   sever run isolation.yaml                                                        # fail
-#   sever run isolation.yaml -- -c default_transaction_isolation='repeatable read'  # fail: write skew
-#   sever run isolation.yaml -- -c default_transaction_isolation=serializable       # pass
+# No fault is injected. Clients run transactions that read lists and append to them. At the default
+# level, read committed, each statement sees what was committed when it began. Two transactions can
+# each miss the other's writes, or see only half of them. The report shows a shortest dependency
+# cycle, in which each transaction must have come before the next. At the serializable level the
+# server aborts one transaction of such a cycle, and all others fit one order.
+#     sever run isolation.yaml                                                        # fail
+#     sever run isolation.yaml -- -c default_transaction_isolation='repeatable read'  # fail: write skew
+#     sever run isolation.yaml -- -c default_transaction_isolation=serializable       # pass
 name: postgres, isolation levels
 seed: 1
 duration: 5s

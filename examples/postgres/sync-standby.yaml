@@ -1,11 +1,12 @@
-# PostgreSQL: the synchronous standby is cut off.
+# PostgreSQL: the synchronous standby is isolated.
 #
-# The story: n1 is the primary, n2 its synchronous standby, n3 follows both without being waited
-# for. At 4 s n2 is cut off, at 12 s it is back. A commit is acknowledged when n2 has it on disk; so
-# from the cut on commits wait, though n1 is well and n3 has all of them. After the heal n2 catches
-# up, the commits that waited are acknowledged, and n2 has every one that ever was.
+# n1 is the primary, n2 is its synchronous standby, and n3 is an asynchronous standby. From 4 s to
+# 12 s a network partition isolates n2. A commit is acknowledged only when n2 has it on disk, so
+# commits block, although n1 is healthy and n3 has all of them. After the partition heals, n2
+# catches up and the waiting commits are acknowledged. n2 ends up with every acknowledged commit.
 #
-# This is CP by configuration: consistency for the price of a standby whose loss stops the writes.
+# This configuration chooses consistency over availability (CP): losing one standby stops all
+# writes.
 name: postgres, synchronous standby cut
 seed: 1
 duration: 20s
@@ -29,10 +30,10 @@ cluster:
   ready: {within: 60s}
 workload:
   kind: set
-  clients: 12                     # four at each; standbys refuse theirs
+  clients: 12                     # four for each node; standbys refuse writes
   rate: 120
-  timeout: 15s                    # longer than the cut: who waits is told in the end
-  final: n2                       # read where a commit must be
+  timeout: 15s                    # longer than the partition, so blocked commits complete
+  final: n2                       # the final read goes to the synchronous standby
 timeline:
   - {at: 4s, isolate: n2, name: cable}
   - {at: 12s, heal: cable}

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A client of RabbitMQ for `sever run`. The queue has the name of its kind."""
+"""A RabbitMQ client for `sever run`. The queue is named after its type."""
 import json
 import os
 import sys
@@ -11,15 +11,15 @@ from pika.exceptions import AMQPError, UnroutableError  # type: ignore[import]
 QUEUE = os.environ["QUEUE"]
 TYPE = {"quorum": "quorum", "mirrored": "classic"}[QUEUE]
 LASTING = pika.BasicProperties(delivery_mode=2)
-channel: Any = None  # connected when it is needed
+channel: Any = None  # opened on first use
 
 
 class NoConnection(Exception):
-    """Nothing was asked, so nothing happened."""
+    """The request was never sent, so it had no effect."""
 
 
 def connect() -> Any:
-    """A channel on which the server confirms what it took."""
+    """Opens a channel with publisher confirms."""
     try:
         made = pika.BlockingConnection(pika.ConnectionParameters(sys.argv[1])).channel()
         made.confirm_delivery()
@@ -29,7 +29,7 @@ def connect() -> Any:
 
 
 def do(type: str, value: int = 0, **_: Any) -> dict[str, Any]:
-    """Does what is asked. The answer to X is X_ok."""
+    """Performs one operation. The response to type X has type X_ok."""
     global channel
     if type != "init":
         channel = channel or connect()
@@ -38,7 +38,7 @@ def do(type: str, value: int = 0, **_: Any) -> dict[str, Any]:
             channel.queue_declare(QUEUE, durable=True, arguments={"x-queue-type": TYPE})
         case "enqueue":
             channel.basic_publish("", QUEUE, str(value).encode(), LASTING, mandatory=True)
-        case "dequeue":  # what is not acknowledged goes back into the queue
+        case "dequeue":  # an unacknowledged message is requeued
             got, _properties, body = channel.basic_get(QUEUE)
             if got:
                 channel.basic_ack(got.delivery_tag)
@@ -49,9 +49,9 @@ def do(type: str, value: int = 0, **_: Any) -> dict[str, Any]:
 for message in map(json.loads, sys.stdin):
     try:
         answer = do(**message["body"])
-    except (NoConnection, UnroutableError) as error:  # 11 promises that nothing happened
+    except (NoConnection, UnroutableError) as error:  # code 11: the operation had no effect
         answer = {"type": "error", "code": 11, "text": str(error)}
-    except (OSError, AMQPError) as error:  # a nack, or no connection any more: 0 is unknown
+    except (OSError, AMQPError) as error:  # a nack or a lost connection; code 0: unknown outcome
         channel, answer = None, {"type": "error", "code": 0, "text": repr(error)}
     answer["in_reply_to"] = message["body"]["msg_id"]
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)

@@ -1,23 +1,25 @@
-# RabbitMQ: a node is isolated, and so is its copy of the queue.
+# RabbitMQ: a node is isolated together with its replica of the queue.
 #
-# The story: at 5 s the cable of n1 is pulled; at 30 s it goes back in. Each node has a copy of the
-# queue, and a message is acknowledged when others have it, too. So at first nobody gets an answer.
-# After 5 s (net_ticktime) each side takes the other for dead, and what comes then depends on the
-# kind of queue.
+# From 5 s to 30 s a network partition isolates n1. Each node has a replica of the queue, and a
+# message is acknowledged only when other nodes have it too. At first, therefore, both sides block.
+# After 5 s (net_ticktime) each side declares the other down. What happens next depends on the queue
+# type.
 #
-# A quorum queue goes on where the majority is. Who asks n1 waits until the heal, and then finds all
-# that was acknowledged. The client confirms each message when it has it, so a dequeue whose answer
-# never came takes none with it. The price: where the cut loses a confirmation, its message comes
-# again. "messages arrive once" is therefore not expected.
+# A quorum queue continues on the majority side. Clients of n1 wait until the partition heals, and
+# then find every acknowledged message. The client acknowledges a message only after receiving it,
+# so a dequeue without a response loses nothing. If the partition drops that acknowledgement, the
+# message is delivered again. Delivery is at least once, so the experiment does not expect "messages
+# arrive once".
 #
-# Write QUEUE: mirrored below for the kind that was there before. Now each side goes on with its own
-# copy: n1 hands out what n2 and n3 hand out as well, and acknowledges messages that they never see.
-# After the heal RabbitMQ keeps one side's copy (autoheal) and drops the other's. Of a thousand
-# acknowledged messages about two hundred are lost.
+# Set QUEUE: mirrored below to test the older mirrored queues. Each side then continues with its own
+# replica, which is a split brain. n1 delivers messages that n2 and n3 also deliver, and
+# acknowledges messages that they never see. After the partition heals, RabbitMQ keeps one side's
+# replica (autoheal) and discards the other. About two hundred of a thousand acknowledged messages
+# are lost.
 #
-# With both kinds autoheal restarts nodes after the heal, which are away for some seconds then.
+# With both queue types, autoheal restarts nodes, which are then unavailable for a few seconds.
 #
-# Needs (Debian): rabbitmq-server python3-pika
+# This example needs the Debian packages rabbitmq-server and python3-pika.
 name: rabbitmq, partition
 seed: 1
 duration: 60s
@@ -30,7 +32,7 @@ cluster:
     answers: [ready, setup]
   nodes: 3
   files: [rabbitmq.conf]
-  init: [sh, -c, "umask 077; echo secret > {dir}/.erlang.cookie"]   # the same for all
+  init: [sh, -c, "umask 077; echo secret > {dir}/.erlang.cookie"]   # shared by all nodes
   command: [/usr/lib/rabbitmq/bin/rabbitmq-server]
   environment:
     HOME: "{dir}"
@@ -46,7 +48,7 @@ workload:
   kind: queue
   clients: 6
   rate: 60
-  timeout: 10s                    # longer than the seconds in which nobody is answered
+  timeout: 10s                    # longer than the time for which both sides block
   mix: {enqueue: 60, dequeue: 40}
 timeline:
   - {at: 5s, isolate: n1, name: cable}

@@ -1,19 +1,19 @@
-# A leader trusts its clock, and the clock is slow.
+# A leader lease fails because the leader's clock is slow.
 #
-# The story: to save a round trip, the leader answers reads without asking the others. They have
-# promised not to elect anybody for 300 ms after they last heard it. Clocks may be off by 10%, so it
-# relies on that for only 245 ms: its lease. At 1 s its clock slows to a fifth of true speed, and at
-# 2 s its cable is pulled. The others wait their 300 ms, elect a new leader and take writes. But the
-# old leader's 245 ms now last 1.2 s, and it goes on answering with values that are overwritten.
+# To save a round trip, the leader serves reads without contacting its followers. They have promised
+# not to elect another leader for 300 ms after they last heard from it. The leader allows for 10% of
+# clock drift, so it relies on that promise for only 245 ms. This is its lease. At 1 s its clock
+# slows to a fifth of real speed, and at 2 s a network partition isolates it. The followers wait
+# 300 ms, elect a new leader and accept writes. But the old leader's 245 ms now last 1.2 s, and it
+# keeps returning values that have been overwritten.
 #
-# The lesson: a lease is as right as the bound of drift that it assumes. Asking a majority for each
-# read (ReadIndex) assumes nothing. The same clocks and the same cut, three times:
+# The lesson: a lease is only safe while clock drift stays within the assumed bound. Confirming each
+# read with a quorum (ReadIndex) assumes nothing about clocks. These runs have the same faults:
+#     sever run examples/raftkv/lease.yaml                         # ReadIndex, no lease: passes
+#     sever run examples/raftkv/lease.yaml -- --lease-reads 10%    # as described: a stale read
+#     sever run examples/raftkv/lease.yaml -- --lease-reads 80%    # the bound holds: passes
 #
-#   sever run examples/raftkv/lease.yaml                         # no lease, ReadIndex: passes
-#   sever run examples/raftkv/lease.yaml -- --lease-reads 10%    # the story: a stale read
-#   sever run examples/raftkv/lease.yaml -- --lease-reads 80%    # a bound that holds: passes
-#
-# `sever sim` in place of `sever run` plays them under virtual time.
+# Use `sever sim` instead of `sever run` to run them in virtual time.
 name: a lease and a slow clock
 seed: 1
 duration: 5s
@@ -30,7 +30,7 @@ workload:
   keys: 1
   rate: 300
   mix: {read: 9, write: 1}
-  timeout: 200ms            # a write to the old leader hangs: its client gives up, and reads on
+  timeout: 200ms            # writes to the old leader hang; clients time out and keep reading
 timeline:
   - {at: 1s, clock: {node: leader, drift: -80%}}
   - {at: 2s, isolate: leader, name: cable}

@@ -1,15 +1,15 @@
-# Redis Cluster: a master that is cut off soon stops by itself. What it took until then is lost.
+# Redis Cluster: an isolated master soon stops, and loses the writes that it accepted until then.
 #
-# The story: three masters share the keys, and each has a replica. At 4 s the machine of the master
-# that has our set is cut off; at 16 s it is back. Like the master of sentinel.yaml it goes on
-# saying OK to the clients beside it. But a master of a cluster that can't reach most of the others
-# for 3 s (cluster-node-timeout) refuses: CLUSTERDOWN. Then its replica takes over. So what is lost
-# is what was acknowledged in these 3 s, and no more, however long the cut lasts.
+# Three masters share the keys, and each has a replica. From 4 s to 16 s a network partition
+# isolates the master that holds the test's set. Like the master in sentinel.yaml, it keeps
+# acknowledging writes from its own clients. But a cluster master that cannot reach a majority of
+# the masters for 3 s (cluster-node-timeout) refuses requests with CLUSTERDOWN, and its replica
+# takes over. Only the writes acknowledged in those 3 s are lost, however long the partition lasts.
 #
-# Clients of other nodes wait, too: their node sends them to the master that is cut off, and
-# redis-cli -c follows. It is the client here, as sever's own for Redis stays at its node.
+# Clients of the other nodes also wait, because they are redirected to the isolated master. The
+# client here is redis-cli -c, because Sever's built-in Redis driver does not follow redirections.
 #
-# Six servers that have started are no cluster yet: `once` makes them one.
+# The `once` command joins the six servers into a cluster after they have started.
 name: redis, cluster
 seed: 1
 duration: 24s
@@ -17,12 +17,12 @@ cluster:
   network: lab
   system: client
   client:
-    # Each has its replica, or is one, and in step: else it could not take over.
+    # A failover is possible only when every replica is connected and in sync.
     ready: redis-cli -h {address} info replication |
       grep -E 'connected_slaves:1|master_link_status:up'
     add: redis-cli -c -e -h {address} sadd s {value}
     final: redis-cli -c -e -h {address} smembers s
-    # Who leads is who has our set: its key, s, is in the first third of the slots.
+    # The leader is the master that holds the key s, which is in the first third of the slots.
     role: redis-cli -h {address} cluster nodes | grep -q 'myself.* 0-5460' &&
       echo leader || echo follower
     refused: CLUSTERDOWN|Could not connect
@@ -38,7 +38,7 @@ workload:
   kind: set
   clients: 12
   rate: 100
-  timeout: 5s                   # longer than it takes until the replica leads
+  timeout: 5s                   # longer than the failover takes
 timeline:
   - {at: 4s, isolate: leader, name: machine}
   - {at: 16s, heal: machine}

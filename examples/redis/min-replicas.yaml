@@ -1,9 +1,9 @@
-# Redis with Sentinel, and a master that wants to be followed: min-replicas-to-write.
+# Redis with Sentinel: min-replicas-to-write limits the loss of writes.
 #
-# The story is that of sentinel.yaml. But the master takes writes only while a replica has
-# acknowledged within the last second (min-replicas-to-write 1, min-replicas-max-lag 1): soon after
-# the cut it refuses them. What it had acknowledged and not yet sent on is lost still: replication
-# is asynchronous, and the window is narrowed to the lag, not closed.
+# The faults are those of sentinel.yaml. But this master accepts writes only while a replica has
+# responded within the last second (min-replicas-to-write 1, min-replicas-max-lag 1), so it refuses
+# them soon after the partition begins. Writes that it had acknowledged but not yet replicated are
+# still lost. Replication is asynchronous, so these settings narrow the window but do not close it.
 name: redis, min-replicas-to-write
 seed: 1
 duration: 24s

@@ -1,13 +1,13 @@
 # Redis with Sentinel: acknowledged writes are lost on the minority side.
 #
-# The story: at 4 s the master's machine, with its sentinel and some clients, is cut off; at 16 s it
-# is back. The two other sentinels agree after a second that the master is down, and promote a
-# replica. (Now and then each votes for itself; they try again 4 s later.) The old master doesn't
-# know: it goes on saying OK to its clients, for as long as the cut lasts, and longer, as nobody
-# tells it at once. Then it becomes a replica of the new master, and takes over its data: all that
-# it acknowledged since the cut is gone.
+# From 4 s to 16 s a network partition isolates the master's machine, with its sentinel and some
+# clients. After a second the other two sentinels agree that the master is down, and promote a
+# replica. (Sometimes each votes for itself, and they retry 4 s later.) The old master does not know
+# this. It keeps acknowledging writes throughout the partition, and afterwards until a sentinel
+# reconfigures it. This is a split brain. It then becomes a replica of the new master and copies its
+# data, which discards every write that it acknowledged since the partition began.
 #
-# The loss is what is expected here. min-replicas.yaml is the same with the cure.
+# This experiment expects the loss. min-replicas.yaml shows how to limit it.
 name: redis, sentinel
 seed: 1
 duration: 24s

@@ -1,16 +1,15 @@
-# Redis with Sentinel: what a failover does to transactions.
+# Redis with Sentinel: a failover breaks transaction isolation.
 #
-# The story is that of sentinel.yaml: the master's machine is cut off with some clients, a replica is
-# promoted, and the old master goes on saying OK. Here the clients read lists and append to them in
-# transactions (WATCH, GET, MULTI, SET, EXEC). One server carries these out one after the other:
-# without the timeline they fit serializable.
+# As in sentinel.yaml, a network partition isolates the master and some clients. A replica is
+# promoted, and the old master keeps acknowledging writes. Here the clients read lists and append to
+# them in transactions (WATCH, GET, MULTI, SET, EXEC). A single server executes these one at a time,
+# so without the timeline they are serializable.
 #
-# Two masters do so each for itself. The report shows two readers of one list: what the one has behind
-# the last common element the other has not, and the other way round (incompatible-order). All of it
-# was acknowledged, and what the old master has of it is gone when it comes back. So not even "read
-# committed" holds, which asks so little:
-#
-#   sever run transactions.yaml               # fail
+# Two masters each order their own transactions. The report shows two reads of one list that diverge
+# after a common prefix (incompatible-order). All of these appends were acknowledged, but those on
+# the old master are discarded when it rejoins. The history does not even satisfy read committed, a
+# weak isolation level:
+#     sever run transactions.yaml               # fail
 name: redis, transactions
 seed: 1
 duration: 12s

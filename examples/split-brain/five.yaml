@@ -1,17 +1,18 @@
-# Split brain with five servers.
+# A partition splits five servers into two and three.
 #
-# The story: at 3 s a switch between two rooms fails. In one room the leader and one other server,
-# in the other room the three that are left. At 8 s the switch is back.
+# At 3 s the switch between two rooms fails, which causes a network partition. One room has the
+# leader and one follower. The other room has the remaining three servers. At 8 s the switch works
+# again.
 #
-# The lesson (CAP): the smaller room holds the leader *and* a follower that obeys it, and together
-# they look like a working cluster: they write to two disks and agree on everything. It doesn't
-# help. The quorum is counted over all five, so 3 are needed, and 2 are not enough. If they went on,
-# the other three, who elect a leader of their own, would soon promise the same name to somebody
-# else: two brains, two truths, and after the heal one of them must be thrown away. So the smaller
-# room refuses its clients (it gives up availability), the larger one serves on, and nothing that
-# anybody was told "ok" is ever taken back.
+# The lesson: the leader and its follower look like a working cluster, because they write to two
+# disks and agree on everything. But a quorum is a majority of all five servers, so it takes three.
+# The other room elects its own leader. If the two continued as well, both rooms would accept
+# conflicting writes, and one room's writes would have to be discarded later. This is a split brain.
+# To prevent it, the smaller room gives up availability and refuses requests. The larger room keeps
+# serving, and no acknowledged write is ever undone.
 #
-# Five servers bear the loss of two. More would bear more, but every write waits for a majority.
+# Five servers tolerate the loss of two. More servers tolerate more, but every write has to wait for
+# a larger quorum.
 name: split brain with five
 seed: 1
 duration: 12s

@@ -1,5 +1,6 @@
 #!/bin/bash
-# make soak: three.yaml with RUNS seeds; every verdict must be "pass".  usage: soak.sh BUILD_FOLDER RUNS
+# `make soak` runs three.yaml with RUNS different seeds. Every run must pass.
+#   usage: soak.sh BUILD_DIRECTORY RUNS
 set -u
 build=${1:-build} runs=${2:-100} agreed=0
 here=$(cd "$(dirname "$0")" && pwd)

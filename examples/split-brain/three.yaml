@@ -1,18 +1,21 @@
-# Split brain with three servers.
+# A partition isolates the leader of three servers.
 #
-# The story: at 3 s somebody pulls the cable of the server that leads. It is now alone on one side;
-# the two others can talk to each other, but not to it. Both sides still have clients. At 8 s the
-# cable goes back in.
+# At 3 s a network partition separates the leader from the other two servers, as if its cable had
+# been pulled. Those two can still reach each other, and both sides have clients. At 8 s the
+# partition heals.
 #
-# The lesson (CAP): while the network is split, a server that can't reach the others has two
-# choices. It may go on answering, and then the two sides soon tell different stories: available,
-# not consistent. Or it may refuse, and then its clients wait: consistent, not available. No third
-# way exists. raftkv chooses consistency, and the quorum is how: every decision needs a majority of
-# *all* servers, here 2 of 3. Two majorities of one cluster always share a server, so two sides
-# can't both decide. The side with 2 elects a new leader and serves on; the old leader, alone with 1
-# of 3, must stop, reads included, as it can't know what the others have decided since.
+# The lesson: a server that cannot reach the others has two choices. It can keep responding, and
+# then the two sides diverge, which is called a split brain. Or it can refuse requests, and then its
+# clients have to wait. The CAP theorem says that there is no third choice: during a partition, a
+# store is either available or consistent.
 #
-# Three servers bear the loss of one, two servers of none: that is why clusters are odd.
+# raftkv chooses consistency. Every decision needs a quorum, which is a majority of all servers:
+# here, two of three. Any two majorities share a server, so two sides cannot both decide. The side
+# with two servers elects a new leader and keeps serving. The old leader must refuse even reads,
+# because it cannot know what the others have decided since.
+#
+# Three servers tolerate the loss of one, but two servers tolerate none. That is why clusters
+# usually have an odd size.
 name: split brain with three
 seed: 1
 duration: 12s
@@ -25,15 +28,15 @@ cluster:
   leader: "role:leader"
 workload:
   kind: register
-  clients: 6                # two for each server: both sides of the split have customers
+  clients: 6                # two for each server, so both sides have clients
   keys: 3
   rate: 200
 timeline:
   - {at: 3s, isolate: leader, name: brain}
   - {at: 8s, heal: brain}
 expect:
-  - linearizable                                            # nobody was told two stories
-  - minority stops within 2s                                # the old leader alone falls silent
-  - recovers within 3s                                      # after heal everyone serves again
-  - availability of majority during faults at least 60%     # an election costs a moment
-  - availability of minority during faults at most 10%      # what it answered before it noticed
+  - linearizable                                            # it behaves like a single server
+  - minority stops within 2s                                # the old leader stops serving
+  - recovers within 3s                                      # all three serve again
+  - availability of majority during faults at least 60%     # an election takes a moment
+  - availability of minority during faults at most 10%      # it may serve until it notices

@@ -1,22 +1,22 @@
-# The storm that does not break out.
+# Exponential backoff prevents a retry storm.
 #
-# The story is that of `sever lesson storm`: a thousand clients share a database, which crashes at 3 s
-# and is back at 8 s. But whoever got no answer waits before asking again: up to a second at first, then
-# up to 2, 4, 8, 16.
+# As in `sever lesson storm`, a thousand clients share a database that crashes at 3 s and restarts
+# at 8 s. But a client whose request fails now waits before it retries: up to 1 s at first, then up
+# to 2, 4, 8 and 16 s.
 #
-# The lesson: the longer the database is away, the fewer ask each second. When it is back they are hardly
-# more than it can answer. So the queue stays short, answers come in time, and whoever has one is out of
-# the way. That is exponential backoff. How long each client waits is drawn anew every time, or else
-# those who failed together would come back together: that is jitter. The price is patience: some still
-# wait when the database has been back for seconds.
+# The lesson: the longer the database is down, the fewer retries arrive each second. When it
+# restarts, the load is barely above its capacity. The queue stays short, responses arrive in time,
+# and each client that is served stops retrying. This is exponential backoff. Each wait is also
+# random, so that clients that failed together do not retry together. This is jitter. The price is
+# that some clients are still waiting seconds after the database has recovered.
 name: the storm that does not break out
 seed: 1
 duration: 16s
 cluster:
   nodes: [db]
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}", --data, "{dir}",
-            --election-timeout, 100ms,      # it is alone, and need not wait for others
-            --work, 3333us]                 # so long takes each request, one after the other
+            --election-timeout, 100ms,      # a single server can elect itself quickly
+            --work, 3333us]                 # the time for each request, served one at a time
   ports: {client: 6379}
   leader: "role:leader"
 workload:

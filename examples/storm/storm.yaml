@@ -1,26 +1,26 @@
-# The storm that keeps a database down.
+# A retry storm keeps a database down.
 #
-# The story: a thousand clients share one database. It can answer 300 requests a second, and they have
-# 150: all is well. At 3 s it crashes, at 8 s it is back, as good as new. Meanwhile whoever got no
-# answer has asked again, every second.
+# A thousand clients share one database. It can serve 300 requests per second, and they send 150. At
+# 3 s it crashes, and at 8 s it restarts in perfect health. Meanwhile, every client whose request
+# failed retries once per second.
 #
-# The lesson: it does not come back. Some 700 requests a second are waiting for it, so a queue grows.
-# Soon it takes more than a second to get to its front, and by then a client has given up, and stands at
-# its end again. The database works without a pause, and each answer is for somebody who has left. What
-# began it is over; what keeps it going is what every client does about it. That is a metastable failure:
-# no repair ends it, nor does another restart, but fewer requests do.
+# The lesson: the service does not recover. About 700 requests arrive each second, so a queue builds
+# up. Soon a request waits for more than a second. By then its client has timed out and sent
+# another. The database is fully busy, but every response goes to a client that has given up. The
+# crash is over, and the retries alone keep the overload going. This is a metastable failure.
+# Another restart does not end it. Only less load does.
 #
-# The same crash with clients that know better, and both lessons side by side:
-#   sever lesson backoff
-#   sever diff sever-results/lesson-storm/run sever-results/lesson-backoff/run
+# To run the same crash with exponential backoff and compare the two runs:
+#     sever lesson backoff
+#     sever diff sever-results/lesson-storm/run sever-results/lesson-backoff/run
 name: the storm
 seed: 1
 duration: 16s
 cluster:
   nodes: [db]
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}", --data, "{dir}",
-            --election-timeout, 100ms,      # it is alone, and need not wait for others
-            --work, 3333us]                 # so long takes each request, one after the other
+            --election-timeout, 100ms,      # a single server can elect itself quickly
+            --work, 3333us]                 # the time for each request, served one at a time
   ports: {client: 6379}
   leader: "role:leader"
 workload:

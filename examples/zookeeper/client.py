@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A client of ZooKeeper for `sever run`. Key 1 is its node /k1."""
+"""A ZooKeeper client for `sever run`. Key 1 is stored in the znode /k1."""
 import json
 import os
 import sys
@@ -11,22 +11,23 @@ from kazoo.client import KazooClient  # type: ignore[import]
 from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError  # type: ignore[import]
 from kazoo.handlers.threading import KazooTimeoutError  # type: ignore[import]
 
-PATIENCE = 2  # seconds, with an answer of ZooKeeper
-# These promise that nothing happened. After any other error, nobody knows: that is 0.
+PATIENCE = 2  # seconds to wait for a response from ZooKeeper
+# These errors mean that the operation had no effect. Any other is code 0: unknown outcome.
 CODES = {RuntimeError: 11, NoNodeError: 20, NodeExistsError: 21, BadVersionError: 22}
 
 
 @cache
 def get_session(client: str) -> KazooClient:
-    """Each has its own, as in life: in one, a write that waits would hold up all reads behind it.
-    It comes back by itself when it is lost."""
+    """Returns the client's own session, which reconnects automatically.
+
+    In a shared session, a blocked write would delay all reads behind it."""
     zk = KazooClient(sys.argv[1], timeout=4, connection_retry={"max_tries": -1, "max_delay": 1})
     zk.start_async().wait(PATIENCE)
     return zk
 
 
 def read(zk: KazooClient, path: str) -> tuple[int, int]:
-    """The value and its version that this server has. After a sync it has what the leader had."""
+    """Returns this server's value and version. A sync first catches up with the leader."""
     try:
         if os.environ["SYNC"] == "1":
             zk.sync_async(path).get(timeout=PATIENCE)
@@ -37,7 +38,7 @@ def read(zk: KazooClient, path: str) -> tuple[int, int]:
 
 
 def write(zk: KazooClient, path: str, value: int, version: int = -1) -> None:
-    """Only if it has this version yet. -1: whatever it has, and if there is none."""
+    """Writes if the znode has this version. -1 matches any version. Creates a missing znode."""
     data = str(value).encode()
     try:
         zk.set_async(path, data, version).get(timeout=PATIENCE)
@@ -46,7 +47,7 @@ def write(zk: KazooClient, path: str, value: int, version: int = -1) -> None:
 
 
 def do(zk: KazooClient, type: str, key: int = 0, value: int = 0, **more: int) -> dict[str, Any]:
-    """Does what is asked. The answer to X is X_ok."""
+    """Performs one operation. The response to type X has type X_ok."""
     path = f"/k{key}"
     if not zk.connected:
         raise RuntimeError("no session")
@@ -67,7 +68,7 @@ def do(zk: KazooClient, type: str, key: int = 0, value: int = 0, **more: int) ->
 
 
 def answer(src: str, dest: str, body: dict[str, Any]) -> None:
-    """One question; others are answered meanwhile."""
+    """Handles one request. Other requests run concurrently."""
     try:
         said = {"type": "init_ok"} if body["type"] == "init" else do(get_session(src), **body)
     except Exception as error:

@@ -1,16 +1,17 @@
-# ZooKeeper: a follower is cut off, and reads what is old.
+# ZooKeeper: an isolated follower can serve stale reads.
 #
-# The story: at 5 s the cable of a server that follows is pulled; at 15 s it goes back in. The two
-# others are a majority and go on writing. The third doesn't know yet: it takes itself for out of
-# date only when it has heard nothing for syncLimit ticks, here 5 s. Until then it has clients.
+# From 5 s to 15 s a network partition isolates a follower. The other two servers have a quorum and
+# keep accepting writes. The follower notices only after syncLimit ticks of silence, which is 5 s
+# here. Until then it keeps its clients.
 #
-# Their writes wait, as all writes go through the leader. A read doesn't: every server answers it
-# from its own memory. That is what makes ZooKeeper fast, and it is why a read may be old. Who must
-# have the newest says `sync` first, which asks the leader; cut off from it, he gets no answer
-# instead of a wrong one. client.py does so. Write SYNC: "0" below, and it leaves that out: then
-# "linearizable" fails, and the report shows a read that came after a write, and didn't see it.
+# Their writes block, because all writes go through the leader. Their reads do not, because every
+# server serves reads from its own memory. That makes ZooKeeper fast, but a read can be stale. A
+# client that needs the latest value calls `sync` first, which contacts the leader. During a
+# partition it then gets no response instead of a stale one. client.py does this. Set SYNC: "0"
+# below to skip the sync. "linearizable" then fails, and the report shows a read that missed an
+# earlier write.
 #
-# Needs (Debian): zookeeper python3-kazoo
+# This example needs the Debian packages zookeeper and python3-kazoo.
 name: zookeeper, stale read
 seed: 1
 duration: 25s
@@ -19,9 +20,9 @@ cluster:
   system: client
   client:
     command: [./client.py, "{address}:2181"]
-    environment: {SYNC: "1"}      # "0": reads may be old
+    environment: {SYNC: "1"}      # "0" allows stale reads
     answers: [role]
-    shared: true                  # Python starts slowly: one program for all clients of a server
+    shared: true                  # one process for all clients of a server, as Python starts slowly
   nodes: 3
   files: [zoo.cfg, myid]
   command: [java, -Xmx256m, -cp, "/etc/zookeeper/conf:/usr/share/java/*",

@@ -11,8 +11,9 @@ static void a_lesson_is_played(void **state)
     text_append(&command, "cd %s && exec %s lesson half", folder, sever);
     const char *argv[] = {"sh", "-c", text_get(&command), NULL};
     expect_code(child_run(argv, NULL, "", &told), PASS, &told);
-    const char *story = strstr(text_get(&told), "Split brain with three servers.\n");
-    const char *question = strstr(text_get(&told), "\nOne server is cut off, and all three");
+    const char *story =
+        strstr(text_get(&told), "A partition isolates the leader of three servers.\n");
+    const char *question = strstr(text_get(&told), "\nOne server is isolated, and all three");
     const char *answer = strstr(text_get(&told), "\nEach side had a leader");
     assert_true(strstr(text_get(&told), "\nThe lesson") > strstr(text_get(&told), "\nverdict: "));
     assert_true(story && question && answer && story < question && question < answer);
@@ -43,7 +44,7 @@ static void on_a_terminal_it_waits_for_a_guess(void **state)
     const char *argv[] = {"script", "-qec", text_get(&command), "/dev/null", NULL};
     const char *environment[] = {"SHELL=/bin/sh", NULL};
     expect_code(child_run(argv, environment, "a guess\nthe rest\n", &told), 0, &told);
-    const char *prompt = strstr(text_get(&told), "Guess, and press Enter.");
+    const char *prompt = strstr(text_get(&told), "Make a guess, then press Enter.");
     assert_non_null(prompt);
     assert_non_null(strstr(prompt, "verdict: "));
     assert_non_null(strstr(prompt, "left: the rest"));

@@ -1,4 +1,4 @@
-/* What `sever lesson` takes for granted of the experiments that it plays. */
+/* What `sever lesson` assumes about the header comments of its experiments. */
 #include "tests/lib/test.h"
 
 #include <stdbool.h>
@@ -7,14 +7,16 @@
 
 #include "chaos/run/lessons.h"
 
-/* The question is asked between the two. */
-static void each_file_has_its_story_before_its_lesson(void **state)
+/* A header has a title, a scenario and "The lesson". The question is asked before the lesson. */
+static void each_header_has_a_scenario_before_its_lesson(void **state)
 {
     (void)state;
     for (size_t i = 0; i < lesson_count; i++) {
-        const char *story = strstr(lessons[i].files[0].content, "\n#\n# The story");
-        if (!story || !strstr(story, "\n#\n# The lesson"))
-            fail_msg("%s lacks a paragraph 'The story' or 'The lesson'", lessons[i].name);
+        const char *header = lessons[i].files[0].content;
+        const char *scenario = strstr(header, "\n#\n"),
+                   *lesson = strstr(header, "\n#\n# The lesson");
+        if (!lesson || lesson == scenario)
+            fail_msg("%s lacks a scenario or a paragraph 'The lesson'", lessons[i].name);
     }
 }
 
@@ -26,27 +28,28 @@ static bool is_lesson(const char *name)
     return false;
 }
 
-/* Who plays a lesson has no folder of examples, and its file has the lesson's name. */
-static void what_is_told_points_to_lessons_and_not_to_files(void **state)
+/* A learner has no examples directory, only the lesson's own file. */
+static void headers_refer_to_lessons_and_not_to_other_files(void **state)
 {
     (void)state;
     for (size_t i = 0; i < lesson_count; i++) {
-        const char *told = lessons[i].files[0].content, *end = strstr(told, "\nname: ");
-        const char *file = strstr(told, ".yaml");
+        const char *header = lessons[i].files[0].content, *end = strstr(header, "\nname: ");
+        const char *own = lessons[i].files[0].name;
         char name[32];
-        if (file && file < end)
-            fail_msg("%s tells of a file", lessons[i].name);
-        for (const char *at = told; (at = strstr(at, "sever lesson ")); at++)
+        for (const char *at = header; (at = strstr(at, ".yaml")) && at < end; at++)
+            if (strncmp(at - strcspn(own, "."), own, strlen(own)) != 0)
+                fail_msg("%s refers to another file", lessons[i].name);
+        for (const char *at = header; (at = strstr(at, "sever lesson ")); at++)
             if (sscanf(at, "sever lesson %31[a-z]", name) != 1 || !is_lesson(name))
-                fail_msg("%s tells of no lesson: %.30s", lessons[i].name, at);
+                fail_msg("%s refers to an unknown lesson: %.30s", lessons[i].name, at);
     }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_file_has_its_story_before_its_lesson),
-        cmocka_unit_test(what_is_told_points_to_lessons_and_not_to_files),
+        cmocka_unit_test(each_header_has_a_scenario_before_its_lesson),
+        cmocka_unit_test(headers_refer_to_lessons_and_not_to_other_files),
     };
     return cmocka_run_group_tests_name("lessons", tests, NULL, NULL);
 }
