@@ -178,15 +178,15 @@ static void report_wrong_reads(struct judge *judge, const struct bank *bank, boo
                  shown(-bank->debt));
     if (totals)
         judge_conclude(judge, CHECK_FAIL,
-                       "%s%zu of %zu reads did not find %" PRId64
-                       " in all; the totals range from %" PRId64 " to %" PRId64
+                       "%s%zu of %zu reads did not find a total of %" PRId64
+                       "; the totals range from %" PRId64 " to %" PRId64
                        ", and the worst read found %.100s",
                        debt, bank->wrong, bank->reads, shown(bank->total), shown(bank->least),
                        shown(bank->most), text_get(&accounts));
     else
         judge_conclude(judge, CHECK_FAIL,
-                       "%s%zu reads found an account below 0 or nil; the worst read found %.100s",
-                       debt, bank->invalid, text_get(&accounts));
+                       "%s%zu read%s found a negative or nil balance; the worst read found %.100s",
+                       debt, CHECK_PLURAL(bank->invalid), text_get(&accounts));
     text_free(&accounts);
 }
 
@@ -215,17 +215,18 @@ static void conclude(struct judge *judge, const struct bank *bank)
                        txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else if (bank->unbalanced > 0) {
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not checked: the amounts of %zu transfers do not add up to 0",
-                       bank->unbalanced);
+                       "not checked: the amounts of %zu transfer%s do not add up to 0",
+                       CHECK_PLURAL(bank->unbalanced));
     } else if (bank->partial > 0) {
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not checked: %zu reads did not ask for each account exactly once",
-                       bank->partial);
+                       "not checked: %zu read%s did not ask for each account exactly once",
+                       CHECK_PLURAL(bank->partial));
     } else if (why_untested(bank)) {
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
     } else {
-        judge_conclude(judge, CHECK_PASS, "%zu reads found %" PRId64 " in all during %zu transfers",
-                       bank->reads, shown(bank->total), bank->transfers);
+        judge_conclude(
+            judge, CHECK_PASS, "%zu read%s found a total of %" PRId64 " during %zu transfer%s",
+            CHECK_PLURAL(bank->reads), shown(bank->total), CHECK_PLURAL(bank->transfers));
     }
 }
 
@@ -253,18 +254,6 @@ void check_bank(const struct txn_history *txns, const struct check_bank_rules *r
     }
     conclude(&(struct judge){.result = result}, &bank);
     free(bank.accounts);
-}
-
-void check_balances(const struct txn_history *txns, int64_t balance, struct check_result *result)
-{
-    struct check_bank_rules rules = {
-        .balance_known = true, .balance = balance, .named_reads = txns->balances};
-    check_bank(txns, &rules, result);
-}
-
-void check_balances_stay(const struct txn_history *txns, struct check_result *result)
-{
-    check_bank(txns, &(struct check_bank_rules){0}, result);
 }
 
 void judge_balances(struct judge *judge)

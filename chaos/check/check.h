@@ -158,16 +158,9 @@ struct check_result {
     size_t evidence[16]; /* operations that show it */
     size_t evidence_count;
 };
-/* ---- what tells all by itself ------------------------------------------------------------------
- */
-struct txn_history;
-/* Of a bank, with this much in each account at first: who reads all of them at once finds the same
- * sum, and none below 0. */
-void check_balances(const struct txn_history *txns, int64_t balance, struct check_result *result);
-/* The same where nobody has said what was there at first: the first such read tells the sum. */
-void check_balances_stay(const struct txn_history *txns, struct check_result *result);
-/* Logs: each offset has one message, each message one offset, behind those that were there when it
- * was sent, and a poll passes over none. */
+/* ---- logs, identifiers and echoes -------------------------------------------------------------
+ * These need no timeline. collections.h has the same for sets, queues, counters and banks. */
+/* Passes if one log for each key explains all acknowledgements and polls (log.c has the rules). */
 void check_offsets(const struct history *history, struct check_result *result);
 void check_unique(const struct history *history, struct check_result *result);
 void check_echoes(const struct history *history, struct check_result *result);

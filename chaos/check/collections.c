@@ -46,3 +46,14 @@ void check_set_note(struct check_set *result, size_t operation)
         result->evidence_count < sizeof(result->evidence) / sizeof(result->evidence[0]))
         result->evidence[result->evidence_count++] = operation;
 }
+
+void check_set_summarize(const struct check_set *set, const char *item, const char *found,
+                         struct text *out)
+{
+    text_append(out, "%zu of %zu acknowledged %ss were lost", set->lost, set->acknowledged, item);
+    if (set->unexpected > 0)
+        text_append(out, "; %zu %s unexpected", CHECK_WERE(set->unexpected));
+    if (set->unknown > 0)
+        text_append(out, "; %zu of %zu with an unknown outcome were %s", set->recovered,
+                    set->unknown, found);
+}

@@ -8,6 +8,7 @@
 #define SEVER_CHAOS_CHECK_COLLECTIONS_H
 
 #include "chaos/check/check.h"
+#include "chaos/history/txn.h"
 
 /* A set fails if a read returns an element twice, or one that nobody had added. It also fails if
  * the final read lacks an element that was acknowledged or read before, or has one that was
@@ -41,6 +42,10 @@ void check_bank(const struct txn_history *txns, const struct check_bank_rules *r
 
 /* ---- for the checkers themselves ---- */
 
+/* These are the arguments for "%zu read%s" and for "%zu %s" in the sense of "1 was" or "2 were". */
+#define CHECK_PLURAL(count) (count), (count) == 1 ? "" : "s"
+#define CHECK_WERE(count) (count), (count) == 1 ? "was" : "were"
+
 #define CHECK_FUNCTION(function) (1U << (function))
 #define CHECK_SET_FUNCTIONS                                                                        \
     (CHECK_FUNCTION(HISTORY_ADD) | CHECK_FUNCTION(HISTORY_REMOVE) | CHECK_FUNCTION(HISTORY_LIST))
@@ -52,6 +57,9 @@ bool check_understands(const struct history *history, unsigned functions, bool o
 /* Returns when the final read or drain ended. Without a time, it comes after every operation. */
 uint64_t check_final_ns(const struct history *history);
 void check_queue(const struct history *history, struct check_set *result);
+/* Appends the counts of lost, unexpected and unknown items. `found` is "present", for example. */
+void check_set_summarize(const struct check_set *set, const char *item, const char *found,
+                         struct text *out);
 /* Adds an operation to the evidence, if there is room. SIZE_MAX stands for none. */
 void check_set_note(struct check_set *result, size_t operation);
 

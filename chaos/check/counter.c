@@ -193,8 +193,8 @@ static void conclude(struct judge *judge, const struct check_counter *counter, c
                        counter->added ? "no client read the counter when an addition was due"
                                       : "no addition was acknowledged");
     } else {
-        judge_conclude(judge, CHECK_PASS, "%zu reads agreed with %zu acknowledged additions%s",
-                       counter->reads, counter->added, remarks);
+        judge_conclude(judge, CHECK_PASS, "%zu read%s agreed with %zu acknowledged addition%s%s",
+                       CHECK_PLURAL(counter->reads), CHECK_PLURAL(counter->added), remarks);
     }
 }
 

@@ -54,7 +54,7 @@ static operation_ref find_finder(const struct element *element, const operation_
 /* first_done has room for count + 1 entries. Entry i becomes the removal that was acknowledged
  * first among those from i on. */
 static void find_undoing(struct element *element, const operation_ref *removals, size_t count,
-                         operation_ref *first_done)
+                         operation_ref finder, operation_ref *first_done)
 {
     first_done[count] = NULL;
     for (size_t i = count; i-- > 0;)
@@ -72,7 +72,7 @@ static void find_undoing(struct element *element, const operation_ref *removals,
         }
         operation_ref own = first_done[low];
         if (i == 0) {
-            addition->undone_by = ends_first(own, find_finder(element, removals, count));
+            addition->undone_by = ends_first(own, finder);
         } else if (own && addition[-1].undone_by) {
             operation_ref earlier = addition[-1].undone_by;
             addition->undone_by = earlier->return_ns > own->return_ns ? earlier : own;
@@ -100,7 +100,8 @@ static void add_element(struct elements *elements, operation_ref *group, size_t 
     }
     elements->addition_count += element->count;
     find_removable(element, group, removals);
-    find_undoing(element, group, removals, scratch);
+    find_undoing(element, group, removals,
+                 elements->removals_find ? find_finder(element, group, removals) : NULL, scratch);
 }
 
 void elements_collect(struct elements *elements, const struct history *history)
@@ -115,7 +116,8 @@ void elements_collect(struct elements *elements, const struct history *history)
     operation_ref *scratch = memory_allocate_zeroed(count + 1, sizeof(*scratch));
     *elements = (struct elements){
         .items = memory_allocate_zeroed(count + 1, sizeof(*elements->items)),
-        .additions = memory_allocate_zeroed(count + 1, sizeof(*elements->additions))};
+        .additions = memory_allocate_zeroed(count + 1, sizeof(*elements->additions)),
+        .removals_find = !history->counted};
     for (size_t first = 0, end = 0; first < count; first = end) {
         while (end < count && changes[end]->value == changes[first]->value)
             end++;

@@ -3,8 +3,9 @@
  *   - An addition is possible unless it failed. A read may have an element only if a possible
  *     addition began before the read ended.
  *   - A removal that did not fail may undo each addition that began before it ended.
- *   - An acknowledged removal certainly undoes the additions that ended before it began. It found
- *     the element, so it also undoes an addition if no other one had begun when it ended. */
+ *   - An acknowledged removal certainly undoes the additions that ended before it began.
+ *   - In Sever's own histories a removal is only acknowledged if it found the element. There it
+ *     also undoes an addition if no other one had begun when it ended. */
 #ifndef SEVER_CHAOS_CHECK_ELEMENTS_H
 #define SEVER_CHAOS_CHECK_ELEMENTS_H
 
@@ -30,6 +31,7 @@ struct elements {
     size_t count;
     struct addition *additions; /* of all elements */
     size_t addition_count;
+    bool removals_find; /* The last of the rules applies. */
 };
 
 void elements_collect(struct elements *elements, const struct history *history);

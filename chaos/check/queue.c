@@ -119,15 +119,12 @@ void check_queue_history(const struct history *history, struct check_result *res
     for (size_t i = 0; i < queue.evidence_count; i++)
         judge_add_evidence(&judge, queue.evidence[i]);
     bool failed = queue.lost + queue.unexpected > 0;
-    text_append(&summary,
-                "%zu of %zu acknowledged messages were lost and %zu were unexpected; %zu of %zu "
-                "with an unknown outcome were delivered",
-                queue.lost, queue.acknowledged, queue.unexpected, queue.recovered, queue.unknown);
+    check_set_summarize(&queue, "message", "delivered", &summary);
     if (queue.twice > 0)
-        text_append(&summary, "; %zu were delivered again", queue.twice);
+        text_append(&summary, "; %zu %s delivered again", CHECK_WERE(queue.twice));
     if (queue.excused > 0)
-        text_append(&summary, "; %zu are missing, but %s", queue.excused,
-                    queue.read ? "unanswered dequeues may have removed them"
+        text_append(&summary, "; %zu %s not delivered, but %s", CHECK_WERE(queue.excused),
+                    queue.read ? "an unanswered dequeue may have removed each"
                                : "the queue was not drained at the end");
     if (!failed && queue.acknowledged == 0)
         judge_conclude(&judge, CHECK_UNKNOWN, "not tested: no enqueue was acknowledged");

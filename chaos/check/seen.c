@@ -309,9 +309,9 @@ static void conclude(struct judge *judge, const struct checking *self)
                        judge_seconds(self->within_ns));
     else
         judge_conclude(
-            judge, CHECK_PASS, "%sin %zu reads, elements were missing for at most %.3g s",
+            judge, CHECK_PASS, "%sin %zu read%s, elements were missing for at most %.3g s",
             judge->expectation->phase == EXPERIMENT_PHASE_AFTER ? "after the faults, " : "",
-            self->reads, judge_seconds(self->longest_ns));
+            CHECK_PLURAL(self->reads), judge_seconds(self->longest_ns));
 }
 
 void judge_seen(struct judge *judge)

@@ -142,9 +142,11 @@ void check_set(const struct history *history, struct check_set *result)
 static void append_losses(const struct check_set *set, struct text *out)
 {
     if (set->back > 0)
-        text_append(out, "; %zu of the losses are removed elements that came back", set->back);
+        text_append(out, "; the losses include %zu removed element%s that came back",
+                    CHECK_PLURAL(set->back));
     if (set->vanished > 0)
-        text_append(out, "; %zu unacknowledged elements were read and then lost", set->vanished);
+        text_append(out, "; %zu unacknowledged element%s disappeared after being read",
+                    CHECK_PLURAL(set->vanished));
 }
 
 void check_set_history(const struct history *history, struct check_result *result)
@@ -160,11 +162,7 @@ void check_set_history(const struct history *history, struct check_result *resul
     for (size_t i = 0; i < set.evidence_count; i++)
         judge_add_evidence(&judge, set.evidence[i]);
     if (set.read)
-        text_append(
-            &summary,
-            "%zu of %zu acknowledged elements were lost and %zu were unexpected; %zu of %zu "
-            "with an unknown outcome are present",
-            set.lost, set.acknowledged, set.unexpected, set.recovered, set.unknown);
+        check_set_summarize(&set, "element", "present", &summary);
     else
         text_append(&summary, "the set was not read at the end");
     append_losses(&set, &summary);

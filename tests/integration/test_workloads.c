@@ -35,7 +35,7 @@ static void right_ones_pass_and_wrong_ones_fail(void **state)
         {"log", ", keys: 2", "offsets agree", "skipped"},
         {"unique-ids", "", "ids are unique", "had been given before, such as \"id "},
         {"echo", "", "echoes match", "differed from their request"},
-        {"bank", ", keys: 5", "balances add up", "did not find 500 in all"},
+        {"bank", ", keys: 5", "balances add up", "did not find a total of 500"},
         {"rw-register", ", keys: 2", "transactions fit serializable", "contradicts what it had"},
         {"kv", ", keys: 2, mix: {read: 50, append: 50}", "linearizable",
          " twice, but it was appended once"},

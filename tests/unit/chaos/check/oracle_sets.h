@@ -28,14 +28,14 @@ static inline size_t additions_begun(const struct history *history, int64_t elem
     return count;
 }
 
-/* Real time orders operations. An acknowledged removal also follows the only addition that it can
- * have found. */
+/* Real time orders operations. Except in a history of Jepsen, an acknowledged removal also follows
+ * the only addition that it can have found. */
 static inline bool precedes(const struct history *history, const struct history_operation *first,
                             const struct history_operation *second)
 {
     return first->return_ns < second->invoke_ns ||
-           (first->function == HISTORY_ADD && is(second, HISTORY_REMOVE, HISTORY_OK) &&
-            first->invoke_ns <= second->return_ns &&
+           (!history->counted && first->function == HISTORY_ADD &&
+            is(second, HISTORY_REMOVE, HISTORY_OK) && first->invoke_ns <= second->return_ns &&
             additions_begun(history, first->value, second->return_ns) == 1);
 }
 
@@ -116,6 +116,7 @@ static inline size_t store_answers(struct trial *trial, unsigned answers[][VALUE
 static inline size_t draw_set(struct trial *trial, struct set_read *reads, bool *state)
 {
     unsigned answers[OPERATIONS_MAX][VALUES];
+    trial->history.counted = chance(trial, 2) ? "event" : NULL;
     uint64_t values = 1 + (uint64_t)pick(trial, VALUES);
     for (int64_t i = 0, count = 4 + pick(trial, OPERATIONS_MAX - 3); i < count; i++) {
         int64_t kind = i == 0 && chance(trial, 2) ? 0 : pick(trial, 5), value = pick(trial, values);

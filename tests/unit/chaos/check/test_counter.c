@@ -109,7 +109,7 @@ static void it_is_told_how_soon_replicas_agreed(void **state)
                       &history, &(struct check_timeline){.periods = &fault, .count = 1}, &result);
     assert_string_equal(
         result.summary,
-        "1 reads agreed with 2 acknowledged additions; earlier, n1 returned 3 instead of 5; after "
+        "1 read agreed with 2 acknowledged additions; earlier, n1 returned 3 instead of 5; after "
         "the faults, additions were missing for at most 1.5e-08 s");
     history_free(&history);
 }

@@ -1,7 +1,7 @@
 /* What is judged at a glance: logs, identifiers, echoes, and the balances of a bank. */
 #include "tests/unit/chaos/check/lib_lines.h"
 
-#include "chaos/check/check.h"
+#include "chaos/check/collections.h"
 #include "chaos/history/txn.h"
 
 enum { LINES_MAX = 12 };
@@ -160,6 +160,9 @@ static void echoes_are_what_was_said(void **state)
 #define DONE(value) TXN("invoke", value) TXN("ok", value)
 #define TRANSFER DONE("[[\"add\",\"k1\",-5],[\"add\",\"k2\",5]]")
 
+static const struct check_bank_rules own_bank = {
+    .balance_known = true, .balance = TXN_BALANCE, .named_reads = true};
+
 static void money_is_only_moved(void **state)
 {
     (void)state;
@@ -169,29 +172,29 @@ static void money_is_only_moved(void **state)
         const char *summary;
     } cases[] = {
         {TRANSFER DONE("[[\"r\",\"k1\",95],[\"r\",\"k2\",105]]"), CHECK_PASS,
-         "1 reads found 200 in all during 1 transfers"},
+         "1 read found a total of 200 during 1 transfer"},
         {TRANSFER DONE("[[\"r\",\"k1\",95],[\"r\",\"k2\",100]]"), CHECK_FAIL,
-         "1 of 1 reads did not find 200 in all; the totals range from 195 to 195, and the worst "
-         "read found k1 95, k2 100"},
+         "1 of 1 reads did not find a total of 200; the totals range from 195 to 195, and the "
+         "worst read found k1 95, k2 100"},
         {TRANSFER DONE("[[\"r\",\"k1\",-5],[\"r\",\"k2\",200]]"), CHECK_FAIL,
-         "accounts were overdrawn by 5 in total; 1 of 1 reads did not find 200 in all; the totals "
-         "range from 195 to 195, and the worst read found k1 -5, k2 200"},
+         "accounts were overdrawn by 5 in total; 1 of 1 reads did not find a total of 200; the "
+         "totals range from 195 to 195, and the worst read found k1 -5, k2 200"},
         {TRANSFER DONE("[[\"r\",\"k1\",-9],[\"r\",\"k2\",209]]")
              DONE("[[\"r\",\"k1\",-5],[\"r\",\"k2\",-7]]"),
          CHECK_FAIL,
-         "accounts were overdrawn by 12 in total; 1 of 2 reads did not find 200 in all; the totals "
-         "range from -12 to 200, and the worst read found k1 -5, k2 -7"},
+         "accounts were overdrawn by 12 in total; 1 of 2 reads did not find a total of 200; the "
+         "totals range from -12 to 200, and the worst read found k1 -5, k2 -7"},
         {TRANSFER DONE("[[\"r\",\"k1\",-5],[\"r\",\"k2\",205]]"), CHECK_FAIL,
-         "accounts were overdrawn by 5 in total; 1 reads found an account below 0 or nil; the "
-         "worst read found k1 -5, k2 205"},
+         "accounts were overdrawn by 5 in total; 1 read found a negative or nil balance; the worst "
+         "read found k1 -5, k2 205"},
         {TRANSFER DONE("[[\"r\",\"k1\",9223372036854775807],[\"r\",\"k2\",209]]"), CHECK_FAIL,
-         "1 of 1 reads did not find 200 in all; the totals range from 9223372036854775807 to "
+         "1 of 1 reads did not find a total of 200; the totals range from 9223372036854775807 to "
          "9223372036854775807, and the worst read found k1 9223372036854775807, k2 209"},
         {TRANSFER DONE("[[\"r\",\"k1\",95]]"), CHECK_UNKNOWN,
-         "not checked: 1 reads did not ask for each account exactly once"},
+         "not checked: 1 read did not ask for each account exactly once"},
         {DONE("[[\"r\",\"k1\",100],[\"add\",\"k1\",-5],[\"add\",\"k2\",5]]")
              DONE("[[\"r\",\"k1\",95],[\"r\",\"k2\",105]]"),
-         CHECK_PASS, "1 reads found 200 in all during 1 transfers"},
+         CHECK_PASS, "1 read found a total of 200 during 1 transfer"},
         {TRANSFER, CHECK_UNKNOWN,
          "not tested: no client read the accounts after a transfer had begun"},
     };
@@ -201,7 +204,7 @@ static void money_is_only_moved(void **state)
         struct error error = {0};
         assert_int_equal(txn_parse(cases[i].text, strlen(cases[i].text), "bank", &txns, &error), 0);
         assert_true(txns.balances);
-        check_balances(&txns, TXN_BALANCE, &result);
+        check_bank(&txns, &own_bank, &result);
         assert_string_equal(result.summary, cases[i].summary);
         assert_int_equal(result.verdict, cases[i].verdict);
         txn_history_free(&txns);
@@ -218,7 +221,7 @@ static void the_worst_balances_are_shown(void **state)
     struct check_result result = {0};
     struct error error = {0};
     assert_int_equal(txn_parse(text, strlen(text), "bank", &txns, &error), 0);
-    check_balances(&txns, TXN_BALANCE, &result);
+    check_bank(&txns, &own_bank, &result);
     assert_non_null(strstr(result.summary, "the worst read found k1 99, k2 200"));
     const size_t shown[] = {2, 3, 4};
     assert_int_equal(result.evidence_count, 3);
