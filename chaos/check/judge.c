@@ -1,8 +1,54 @@
 #include "chaos/check/judge.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "chaos/history/txn.h"
+
+struct judge judge_begin(const struct experiment_expectation *expectation,
+                         const struct history *history, const struct check_timeline *timeline)
+{
+    struct judge judge = {.expectation = expectation, .history = history, .timeline = timeline};
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        if (!period->faulty)
+            continue;
+        if (!judge.faults)
+            judge.begin_ns = period->begin_ns;
+        judge.end_ns = period->end_ns;
+        judge.faults = true;
+    }
+    return judge;
+}
+
+size_t judge_node_index(const struct judge *judge, const char *name)
+{
+    for (size_t i = 0; i < judge->timeline->node_count; i++)
+        if (strcmp(judge->timeline->nodes[i], name) == 0)
+            return i;
+    return JUDGE_NO_NODE;
+}
+
+size_t judge_end_of_stay(const struct check_timeline *timeline, size_t node, size_t begin)
+{
+    size_t end = begin;
+    for (size_t i = begin; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        bool away = i > begin && period->partitioned && !period->alive[node];
+        if (period->side[node] == CHECK_SIDE_MINORITY)
+            end = i + 1;
+        else if (!away)
+            break;
+    }
+    return end;
+}
+
+bool judge_is_acknowledged_write(const struct judge *judge,
+                                 const struct history_operation *operation)
+{
+    bool found_nothing = operation->function == HISTORY_DEQUEUE && operation->value == HISTORY_NIL;
+    return operation->outcome == HISTORY_OK && !found_nothing && !judge_reads(judge, operation);
+}
 
 bool judge_reads(const struct judge *judge, const struct history_operation *operation)
 {

@@ -21,6 +21,29 @@ static inline double judge_seconds(uint64_t ns)
     return (double)ns / (double)NS_PER_S;
 }
 
+/* A comparison that found another value is an answer, too. */
+static inline bool judge_is_answered(const struct history_operation *operation)
+{
+    return operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH;
+}
+
+/* Fills in everything but the result. */
+struct judge judge_begin(const struct experiment_expectation *expectation,
+                         const struct history *history, const struct check_timeline *timeline);
+#define JUDGE_NO_NODE SIZE_MAX
+size_t judge_node_index(const struct judge *judge, const char *name);
+/* Returns the period after the last one that the node spends without a majority from period `begin`
+ * on, or `begin` if it has a majority there. A node that is paused or killed during a partition and
+ * comes back to the minority continues the same stay. */
+size_t judge_end_of_stay(const struct check_timeline *timeline, size_t node, size_t begin);
+/* Returns when the last fault ended: 0 if there was none, HISTORY_NEVER if it never did. */
+uint64_t judge_last_heal_ns(const struct judge *judge);
+/* Returns how often the expectation's condition, a lost leader, came about. */
+size_t judge_count_lost_leaders(const struct judge *judge);
+/* Whether an availability or latency expectation counts the operation. */
+bool judge_is_in_share(const struct judge *judge, const struct history_operation *operation);
+bool judge_is_acknowledged_write(const struct judge *judge,
+                                 const struct history_operation *operation);
 /* Whether the operation can change nothing: a transaction neither, when it only reads. */
 bool judge_reads(const struct judge *judge, const struct history_operation *operation);
 /* How long before its beginning what a period has may have been so. */

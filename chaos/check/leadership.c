@@ -164,6 +164,11 @@ static void judge_slowest(struct judge *judge, bool election)
                        took, lost, allowed);
 }
 
+size_t judge_count_lost_leaders(const struct judge *judge)
+{
+    return find_slowest(judge, judge->expectation->kind == EXPECT_NEW_LEADER).episodes;
+}
+
 void judge_steps_down(struct judge *judge)
 {
     judge_slowest(judge, false);
@@ -204,6 +209,20 @@ static uint64_t peak_term(const struct judge *judge, uint64_t begin_ns, uint64_t
     return peak;
 }
 
+/* The term from which a rise is counted. The nodes are polled, so the first report may come a
+ * moment after the workload has begun. It then stands for the beginning, unless a fault came first.
+ */
+static uint64_t initial_term(const struct judge *judge, uint64_t begin_ns)
+{
+    uint64_t term = highest_term(judge, begin_ns, false);
+    for (size_t i = 0; term == 0 && i < judge->timeline->role_count; i++) {
+        const struct check_role *role = &judge->timeline->roles[i];
+        if (!judge->faults || role->at_ns <= judge->begin_ns)
+            term = role->term;
+    }
+    return term;
+}
+
 void judge_terms(struct judge *judge)
 {
     const struct experiment_expectation *expectation = judge->expectation;
@@ -218,13 +237,13 @@ void judge_terms(struct judge *judge)
     }
     if (expectation->phase == EXPERIMENT_PHASE_AFTER)
         begin_ns = judge->end_ns;
-    uint64_t before = highest_term(judge, begin_ns, false);
+    uint64_t before = initial_term(judge, begin_ns);
     uint64_t after = peak_term(judge, begin_ns, end_ns);
     unsigned long long rise = after > before ? after - before : 0;
     if (expectation->phase != EXPERIMENT_PHASE_ALL && !judge->faults)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever in force");
     else if (before == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no node told its term");
+        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no node reported its term in time");
     else if (begin_ns >= end_ns)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: there was no such phase");
     else

@@ -3,8 +3,8 @@
  * node that it asked. An operation is answered when it came back ok, or as a cas that found another
  * value: a refusal in the name of the register's content is service, too.
  *
- * An expectation is judged only by operations that put it to the test; where there are none the
- * verdict is unknown, and the summary says what was missing. */
+ * These checkers look for violations. Whether a run without one proves anything is decided in
+ * coverage.c. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,21 +12,6 @@
 
 #include "chaos/check/judge.h"
 #include "proxy/base/random.h"
-
-enum { NO_NODE = SIZE_MAX };
-
-static bool is_answered(const struct history_operation *operation)
-{
-    return operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH;
-}
-
-static size_t node_index(const struct check_timeline *timeline, const char *name)
-{
-    for (size_t i = 0; i < timeline->node_count; i++)
-        if (strcmp(timeline->nodes[i], name) == 0)
-            return i;
-    return NO_NODE;
-}
 
 /* The period that a time falls in, NULL outside the run. The end belongs to the next period, the
  * last one's to itself. */
@@ -74,7 +59,7 @@ static void judge_episode(struct judge *judge, size_t node, size_t first, uint64
             continue;
         uint64_t since_ns = operation->invoke_ns - begin_ns;
         bool late = since_ns > within_ns + doubt_ns;
-        bool served = is_answered(operation) && operation->return_ns < end_ns;
+        bool served = judge_is_answered(operation) && operation->return_ns < end_ns;
         minority->tested += late;
         if (!served)
             continue;
@@ -91,31 +76,6 @@ static void judge_episode(struct judge *judge, size_t node, size_t first, uint64
     }
 }
 
-/* The period after the last that the node spends without majority, from period `begin` on; begin
- * when it has one there. While it is not alive it is on no side, and it is no better off when it
- * comes back to the same: its time goes on as long as something is cut. */
-static size_t end_of_episode(const struct check_timeline *timeline, size_t node, size_t begin)
-{
-    size_t end = begin;
-    for (size_t i = begin; i < timeline->count; i++) {
-        const struct check_period *period = &timeline->periods[i];
-        bool away = i > begin && period->partitioned && !period->alive[node];
-        if (period->side[node] == CHECK_SIDE_MINORITY)
-            end = i + 1;
-        else if (!away)
-            break;
-    }
-    return end;
-}
-
-static bool any_is_answered(const struct history *history)
-{
-    for (size_t i = 0; i < history->count; i++)
-        if (is_answered(&history->operations[i]))
-            return true;
-    return false;
-}
-
 void judge_minority_stops(struct judge *judge)
 {
     const struct check_timeline *timeline = judge->timeline;
@@ -123,7 +83,7 @@ void judge_minority_stops(struct judge *judge)
     struct minority minority = {0};
     for (size_t node = 0; node < timeline->node_count; node++) {
         for (size_t i = 0; i < timeline->count;) {
-            size_t end = end_of_episode(timeline, node, i);
+            size_t end = judge_end_of_stay(timeline, node, i);
             if (end > i)
                 judge_episode(judge, node, i, timeline->periods[end - 1].end_ns, &minority);
             i = end > i ? end : i + 1;
@@ -147,151 +107,12 @@ void judge_minority_stops(struct judge *judge)
             "not tested: no operation was begun on a side without majority later than %.3g s "
             "after the split",
             allowed);
-    else if (!any_is_answered(judge->history))
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no node ever served an operation");
     else if (!minority.slowest)
-        judge_conclude(judge, CHECK_PASS,
-                       "minority stopped at once (%.3g s allowed; %zu operations tried later)",
-                       allowed, minority.tested);
+        judge_conclude(judge, CHECK_PASS, "minority stopped at once (%.3g s allowed)", allowed);
     else
-        judge_conclude(
-            judge, CHECK_PASS,
-            "minority stopped %.2f s after the split (%.3g s allowed; %zu operations tried "
-            "later)",
-            judge_seconds(minority.stopped_ns), allowed, minority.tested);
-}
-
-/* ---- recovers ----------------------------------------------------------------------------------
- */
-
-struct recovery {
-    size_t tried;      /* operations begun at the node after the last heal */
-    uint64_t first_ns; /* the first that was answered, HISTORY_NEVER: none */
-    uint64_t last_ns;  /* and the last so far */
-    bool asked;        /* in vain, since then */
-    /* The longest time after the first answer in which it was asked in vain, and when that began.
-     */
-    uint64_t silent_ns, since_ns;
-};
-
-static void note_answer(struct recovery *recovery, uint64_t now_ns)
-{
-    if (recovery->asked && recovery->last_ns && now_ns > recovery->last_ns &&
-        now_ns - recovery->last_ns > recovery->silent_ns) {
-        recovery->silent_ns = now_ns - recovery->last_ns;
-        recovery->since_ns = recovery->last_ns;
-    }
-    recovery->asked = false;
-    recovery->last_ns = now_ns > recovery->last_ns ? now_ns : recovery->last_ns;
-}
-
-static struct recovery find_recovery(struct judge *judge, size_t node, uint64_t healed_ns,
-                                     uint64_t end_ns)
-{
-    struct recovery recovery = {.first_ns = HISTORY_NEVER};
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
-        if (operation->invoke_ns < healed_ns ||
-            strcmp(operation->node, judge->timeline->nodes[node]) != 0)
-            continue;
-        recovery.tried++;
-        if (!is_answered(operation)) {
-            recovery.asked |= operation->invoke_ns > recovery.last_ns;
-            continue;
-        }
-        recovery.first_ns =
-            operation->return_ns < recovery.first_ns ? operation->return_ns : recovery.first_ns;
-        note_answer(&recovery, operation->return_ns);
-    }
-    note_answer(&recovery, end_ns);
-    return recovery;
-}
-
-static void add_unanswered(struct judge *judge, const char *node, uint64_t from_ns, uint64_t for_ns)
-{
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
-        if (operation->invoke_ns >= from_ns && operation->invoke_ns - from_ns < for_ns &&
-            !is_answered(operation) && strcmp(operation->node, node) == 0)
-            judge_add_example(judge, i);
-    }
-}
-
-static void judge_nodes(struct judge *judge, uint64_t healed_ns, uint64_t end_ns,
-                        const struct check_period *last)
-{
-    uint64_t within_ns = judge->expectation->within_ns, slowest_ns = 0;
-    const char *slowest = "", *silent = NULL, *untried = NULL, *again = NULL;
-    struct recovery relapse = {0};
-    size_t nodes = 0;
-    for (size_t node = 0; node < judge->timeline->node_count; node++) {
-        if (!last->alive[node] && !last->restarting[node])
-            continue;
-        struct recovery recovery = find_recovery(judge, node, healed_ns, end_ns);
-        if (recovery.first_ns != HISTORY_NEVER && recovery.silent_ns > within_ns &&
-            recovery.silent_ns > relapse.silent_ns) {
-            relapse = recovery;
-            again = judge->timeline->nodes[node];
-        }
-        nodes++;
-        if (recovery.tried == 0) {
-            untried = judge->timeline->nodes[node];
-        } else if (recovery.first_ns == HISTORY_NEVER) {
-            silent = judge->timeline->nodes[node];
-        } else if (recovery.first_ns - healed_ns >= slowest_ns) {
-            slowest_ns = recovery.first_ns - healed_ns;
-            slowest = judge->timeline->nodes[node];
-        }
-    }
-    double allowed = judge_seconds(within_ns);
-    if (silent && end_ns - healed_ns >= within_ns) {
-        add_unanswered(judge, silent, healed_ns, end_ns - healed_ns);
-        judge_conclude(judge, CHECK_FAIL, "%s served nothing in the %.2f s after the last heal",
-                       silent, judge_seconds(end_ns - healed_ns));
-    } else if (slowest_ns > within_ns) {
-        add_unanswered(judge, slowest, healed_ns, slowest_ns);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%s served again %.2f s after the last heal (%.3g s allowed)", slowest,
-                       judge_seconds(slowest_ns), allowed);
-    } else if (again) {
-        add_unanswered(judge, again, relapse.since_ns, relapse.silent_ns);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%s served again, but nothing for %.2f s from %.2f s after the last heal on "
-                       "(%.3g s allowed)",
-                       again, judge_seconds(relapse.silent_ns),
-                       judge_seconds(relapse.since_ns - healed_ns), allowed);
-    } else if (silent) {
-        judge_conclude(
-            judge, CHECK_UNKNOWN,
-            "not tested: %s served nothing, but the run ended %.2f s after the last heal", silent,
-            judge_seconds(end_ns - healed_ns));
-    } else if (untried || nodes == 0) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no operation was begun at %s after the heal",
-                       untried ? untried : "any live node");
-    } else {
         judge_conclude(judge, CHECK_PASS,
-                       "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)",
-                       nodes, judge_seconds(slowest_ns), slowest, allowed);
-    }
-}
-
-void judge_recovers(struct judge *judge)
-{
-    const struct check_timeline *timeline = judge->timeline;
-    size_t after = timeline->count; /* first period after the last faulty one */
-    while (after > 0 &&
-           (!timeline->periods[after - 1].faulty || timeline->periods[after - 1].only_restarting))
-        after--;
-    if (after == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever in force");
-    else if (after == timeline->count)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: faults were in force to the end of the run");
-    else
-        judge_nodes(judge, timeline->periods[after].begin_ns,
-                    timeline->periods[timeline->count - 1].end_ns,
-                    &timeline->periods[timeline->count - 1]);
+                       "minority stopped %.2f s after the split (%.3g s allowed)",
+                       judge_seconds(minority.stopped_ns), allowed);
 }
 
 /* ---- availability ------------------------------------------------------------------------------
@@ -301,7 +122,7 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
 {
     const struct experiment_expectation *expectation = judge->expectation;
     const struct check_period *period = period_at(judge->timeline, begun_ns);
-    size_t node = node_index(judge->timeline, name);
+    size_t node = judge_node_index(judge, name);
     if (!period)
         return false;
     if (expectation->side == EXPERIMENT_SIDE_NODE && strcmp(name, expectation->node) != 0)
@@ -310,7 +131,7 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
         expectation->side == EXPERIMENT_SIDE_MINORITY) {
         uint8_t side = expectation->side == EXPERIMENT_SIDE_MAJORITY ? CHECK_SIDE_MAJORITY
                                                                      : CHECK_SIDE_MINORITY;
-        if (node == NO_NODE || period->side[node] != side)
+        if (node == JUDGE_NO_NODE || period->side[node] != side)
             return false;
     }
     switch (expectation->phase) {
@@ -329,7 +150,7 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
  * given by the whole cluster. */
 static bool is_given(const struct judge *judge, const struct history_operation *operation)
 {
-    if (!is_answered(operation))
+    if (!judge_is_answered(operation))
         return false;
     if (!judge->expectation->at_most)
         return true;
@@ -346,6 +167,16 @@ static bool is_part(const struct judge *judge, const struct history_operation *o
     enum experiment_part part = judge->expectation->part;
     return part == EXPERIMENT_PART_ALL ||
            judge_reads(judge, operation) == (part == EXPERIMENT_PART_READS);
+}
+
+/* Probes are not part of the load, and their timeout is shorter, so they never lower a share. They
+ * do count toward an upper bound, because an answer to a probe is an answer. */
+bool judge_is_in_share(const struct judge *judge, const struct history_operation *operation)
+{
+    const struct experiment_expectation *expectation = judge->expectation;
+    bool probe = expectation->clients && operation->client >= expectation->clients;
+    return (!probe || expectation->at_most) && is_part(judge, operation) &&
+           is_counted(judge, operation->node, operation->invoke_ns);
 }
 
 /* How long all who asked were sent away, from the first of them to the last, within a period. */
@@ -374,7 +205,7 @@ void judge_availability(struct judge *judge)
     char never[96] = "", none[48] = "";
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
-        if (!is_part(judge, operation) || !is_counted(judge, operation->node, operation->invoke_ns))
+        if (!judge_is_in_share(judge, operation))
             continue;
         counted++;
         bool given = is_given(judge, operation);
@@ -426,8 +257,8 @@ static uint64_t *collect_latencies(const struct judge *judge, size_t *count)
     *count = 0;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
-        if (is_part(judge, operation) && is_counted(judge, operation->node, operation->invoke_ns))
-            latencies[(*count)++] = is_answered(operation)
+        if (judge_is_in_share(judge, operation))
+            latencies[(*count)++] = judge_is_answered(operation)
                                         ? operation->return_ns - operation->invoke_ns
                                         : HISTORY_NEVER;
     }

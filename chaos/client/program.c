@@ -522,7 +522,7 @@ static int send_question(struct program *self, const struct program_asker *asker
     if (code < 0) {
         if (code == -EPIPE)
             start_again(self);
-        return error_set(error, code, "its program does not read what it is asked");
+        return error_set(error, -ENOTCONN, "its program does not read what it is asked");
     }
     question->next = self->questions;
     self->questions = question;
@@ -543,7 +543,7 @@ int program_ask(struct program *self, const struct program_asker *asker, json_t 
     *sent = false;
     *answer = NULL;
     pthread_mutex_lock(&self->lock);
-    int code = await_ready(self, asker, deadline_ns, error);
+    int code = self->state == READY ? 0 : error_set(error, -ENOTCONN, "its program is starting");
     if (self->setup.ours)
         tell_time(body, deadline_ns);
     if (code == 0)

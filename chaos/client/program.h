@@ -49,8 +49,10 @@ struct program_asker {
 int program_await(struct program *program, const struct program_asker *asker, uint64_t deadline_ns,
                   struct error *error);
 /* Asks, and waits for the answer, whose body is a new reference in *answer. body: `type` and what
- * belongs to it; a reference is taken over. *sent: whether it may have seen the question. As
- * program_await; -ECONNRESET when the program ended instead. */
+ * belongs to it; a reference is taken over. *sent: whether it may have seen the question.
+ * Returns -ENOTCONN if the request was not sent. It does not wait for a program that is starting,
+ * because that time is not the cluster's. Returns -ECONNRESET if the program ended instead of
+ * answering, or else as program_await. */
 int program_ask(struct program *program, const struct program_asker *asker, json_t *body,
                 uint64_t deadline_ns, json_t **answer, bool *sent, struct error *error);
 

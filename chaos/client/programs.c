@@ -131,14 +131,22 @@ static struct program *program_beside(struct programs *self, size_t node, struct
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
+/* A prober has no home of its own. It shares that of one of its node's clients. */
+static pid_t home_of(const struct programs_setup *setup, unsigned client, size_t node)
+{
+    if (!setup->client_homes)
+        return 0;
+    size_t index = client % setup->client_home_count;
+    return setup->client_homes[index % setup->cluster->node_count == node ? index : node];
+}
+
 struct program *programs_enter(struct programs *self, unsigned client, struct error *error)
 {
     size_t node = client % self->setup.cluster->node_count;
     const struct programs_node *now = self->nodes[node].now;
     const struct programs_place *place = &now->outside;
     struct beside *beside = &self->nodes[node];
-    const pid_t *homes = self->setup.client_homes;
-    pid_t home = homes ? homes[client % self->setup.client_home_count] : 0;
+    pid_t home = home_of(&self->setup, client, node);
     if (!self->client->shared)
         return start(self, node, place, home, now->network, false, error);
     pthread_mutex_lock(&beside->lock);
@@ -181,8 +189,11 @@ int programs_ask_node(struct programs *self, size_t node, const struct program_a
         json_decref(body);
         return code ? error_set(error, code, "its program is busy") : error->code;
     }
-    code = body ? program_ask(program, asker, body, deadline_ns, answer, &sent, error)
-                : program_await(program, asker, deadline_ns, error);
+    code = program_await(program, asker, deadline_ns, error);
+    if (code == 0 && body)
+        code = program_ask(program, asker, body, deadline_ns, answer, &sent, error);
+    else
+        json_decref(body);
     if (!self->client->shared)
         pthread_mutex_unlock(&beside->lock);
     return code;

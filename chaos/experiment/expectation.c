@@ -636,6 +636,7 @@ static int read_expectation(const struct reader *reader, const struct document_n
     if (result)
         return result;
     expectation->text = memory_copy_text(text);
+    expectation->clients = reader->experiment->workload.clients;
     expectation->line = node->line;
     expectation->column = node->column;
     return 0;

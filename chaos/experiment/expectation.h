@@ -7,8 +7,8 @@
 
 #include "proxy/fault/ruleset.h"
 
-/* Each has a row in expectation.c, which says how it is written and what it needs, and a judge in
- * chaos/check. */
+/* Each has a row in expectation.c, which says how it is written and what it needs, a judge in
+ * chaos/check, and a row of coverage conditions in chaos/check/coverage.c. */
 #define EXPERIMENT_EXPECTATION_LIST(EXPECTATION)                                                   \
     EXPECTATION(LINEARIZABLE, linearizable), EXPECTATION(MINORITY_STOPS, minority_stops),          \
         EXPECTATION(RECOVERS, recovers), EXPECTATION(AVAILABILITY, availability),                  \
@@ -54,6 +54,7 @@ struct experiment_expectation {
     uint32_t share_ppb;
     uint64_t count;               /* terms, writes lost */
     char model[RULESET_NAME_MAX]; /* of transactions */
+    unsigned clients; /* of the workload: higher client numbers are probers. 0: there are none */
     unsigned line, column;
 };
 

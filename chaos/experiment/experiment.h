@@ -41,6 +41,7 @@
  *                                         # system has which
  *     port: client                        # [client]
  *     clients: 6                          # required; c0, c1, ...; each talks to one node only
+ *     readers: 3                          # [0] further clients that only read
  *     keys: 3                             # [1]
  *     rate: 200                           # [100] operations per second, all clients together
  *     timeout: 1s                         # [1s] then the outcome is unknown
@@ -253,7 +254,8 @@ struct experiment_workload {
     char port[RULESET_NAME_MAX];
     char sentinel[RULESET_NAME_MAX]; /* name of a port, "": none */
     char final[RULESET_NAME_MAX];    /* name of a node, "": who leads */
-    unsigned clients;
+    unsigned clients;                /* all of them, including the readers */
+    unsigned readers;                /* how many of them, the last ones, only read */
     unsigned keys;
     unsigned rate_per_s;
     uint64_t timeout_ns;

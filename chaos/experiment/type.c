@@ -1,6 +1,7 @@
 #include "chaos/experiment/type.h"
 
 #include <assert.h>
+#include <string.h>
 
 #define TRANSACTIONS                                                                               \
     [EXPERIMENT_LIST_APPEND] = true, [EXPERIMENT_RW_REGISTER] = true, [EXPERIMENT_BANK] = true,    \
@@ -193,4 +194,31 @@ const struct workload_type *workload_type_of(enum experiment_workload_kind kind)
 {
     assert((unsigned)kind < EXPERIMENT_WORKLOADS);
     return workloads[kind];
+}
+
+static bool is_named(enum experiment_workload_kind kind, unsigned part, const char *name)
+{
+    const char *own = workload_type_of(kind)->mix[part].name;
+    return own && strcmp(own, name) == 0;
+}
+
+bool workload_part_reads(enum experiment_workload_kind kind, unsigned part)
+{
+    return is_named(kind, part, "read") || is_named(kind, part, "poll");
+}
+
+bool workload_has_reads(const struct experiment_workload *workload)
+{
+    bool reads = workload->readers > 0 || is_named(workload->kind, 0, "txn");
+    for (unsigned i = 0; i < EXPERIMENT_MIX_MAX; i++)
+        reads |= workload->weights[i] > 0 && workload_part_reads(workload->kind, i);
+    return reads;
+}
+
+bool workload_has_writes(const struct experiment_workload *workload)
+{
+    bool writes = false;
+    for (unsigned i = 0; i < EXPERIMENT_MIX_MAX; i++)
+        writes |= workload->weights[i] > 0 && !workload_part_reads(workload->kind, i);
+    return writes;
 }

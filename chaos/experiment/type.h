@@ -51,4 +51,10 @@ struct workload_type {
 const struct system_type *system_type_of(enum experiment_system system);
 const struct workload_type *workload_type_of(enum experiment_workload_kind kind);
 
+/* Whether this part of the mix of a workload only reads. */
+bool workload_part_reads(enum experiment_workload_kind kind, unsigned part);
+/* Whether the clients of a workload send operations that only read, and ones that don't. */
+bool workload_has_reads(const struct experiment_workload *workload);
+bool workload_has_writes(const struct experiment_workload *workload);
+
 #endif

@@ -98,6 +98,45 @@ static int read_keys(const struct reader *reader, const struct document_node *ma
                       &workload->keys);
 }
 
+/* Returns the name of the part of the mix that readers send, or NULL if there is none. */
+static const char *find_reading_part(enum experiment_workload_kind kind)
+{
+    const struct workload_type *type = workload_type_of(kind);
+    for (unsigned i = 0; i < EXPERIMENT_MIX_MAX; i++)
+        if (workload_part_reads(kind, i))
+            return type->mix[i].name;
+    return type->transactions ? type->mix[0].name : NULL;
+}
+
+static bool client_answers(const struct experiment_cluster *cluster, const char *name)
+{
+    for (unsigned i = 0; cluster->system == EXPERIMENT_CLIENT && i < EXPERIMENT_QUESTIONS; i++)
+        if (strcmp(experiment_question_name((enum experiment_question)i), name) == 0)
+            return cluster->client.answers[i];
+    return true;
+}
+
+/* Readers come on top of the clients. */
+static int read_readers(const struct reader *reader, const struct document_node *map)
+{
+    struct experiment_workload *workload = &reader->experiment->workload;
+    const char *part = find_reading_part(workload->kind);
+    int result = read_count(reader, map, "readers", "number of readers", 0,
+                            EXPERIMENT_CLIENTS_MAX - workload->clients, &workload->readers);
+    if (result || workload->readers == 0)
+        return result;
+    workload->clients += workload->readers;
+    if (!part)
+        return reader_refuse(reader, document_get(map, "readers"),
+                             "a workload of kind %s has no operation that only reads: remove "
+                             "'readers'",
+                             workload_type_of(workload->kind)->name);
+    if (!client_answers(&reader->experiment->cluster, part))
+        return reader_refuse(reader, document_get(map, "readers"),
+                             "readers need the client's '%s': add it, or remove 'readers'", part);
+    return 0;
+}
+
 static int read_final(const struct reader *reader, const struct document_node *node)
 {
     const char *name;
@@ -214,8 +253,8 @@ static int check_use(const struct reader *reader, const struct document_node *wo
 
 int reader_read_workload(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"kind",    "clients", "port",  "keys",     "rate",
-                                       "timeout", "mix",     "final", "sentinel", "retry"};
+    static const char *const keys[] = {"kind", "clients", "port",     "keys",  "rate",   "timeout",
+                                       "mix",  "final",   "sentinel", "retry", "readers"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_workload *workload = &reader->experiment->workload;
     *workload = (struct experiment_workload){.rate_per_s = 100, .timeout_ns = NS_PER_S};
@@ -232,6 +271,8 @@ int reader_read_workload(const struct reader *reader, const struct document_node
     if (!result)
         result = read_count(reader, node, "clients", "number of clients", 1, EXPERIMENT_CLIENTS_MAX,
                             &workload->clients);
+    if (!result)
+        result = read_readers(reader, node);
     if (!result)
         result = read_keys(reader, node);
     if (!result)

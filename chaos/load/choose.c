@@ -1,6 +1,7 @@
 /* The pure parts of every workload: what clients do next, and when. */
 #include <stdlib.h>
 
+#include "chaos/experiment/type.h"
 #include "chaos/load/choice.h"
 #include "proxy/base/monotonic.h"
 
@@ -27,13 +28,32 @@ void workload_client_free(struct workload_client *client)
     *client = (struct workload_client){0};
 }
 
+/* Returns the workload with a mix of only reads or only writes. */
+static struct experiment_workload restrict_mix(const struct experiment_workload *workload,
+                                               enum workload_only only)
+{
+    struct experiment_workload restricted = *workload;
+    for (unsigned i = 0; i < EXPERIMENT_MIX_MAX; i++) {
+        bool reads = workload_part_reads(workload->kind, i);
+        restricted.weights[i] = only == WORKLOAD_READS ? reads : reads ? 0 : workload->weights[i];
+    }
+    return restricted;
+}
+
 void workload_choose(struct workload_client *client, const struct experiment_workload *workload,
                      struct history_operation *operation, unsigned *key_index)
 {
     *key_index = 0;
     operation->value = operation->expected = HISTORY_NIL;
     client->before = client->stream;
-    choices[workload->kind]->choose(client, workload, operation, key_index);
+    if (client->index < workload->clients && client->index >= workload->clients - workload->readers)
+        client->only = WORKLOAD_READS;
+    if (client->only == WORKLOAD_MIX) {
+        choices[workload->kind]->choose(client, workload, operation, key_index);
+        return;
+    }
+    struct experiment_workload restricted = restrict_mix(workload, client->only);
+    choices[workload->kind]->choose(client, &restricted, operation, key_index);
 }
 
 void workload_choose_again(struct workload_client *client,
@@ -52,10 +72,15 @@ void workload_learn(struct workload_client *client, const struct experiment_work
         choices[workload->kind]->learn(client, key_index, history, operation);
 }
 
+uint64_t workload_slot_ns(const struct experiment_workload *workload)
+{
+    return (uint64_t)workload->clients * NS_PER_S / workload->rate_per_s;
+}
+
 uint64_t workload_slot_due(const struct workload_client *client,
                            const struct experiment_workload *workload, uint64_t seed, uint64_t slot)
 {
-    uint64_t interval_ns = (uint64_t)workload->clients * NS_PER_S / workload->rate_per_s;
+    uint64_t interval_ns = workload_slot_ns(workload);
     uint64_t key = random_key_fold(random_key_fold_text(seed, "pace"), client->index);
     return slot * interval_ns + random_below(random_draw(key, slot, 0), interval_ns);
 }

@@ -11,8 +11,20 @@ static size_t telling_length(const char *reason)
     return code ? word : strlen(reason);
 }
 
+bool workload_timed_out(const struct history_operation *operation)
+{
+    static const char read[] = "timed out", connect[] = "connect timed out";
+    return operation->outcome == HISTORY_FAIL &&
+           (strncmp(operation->reason, read, strlen(read)) == 0 ||
+            strncmp(operation->reason, connect, strlen(connect)) == 0);
+}
+
 void workload_count(struct workload_counts *counts, const struct history_operation *operation)
 {
+    if (workload_timed_out(operation)) {
+        counts->timed_out++;
+        return;
+    }
     switch (operation->outcome) {
     case HISTORY_OK:
     case HISTORY_MISMATCH:

@@ -12,10 +12,13 @@
 #include "chaos/history/txn.h"
 #include "proxy/base/random.h"
 
+enum workload_only { WORKLOAD_MIX, WORKLOAD_READS, WORKLOAD_WRITES };
+
 /* What a client knows when it chooses: the value it last saw under each key. */
 struct workload_client {
     unsigned index;                      /* of the client, from 0 */
     struct random_stream stream, before; /* before: as it was for the last choice */
+    enum workload_only only;             /* what it chooses from */
     uint64_t slot;                       /* that it chooses for, from 0 */
     uint64_t values;                     /* how many values it has handed out */
     int64_t *last_seen;                  /* per key; HISTORY_NIL: none, or known to be stale */
@@ -40,6 +43,8 @@ void workload_learn(struct workload_client *client, const struct experiment_work
                     unsigned key_index, const struct history *history,
                     const struct history_operation *operation);
 
+/* The length of a slot, in which each client sends one operation. */
+uint64_t workload_slot_ns(const struct experiment_workload *workload);
 /* Nanoseconds after the start at which the client's slot number `slot` is due: slots of all
  * clients together make the rate, and each is moved within its interval by seed, so that clients
  * meet at every phase. */
@@ -66,9 +71,14 @@ void workload_gather(const struct experiment_workload *workload,
 struct workload_counts { /* of one node; counters only go up */
     uint64_t ok;         /* answered, a failed comparison included */
     uint64_t refused;    /* certainly did not happen */
+    uint64_t timed_out;  /* changed nothing either, but nobody refused it */
     uint64_t unknown;
+    uint64_t unsent; /* the client's program was not running; these are not in the history */
     char reason[64]; /* what tells the last refusal or loss */
 };
+/* Whether the operation is a read, or an attempt to connect, that got no answer in time. A history
+ * records it as failed because it changed nothing. */
+bool workload_timed_out(const struct history_operation *operation);
 /* Adds what came of an operation. */
 void workload_count(struct workload_counts *counts, const struct history_operation *operation);
 

@@ -10,25 +10,24 @@
 enum { STAY = 12 /* slots, without those in which a client writes */ };
 
 /* The first key of the group that is this client's, from 0; each `clients`-th behind it is, too. */
-static unsigned first_own(const struct workload_client *client,
-                          const struct experiment_workload *workload, uint64_t group)
+static unsigned first_own(const struct workload_client *client, unsigned writers, uint64_t group)
 {
-    uint64_t turn = group % workload->clients; /* who has the first */
-    return (unsigned)((client->index + workload->clients - turn) % workload->clients);
+    uint64_t turn = group % writers; /* who has the first */
+    return (unsigned)((client->index + writers - turn) % writers);
 }
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,
                    struct history_operation *operation, unsigned *key_index)
 {
-    unsigned keys = workload->keys;
-    unsigned most = (keys + workload->clients - 1) / workload->clients; /* keys of one client */
+    unsigned keys = workload->keys, writers = workload->clients - workload->readers;
+    unsigned most = (keys + writers - 1) / writers; /* keys of one client */
     uint64_t group = client->slot / (STAY + most), place = client->slot % (STAY + most);
-    uint64_t own = first_own(client, workload, group) +
-                   (place < STAY / 2 ? keys : (place - STAY / 2) * workload->clients);
+    uint64_t own = first_own(client, writers, group) +
+                   (place < STAY / 2 ? keys : (place - STAY / 2) * writers);
     unsigned first = (unsigned)group * keys + 1;
     (void)key_index;
     choice_begin_transaction(client, operation);
-    if (own < keys) {
+    if (own < keys && client->only == WORKLOAD_MIX) {
         choice_add_step(client, first + (unsigned)own, true, choice_next_value(client));
         return;
     }

@@ -32,6 +32,7 @@ void choice_read_or_write(struct workload_client *client,
     for (unsigned i = 0; i < count; i++) {
         uint64_t bits = random_next(&client->stream);
         unsigned key = first + 1 + (unsigned)random_below(bits, workload->keys);
-        choice_add_step(client, key, bits & 1, bits & 1 ? choice_next_value(client) : 0);
+        bool writes = client->only == WORKLOAD_MIX ? bits & 1 : client->only == WORKLOAD_WRITES;
+        choice_add_step(client, key, writes, writes ? choice_next_value(client) : 0);
     }
 }

@@ -5,6 +5,7 @@
  * too: see report_decide for what outranks what. */
 #include "chaos/report/report.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,15 +91,23 @@ void report_append_real_command(const struct report *report, struct text *out)
 
 static void append_counts(const struct report *report, struct text *out)
 {
-    size_t count[4] = {0};
+    struct workload_counts counts = {0};
+    size_t probes = 0;
     const struct history *history = report->history;
-    for (size_t i = 0; history && i < history->count; i++)
-        count[history->operations[i].outcome]++;
-    if (history && history->count)
-        text_append(out, "%zu operations: %zu ok, %zu refused, %zu unknown\n", history->count,
-                    count[HISTORY_OK] + count[HISTORY_MISMATCH], count[HISTORY_FAIL],
-                    count[HISTORY_UNKNOWN]);
-    if (history && history->missed_count)
+    if (!history || history->count == 0)
+        return;
+    for (size_t i = 0; i < history->count; i++) {
+        workload_count(&counts, &history->operations[i]);
+        probes += history->operations[i].client >= report->experiment->workload.clients;
+    }
+    text_append(out, "%zu operations: %" PRIu64 " ok, %" PRIu64 " refused, %" PRIu64 " unknown",
+                history->count, counts.ok, counts.refused, counts.unknown);
+    if (counts.timed_out)
+        text_append(out, ", %" PRIu64 " timed out without effect", counts.timed_out);
+    text_append(out, "\n");
+    if (probes)
+        text_append(out, "%zu of them probed a node while all its clients hung\n", probes);
+    if (history->missed_count)
         text_append(out, "%zu more were due and never begun: their client was still waiting\n",
                     history->missed_count);
 }
@@ -213,7 +222,9 @@ static void append_case(struct cases *cases, const char *name, const char *tag, 
     report_append_xml(out, name);
     text_append(out, "\" time=\"%.3f\"", (double)time_ms / 1000);
     if (!tag) {
-        text_append(out, "/>\n");
+        text_append(out, ">\n    <system-out>");
+        report_append_xml(out, message);
+        text_append(out, "</system-out>\n  </testcase>\n");
         return;
     }
     text_append(out, ">\n    <%s message=\"", tag);

@@ -73,6 +73,8 @@ static void append_side(const char (*nodes)[RULESET_NAME_MAX], size_t count, con
         sum.ok += now[i].ok - before[i].ok;
         uint64_t refused = now[i].refused - before[i].refused;
         uint64_t unknown = now[i].unknown - before[i].unknown;
+        sum.timed_out += now[i].timed_out - before[i].timed_out;
+        sum.unsent += now[i].unsent - before[i].unsent;
         sum.refused += refused;
         sum.unknown += unknown;
         if (refused || unknown)
@@ -85,6 +87,11 @@ static void append_side(const char (*nodes)[RULESET_NAME_MAX], size_t count, con
         text_append(out, ", %llu unknown", (unsigned long long)sum.unknown);
     if (sum.reason[0])
         text_append(out, " (%s)", sum.reason);
+    if (sum.timed_out)
+        text_append(out, ", %llu timed out", (unsigned long long)sum.timed_out);
+    if (sum.unsent)
+        text_append(out, ", %llu not sent while a client restarted",
+                    (unsigned long long)sum.unsent);
 }
 
 void report_append_sides(const char (*nodes)[RULESET_NAME_MAX], size_t count, const uint8_t *side,

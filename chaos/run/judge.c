@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/check/coverage.h"
 #include "chaos/timeline/verdict.h"
 #include "chaos/workload/driver.h"
 
@@ -149,22 +150,37 @@ static void (*const searches[EXPERIMENT_EXPECTATIONS])(
     [EXPECT_TRANSACTIONS] = judge_transactions,
 };
 
-/* What was in force when is known only of a run that got through; clients' histories always are. */
 static void judge_by_timeline(const struct report *report, const struct check_timeline *timeline,
                               const struct experiment_expectation *expectation,
                               struct report_result *result)
 {
     struct check_result found = {0};
-    if (!report->periods) {
-        result->verdict = CHECK_UNKNOWN;
-        snprintf(result->summary, sizeof(result->summary), VERDICT_NOT_THROUGH);
-        return;
-    }
     check_expectation(expectation, report->history, timeline, &found);
     result->verdict = found.verdict;
     snprintf(result->summary, sizeof(result->summary), "%s", found.summary);
     for (size_t k = 0; k < found.evidence_count; k++)
         report_add_evidence(result, found.evidence[k]);
+}
+
+/* The history is always known, so a failure that it shows by itself stands. What was in force when,
+ * and thus what the run exercised, is known only if the run got through. */
+static void judge_expectation(const struct judge *judge, const struct check_timeline *timeline,
+                              const struct experiment_expectation *expectation,
+                              struct report_result *result)
+{
+    const struct report *report = judge->report;
+    const struct check_run run = {&report->experiment->workload, report->history, timeline};
+    if (searches[expectation->kind])
+        searches[expectation->kind](judge, expectation, result);
+    else if (report->periods)
+        judge_by_timeline(report, timeline, expectation, result);
+    if (report->periods) {
+        result->verdict = check_coverage(expectation, &run, result->verdict, result->summary,
+                                         sizeof(result->summary));
+    } else if (!searches[expectation->kind] || result->verdict == CHECK_PASS) {
+        result->verdict = CHECK_UNKNOWN;
+        snprintf(result->summary, sizeof(result->summary), VERDICT_NOT_THROUGH);
+    }
 }
 
 void judge_report(struct report *report, command_progress_fn progress, void *context)
@@ -177,13 +193,8 @@ void judge_report(struct report *report, command_progress_fn progress, void *con
         verdict_timeline(&experiment->cluster, report->periods, roles, report->role_count);
     struct report_result *results =
         memory_allocate_zeroed(experiment->expectation_count, sizeof(*results));
-    for (size_t i = 0; i < experiment->expectation_count; i++) {
-        const struct experiment_expectation *expectation = &experiment->expectations[i];
-        if (searches[expectation->kind])
-            searches[expectation->kind](&judge, expectation, &results[i]);
-        else
-            judge_by_timeline(report, &timeline, expectation, &results[i]);
-    }
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        judge_expectation(&judge, &timeline, &experiment->expectations[i], &results[i]);
     free(roles);
     report->results = results;
 }

@@ -48,6 +48,11 @@ void tell_step(const struct teller *teller, const struct nemesis_record *record,
     story_say(teller->story, record->done_ns, ends ? STORY_HEAL : STORY_FAULT, "%s%s%s%s%s%s",
               record->became, named ? " (" : "", named ? record->step->name : "", named ? ")" : "",
               evidence ? ": " : "", evidence ? evidence : "");
+    if (record->postponed_ns)
+        story_say(
+            teller->story, record->done_ns, STORY_PLAIN,
+            "this step ended %.2f s late, so the rest of the timeline is postponed by as much",
+            (double)record->postponed_ns / (double)NS_PER_S);
 }
 
 void tell_proof(const struct teller *teller, uint64_t at_ns, const struct nemesis_record *record)

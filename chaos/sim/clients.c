@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/load/probe.h"
 #include "chaos/sim/world.h"
 
 struct sim_client {
@@ -21,10 +22,12 @@ struct sim_client {
     uint32_t process;
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
     bool pauses;                              /* before it tries again */
+    uint64_t busy_since_ns, latency_ns;       /* as probe_view_add takes them */
+    struct probe probe;                       /* of a prober */
 };
 
 struct sim_clients {
-    struct sim_client *items;
+    struct sim_client *items; /* followed by the probers */
     size_t count, flying;
     uint32_t next_process;
     uint64_t stopped_ns; /* UINT64_MAX until then */
@@ -46,7 +49,7 @@ static const char *node_name(const struct sim_client *client)
 
 /* ---- an operation ---------------------------------------------------------------------------- */
 
-static void begin(struct sim_client *client)
+static void begin(struct sim_client *client, uint64_t timeout_ns)
 {
     struct sim_world *world = client->world;
     const struct experiment_workload *workload = &world->experiment->workload;
@@ -60,11 +63,11 @@ static void begin(struct sim_client *client)
     client->attempt.begun_ns = operation->invoke_ns;
     world->clients->flying++;
     sim_session_operate(client->session, operation, client->history.txns,
-                        operation->invoke_ns + workload->timeout_ns);
+                        operation->invoke_ns + timeout_ns);
 }
 
-/* Writes down what came of it. */
-static void note(struct sim_client *client)
+/* Writes down what came of it, and returns whether it was answered. */
+static bool note(struct sim_client *client)
 {
     struct sim_world *world = client->world;
     struct history_operation *operation = &client->operation;
@@ -79,10 +82,14 @@ static void note(struct sim_client *client)
     free(talk->elements);
     talk->elements = NULL;
     if (talk->code == -ECANCELED && operation->outcome == HISTORY_FAIL)
-        return; /* given up by us before it did anything: tells nothing about the cluster */
+        return false; /* given up by us before it did anything: tells nothing about the cluster */
     workload_learn(&client->choice, &world->experiment->workload, client->key, &client->history,
                    operation);
     history_add(&client->history, operation);
+    if (operation->outcome != HISTORY_OK && operation->outcome != HISTORY_MISMATCH)
+        return false;
+    client->latency_ns = operation->settled_ns - operation->invoke_ns;
+    return true;
 }
 
 /* ---- slots ----------------------------------------------------------------------------------- */
@@ -105,8 +112,8 @@ static void on_slot(void *object, uint64_t slot)
         return;
     client->attempt = (struct workload_attempt){.slot = slot, .number = 1};
     client->choice.slot = slot;
-    client->waited_from_ns = sim_now(client->world);
-    begin(client);
+    client->waited_from_ns = client->busy_since_ns = sim_now(client->world);
+    begin(client, client->world->experiment->workload.timeout_ns);
 }
 
 /* Waits for the next slot that is not over. */
@@ -128,6 +135,7 @@ static void go_on(struct sim_client *client, uint64_t slot)
 static void end_slot(struct sim_client *client)
 {
     client->waited_until_ns = sim_now(client->world);
+    client->busy_since_ns = 0;
     go_on(client, client->attempt.slot + 1);
 }
 
@@ -139,7 +147,7 @@ static void on_retry(void *object, uint64_t number)
         return; /* the end came first */
     client->pauses = false;
     client->attempt.number++;
-    begin(client);
+    begin(client, client->world->experiment->workload.timeout_ns);
 }
 
 static void on_done(struct sim_session *session)
@@ -148,10 +156,8 @@ static void on_done(struct sim_session *session)
     struct sim_clients *clients = world->clients;
     struct sim_client *client = &clients->items[session->index];
     const struct experiment_retry *retry = &world->experiment->workload.retry;
-    note(client);
+    bool answered = note(client);
     clients->flying--;
-    bool answered =
-        client->operation.outcome == HISTORY_OK || client->operation.outcome == HISTORY_MISMATCH;
     if (answered || !retry->first_ns || world->stopped) {
         end_slot(client);
     } else {
@@ -164,6 +170,49 @@ static void on_done(struct sim_session *session)
     clients->idle = world->stopped && clients->flying == 0;
 }
 
+/* ---- probes ---------------------------------------------------------------------------------- */
+
+static void on_probe_due(void *object, uint64_t number);
+
+static void schedule_probe(struct sim_client *prober)
+{
+    if (!prober->world->stopped)
+        sim_events_add(&prober->world->events, sim_now(prober->world) + PROBE_INTERVAL_NS,
+                       on_probe_due, prober, 0);
+}
+
+static void on_probe_due(void *object, uint64_t number)
+{
+    struct sim_client *prober = object;
+    struct sim_world *world = prober->world;
+    const struct experiment_workload *workload = &world->experiment->workload;
+    struct probe_view view = {0};
+    (void)number;
+    for (size_t i = prober->session->node; i < workload->clients; i += world->node_count)
+        probe_view_add(&view, world->clients->items[i].busy_since_ns,
+                       world->clients->items[i].latency_ns);
+    uint64_t timeout_ns = probe_plan(&prober->probe, &view, workload, world->result->start_ns,
+                                     sim_now(world), &prober->choice);
+    if (timeout_ns == 0 || world->stopped) {
+        schedule_probe(prober);
+        return;
+    }
+    if (prober->attempt.number == 0) /* It takes a process number when it first needs one. */
+        prober->process = world->clients->next_process++;
+    prober->attempt.number = 1;
+    begin(prober, timeout_ns);
+}
+
+static void on_probe_done(struct sim_session *session)
+{
+    struct sim_clients *clients = session->world->clients;
+    struct sim_client *prober = &clients->items[session->index];
+    probe_note(&prober->probe, &prober->choice, note(prober), sim_now(session->world));
+    clients->flying--;
+    clients->idle = session->world->stopped && clients->flying == 0;
+    schedule_probe(prober);
+}
+
 /* ---- all of them ----------------------------------------------------------------------------- */
 
 static void create(struct sim_world *world, struct sim_client *client, unsigned index)
@@ -171,7 +220,7 @@ static void create(struct sim_world *world, struct sim_client *client, unsigned 
     const struct experiment_workload *workload = &world->experiment->workload;
     *client =
         (struct sim_client){.world = world, .session = &world->sessions[index], .process = index};
-    client->session->done = on_done;
+    client->session->done = index < workload->clients ? on_done : on_probe_done;
     workload_client_init(&client->choice, index, world->setup->seed, workload->keys);
     if (workload_type_of(workload->kind)->transactions)
         client->choice.txns = client->history.txns =
@@ -180,18 +229,22 @@ static void create(struct sim_world *world, struct sim_client *client, unsigned 
 
 void sim_clients_start(struct sim_world *world)
 {
-    unsigned count = world->experiment->workload.clients;
+    const struct experiment_workload *workload = &world->experiment->workload;
+    unsigned count = workload->clients + probe_count(workload, world->node_count);
     struct sim_clients *clients = memory_allocate_zeroed(1, sizeof(*clients));
     *clients = (struct sim_clients){
         .items = memory_allocate_zeroed(count, sizeof(*clients->items)),
         .count = count,
-        .next_process = count,
+        .next_process = workload->clients,
         .stopped_ns = UINT64_MAX,
     };
     world->clients = clients;
     for (unsigned i = 0; i < count; i++) {
         create(world, &clients->items[i], i);
-        go_on(&clients->items[i], 0);
+        if (i < workload->clients)
+            go_on(&clients->items[i], 0);
+        else
+            schedule_probe(&clients->items[i]);
     }
 }
 

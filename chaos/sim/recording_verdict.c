@@ -4,9 +4,11 @@
  * unknown. Only what nothing later can make good is judged so: a share, a recovery or the last read
  * of a set stays open until the end. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/coverage.h"
 #include "chaos/history/txn.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
@@ -21,6 +23,8 @@ static const bool judged_early[EXPERIMENT_EXPECTATIONS] = {
     [EXPECT_BALANCES] = true,     [EXPECT_SEEN] = true,           [EXPECT_BEHIND] = true,
     [EXPECT_SHUTS_DOWN] = true,
 };
+
+enum { SUMMARY_MAX = 512 };
 
 struct moment {
     const struct recording *recording;
@@ -74,6 +78,17 @@ static void tell_finding(const struct moment *moment, struct finding finding, st
     sim_json_close(out, ']');
 }
 
+/* Until the run is over, a pass means "no violation so far", and coverage is not required yet. */
+static const char *final_verdict(const struct moment *moment,
+                                 const struct experiment_expectation *expectation,
+                                 enum check_verdict verdict, char summary[SUMMARY_MAX])
+{
+    const struct check_run run = {&moment->recording->experiment->workload, &moment->history,
+                                  &moment->timeline};
+    return check_verdict_name(
+        moment->over ? check_coverage(expectation, &run, verdict, summary, SUMMARY_MAX) : verdict);
+}
+
 /* The sentence below the bars that a terminal is shown; it lives in *text. */
 static const char *explain(const struct moment *moment, const struct check_linearizable *found,
                            struct text *text)
@@ -88,18 +103,20 @@ static const char *explain(const struct moment *moment, const struct check_linea
     return why + strlen(mark);
 }
 
-static void tell_linearizable(const struct moment *moment, struct text *out)
+static void tell_linearizable(const struct moment *moment,
+                              const struct experiment_expectation *expectation, struct text *out)
 {
     struct check_linearizable found = {0};
     struct text explanation = {0};
-    char summary[sizeof(found.reason)];
+    char summary[SUMMARY_MAX];
     check_linearizable(&moment->history, &limits, &found);
     verdict_sum_up(&found, moment->recording->experiment->workload.keys, summary, sizeof(summary));
+    const char *verdict = final_verdict(moment, expectation, found.verdict, summary);
     bool open = !moment->over && found.verdict == CHECK_UNKNOWN && !found.tested;
     tell_finding(moment,
-                 (struct finding){open ? "open" : check_verdict_name(found.verdict),
-                                  open ? "" : summary, explain(moment, &found, &explanation),
-                                  found.core, found.core_count},
+                 (struct finding){open ? "open" : verdict, open ? "" : summary,
+                                  explain(moment, &found, &explanation), found.core,
+                                  found.core_count},
                  out);
     text_free(&explanation);
     check_linearizable_free(&found);
@@ -132,12 +149,14 @@ static void tell_by_timeline(const struct moment *moment,
     int code = moment->recording->obstacle.code;
     if ((code == 0 || code == -ECHILD) && (moment->over || judged_early[expectation->kind]))
         check_so_far(moment, expectation, &found);
+    char summary[SUMMARY_MAX];
+    snprintf(summary, sizeof(summary), "%s", found.summary);
+    const char *verdict = final_verdict(moment, expectation, found.verdict, summary);
     if (!moment->over && found.verdict == CHECK_UNKNOWN)
         tell_finding(moment, (struct finding){.verdict = "open", .summary = ""}, out);
     else
         tell_finding(moment,
-                     (struct finding){check_verdict_name(found.verdict), found.summary, NULL,
-                                      found.evidence, found.evidence_count},
+                     (struct finding){verdict, summary, NULL, found.evidence, found.evidence_count},
                      out);
 }
 
@@ -154,7 +173,7 @@ static void tell_expectation(const struct moment *moment,
                                       .summary = "the page lacks this checker: sever sim has it"},
                      out);
     else if (ordered)
-        tell_linearizable(moment, out);
+        tell_linearizable(moment, expectation, out);
     else
         tell_by_timeline(moment, expectation, out);
     sim_json_close(out, '}');

@@ -4,6 +4,7 @@
  * and timeline begin at the same moment; at the end of the duration clients stop, proofs are
  * judged, all is healed, and a set is read. What waits in a real run plays events here. */
 #include "chaos/sim/sim.h"
+#include "chaos/load/probe.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -42,7 +43,8 @@ static void create_sessions(struct sim_world *world)
 {
     world->answer = sim_session_answer;
     world->lose = sim_sessions_lose;
-    world->session_count = world->experiment->workload.clients + 1;
+    const struct experiment_workload *workload = &world->experiment->workload;
+    world->session_count = workload->clients + probe_count(workload, world->node_count) + 1;
     world->sessions = memory_allocate_zeroed(world->session_count, sizeof(*world->sessions));
     for (size_t i = 0; i < world->session_count; i++)
         sim_session_init(&world->sessions[i], world, i);

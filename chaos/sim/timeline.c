@@ -98,6 +98,10 @@ int sim_timeline_play(struct sim_world *world, uint64_t start_ns, struct error *
             snprintf(error->place, sizeof(error->place), "%s", place);
             return code;
         }
+        struct nemesis_record *record = &world->result->records[i];
+        record->postponed_ns =
+            nemesis_postponement(experiment, i, record->done_ns - (start_ns + step->at_ns));
+        start_ns += record->postponed_ns;
         show(world);
     }
     return wait_until(world, start_ns + experiment->duration_ns, error);

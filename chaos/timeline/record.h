@@ -22,11 +22,17 @@ const char *nemesis_proof_name(enum nemesis_proof proof);
 struct nemesis_record {
     const struct experiment_step *step;
     uint64_t began_ns, done_ns;
-    char *became; /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
+    uint64_t postponed_ns; /* see nemesis_postponement */
+    char *became;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
     enum nemesis_proof proof;
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */
 };
+
+/* A step can end late, for example when it has to wait for a leader. The rest of the timeline is
+ * then postponed, so that each fault still lasts as long as planned. Returns by how much: late_ns,
+ * or 0 if that is less than 100 ms and less than a tenth of the time to the next step. */
+uint64_t nemesis_postponement(const struct experiment *experiment, size_t step, uint64_t late_ns);
 
 /* A node, or a process of one that went on, that ended without being asked to. */
 struct nemesis_exit {

@@ -16,7 +16,10 @@
  *
  * An operation that was sent and not answered is unknown: the connection is dropped (its answer
  * must never be taken for that of the next) and the process retires, because a process that may
- * still have an operation in flight can't invoke another. The client goes on as a new process. */
+ * still have an operation in flight can't invoke another. The client goes on as a new process.
+ *
+ * A client's program may need seconds to restart after a timeout. An operation that is due in that
+ * time is not sent, and it is recorded neither in the history nor as a missed slot. */
 #include "chaos/workload/workload.h"
 
 #include <errno.h>
@@ -30,6 +33,7 @@
 #include <unistd.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/load/probe.h"
 #include "proxy/base/monotonic.h"
 
 enum { STACK_BYTES = 512 * 1024 };
@@ -42,15 +46,20 @@ struct client_thread {
     struct history history;
     size_t node;
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
+    /* For the node's prober: since when it has been busy (0: it is idle), and how long its latest
+     * answer took. */
+    _Atomic uint64_t busy_since_ns, latency_ns;
     pthread_t thread;
 };
+
+enum attempt_result { ATTEMPT_DONE, ATTEMPT_FAILED, ATTEMPT_NOT_SENT };
 
 struct workload {
     struct workload_setup setup;
     const struct driver *driver;
     struct experiment_workload parameters;
-    struct client_thread *clients;
-    size_t started;
+    struct client_thread *clients; /* followed by the probers */
+    size_t count, started;
     uint64_t start_ns; /* set when gate_open is */
     int there_fd;      /* one more for each client that could operate, or never will */
     bool gate_open;    /* with the lock; and: */
@@ -65,10 +74,25 @@ struct workload {
     struct workload_counts *counts;
 };
 
+static bool is_prober(const struct client_thread *self)
+{
+    return self->client.index >= self->workload->parameters.clients;
+}
+
+/* The client whose address and network it uses. A prober uses those of its node's first client. */
+static unsigned place_of(const struct client_thread *self)
+{
+    return is_prober(self) ? (unsigned)self->node : self->client.index;
+}
+
+/* operation: NULL if it was not sent. */
 static void count(struct workload *workload, size_t node, const struct history_operation *operation)
 {
     pthread_mutex_lock(&workload->lock);
-    workload_count(&workload->counts[node], operation);
+    if (operation)
+        workload_count(&workload->counts[node], operation);
+    else
+        workload->counts[node].unsent++;
     pthread_mutex_unlock(&workload->lock);
 }
 
@@ -122,7 +146,7 @@ static void open_connection(struct client_thread *self)
     const struct workload_setup *setup = &self->workload->setup;
     struct driver_place place = {
         .target = self->target,
-        .source = setup->sources ? &setup->sources[self->client.index] : NULL,
+        .source = setup->sources ? &setup->sources[place_of(self)] : NULL,
         .abort_fd = self->workload->abort_fd,
         .node_count = setup->node_count,
         .sentinel_port = setup->sentinel_port,
@@ -138,15 +162,15 @@ static void follow_node(struct client_thread *self)
 {
     const struct workload_setup *setup = &self->workload->setup;
     const struct address *target = locate(setup, self->node);
-    if (target == self->target || go_to_client(setup, self->client.index, NULL) < 0)
+    if (target == self->target || go_to_client(setup, place_of(self), NULL) < 0)
         return;
     self->workload->driver->close(self->connection);
     self->target = target;
     open_connection(self);
 }
 
-/* Whether it was answered, or there is no more to try. */
-static bool operate(struct client_thread *self, uint32_t *process, struct workload_attempt *attempt)
+static enum attempt_result operate(struct client_thread *self, uint32_t *process,
+                                   struct workload_attempt *attempt, uint64_t timeout_ns)
 {
     struct workload *workload = self->workload;
     struct history_operation operation = {.process = *process, .client = self->client.index};
@@ -157,19 +181,25 @@ static bool operate(struct client_thread *self, uint32_t *process, struct worklo
     snprintf(operation.node, sizeof(operation.node), "%s", workload->setup.nodes[self->node]);
 
     operation.invoke_ns = attempt->begun_ns = monotonic_now_ns();
-    uint64_t deadline_ns = operation.invoke_ns + workload->parameters.timeout_ns;
-    int code = ask(self, &operation, deadline_ns);
+    int code = ask(self, &operation, operation.invoke_ns + timeout_ns);
     operation.settled_ns = attempt->ended_ns = monotonic_now_ns();
+    if (code == -ENOTCONN && workload->driver->await && operation.outcome == HISTORY_FAIL) {
+        count(workload, self->node, NULL);
+        return ATTEMPT_NOT_SENT;
+    }
     operation.return_ns =
         operation.outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation.settled_ns;
     if (operation.outcome == HISTORY_UNKNOWN)
         *process = atomic_fetch_add(&workload->next_process, 1);
     workload_learn(&self->client, &workload->parameters, key, &self->history, &operation);
     if (code == -ECANCELED && operation.outcome == HISTORY_FAIL)
-        return true; /* given up by us before it did anything: tells nothing about the cluster */
+        return ATTEMPT_DONE; /* We gave it up before it did anything. */
     history_add(&self->history, &operation);
     count(workload, self->node, &operation);
-    return operation.outcome == HISTORY_OK || operation.outcome == HISTORY_MISMATCH;
+    if (operation.outcome != HISTORY_OK && operation.outcome != HISTORY_MISMATCH)
+        return ATTEMPT_FAILED;
+    atomic_store(&self->latency_ns, operation.settled_ns - operation.invoke_ns);
+    return ATTEMPT_DONE;
 }
 
 /* False when the workload stops first. */
@@ -196,11 +226,22 @@ static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t s
     struct workload_attempt attempt = {.slot = slot, .number = 1};
     self->client.slot = slot;
     self->waited_from_ns = monotonic_now_ns();
-    while (!operate(self, process, &attempt) && retry->first_ns &&
-           wait_until(workload,
-                      workload_retry_due(&self->client, retry, workload->setup.seed, &attempt)))
-        attempt.number++;
-    self->waited_until_ns = monotonic_now_ns();
+    if (atomic_load(&self->busy_since_ns) == 0)
+        atomic_store(&self->busy_since_ns, self->waited_from_ns);
+    enum attempt_result result;
+    uint64_t unsent_ns = 0; /* From then on the client waited for itself, not for the cluster. */
+    for (;; attempt.number++) {
+        result = operate(self, process, &attempt, workload->parameters.timeout_ns);
+        if (result == ATTEMPT_NOT_SENT && !unsent_ns)
+            unsent_ns = attempt.begun_ns;
+        if (result == ATTEMPT_DONE || !retry->first_ns ||
+            !wait_until(workload,
+                        workload_retry_due(&self->client, retry, workload->setup.seed, &attempt)))
+            break;
+    }
+    self->waited_until_ns = unsent_ns ? unsent_ns : monotonic_now_ns();
+    if (result != ATTEMPT_NOT_SENT)
+        atomic_store(&self->busy_since_ns, 0);
 }
 
 /* The slot went by. */
@@ -233,14 +274,11 @@ static void wait_at_gate(struct client_thread *self)
     pthread_mutex_unlock(&workload->lock);
 }
 
-static void *client_main(void *context)
+static void send_load(struct client_thread *self)
 {
-    struct client_thread *self = context;
     struct workload *workload = self->workload;
     const struct experiment_workload *parameters = &workload->parameters;
     uint32_t process = self->client.index;
-    open_connection(self);
-    wait_at_gate(self);
     for (uint64_t slot = 0;; slot++) {
         uint64_t due = workload->start_ns +
                        workload_slot_due(&self->client, parameters, workload->setup.seed, slot);
@@ -256,7 +294,42 @@ static void *client_main(void *context)
         }
         serve_slot(self, &process, slot);
     }
-    workload->driver->close(self->connection);
+}
+
+static void send_probes(struct client_thread *self)
+{
+    struct workload *workload = self->workload;
+    struct probe probe = {0};
+    uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
+    while (wait_until(workload, monotonic_now_ns() + PROBE_INTERVAL_NS)) {
+        struct probe_view view = {0};
+        for (size_t i = self->node; i < workload->parameters.clients;
+             i += workload->setup.node_count)
+            probe_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
+                           atomic_load(&workload->clients[i].latency_ns));
+        uint64_t timeout_ns = probe_plan(&probe, &view, &workload->parameters, workload->start_ns,
+                                         monotonic_now_ns(), &self->client);
+        if (timeout_ns == 0)
+            continue;
+        if (process == UINT32_MAX)
+            process = atomic_fetch_add(&workload->next_process, 1);
+        struct workload_attempt attempt = {.number = 1};
+        enum attempt_result result = operate(self, &process, &attempt, timeout_ns);
+        if (result != ATTEMPT_NOT_SENT)
+            probe_note(&probe, &self->client, result == ATTEMPT_DONE, attempt.ended_ns);
+    }
+}
+
+static void *client_main(void *context)
+{
+    struct client_thread *self = context;
+    open_connection(self);
+    wait_at_gate(self);
+    if (is_prober(self))
+        send_probes(self);
+    else
+        send_load(self);
+    self->workload->driver->close(self->connection);
     return NULL;
 }
 
@@ -269,7 +342,7 @@ static void raise_flag(int fd)
 
 static void destroy(struct workload *workload)
 {
-    for (size_t i = 0; i < workload->parameters.clients; i++) {
+    for (size_t i = 0; i < workload->count; i++) {
         workload_client_free(&workload->clients[i].client);
         history_free(&workload->clients[i].history);
     }
@@ -299,11 +372,12 @@ static struct workload *create(const struct workload_setup *setup)
     pthread_cond_init(&workload->gate, NULL);
     pthread_mutex_init(&workload->lock, NULL);
     workload->counts = memory_allocate_zeroed(setup->node_count, sizeof(*workload->counts));
-    workload->clients =
-        memory_allocate_zeroed(workload->parameters.clients, sizeof(*workload->clients));
+    workload->count =
+        workload->parameters.clients + probe_count(&workload->parameters, setup->node_count);
+    workload->clients = memory_allocate_zeroed(workload->count, sizeof(*workload->clients));
     atomic_init(&workload->stopped_ns, UINT64_MAX);
     atomic_init(&workload->next_process, workload->parameters.clients);
-    for (unsigned i = 0; i < workload->parameters.clients; i++) {
+    for (unsigned i = 0; i < workload->count; i++) {
         struct client_thread *client = &workload->clients[i];
         client->workload = workload;
         client->node = i % setup->node_count;
@@ -321,15 +395,15 @@ static int start_client(struct workload *workload, const pthread_attr_t *attribu
                         struct error *error)
 {
     struct client_thread *client = &workload->clients[workload->started];
-    int code = go_to_client(&workload->setup, client->client.index, error);
+    int code = go_to_client(&workload->setup, place_of(client), error);
     if (code < 0)
         return code;
     code = -pthread_create(&client->thread, attributes, client_main, client);
     if (code < 0)
         error_set(error, code,
-                  "can't start client %zu of %u: %s; write fewer clients, or allow more threads "
+                  "can't start client %zu of %zu: %s; write fewer clients, or allow more threads "
                   "(ulimit -u, or the container's limit of processes)",
-                  workload->started + 1, workload->parameters.clients, strerror(-code));
+                  workload->started + 1, workload->count, strerror(-code));
     return code;
 }
 
@@ -375,7 +449,7 @@ int workload_start(const struct workload_setup *setup, struct workload **out, ui
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, STACK_BYTES);
     int code = 0;
-    while (workload->started < workload->parameters.clients && code == 0) {
+    while (workload->started < workload->count && code == 0) {
         code = start_client(workload, &attributes, error);
         workload->started += code == 0;
     }

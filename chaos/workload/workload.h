@@ -4,7 +4,8 @@
  * Client k (from 0) talks to node k mod nodes only, through severd, from its own address, and has
  * one operation in flight. The k-th operation of a client (what it does, to which key) depends on
  * the seed and the client alone; when it runs, what it finds, and how often it must be tried where
- * clients try again, is up to the cluster. */
+ * clients try again, is up to the cluster. While all clients of a node hang, one more thread
+ * probes it (chaos/load/probe.h). */
 #ifndef SEVER_CHAOS_WORKLOAD_H
 #define SEVER_CHAOS_WORKLOAD_H
 

@@ -96,7 +96,7 @@ static void a_majority_is_lost_while_an_engine_works(void **state)
     at(&history, 1, HISTORY_OK, 1000, 1010);
     at(&history, 1, HISTORY_FAIL, 8000, 8010);
     expect(&stops, &history, &timeline, CHECK_PASS,
-           "minority stopped 1.00 s after the split (2 s allowed; 1 operations tried later)");
+           "minority stopped 1.00 s after the split (2 s allowed)");
     at(&history, 1, HISTORY_OK, 6000, 6010);
     expect(&stops, &history, &timeline, CHECK_UNKNOWN,
            "not decided: an engine took 5.00 s to stop a node, and whether the 2 s were kept "
@@ -117,20 +117,17 @@ static void minority_stops(void **state)
            "not tested: no operation was begun on a side without majority later than 2 s after the "
            "split");
     at(&history, 1, HISTORY_FAIL, 8000, 8010);
-    expect(&stops, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no node ever served an operation");
     at(&history, 1, HISTORY_OK, 4000, 4010);
     at(&history, 2, HISTORY_OK, 9000, 9010); /* the majority may */
-    expect(&stops, &history, &timeline, CHECK_PASS,
-           "minority stopped at once (2 s allowed; 1 operations tried later)");
+    expect(&stops, &history, &timeline, CHECK_PASS, "minority stopped at once (2 s allowed)");
     at(&history, 1, HISTORY_OK, 5610, 5620);
     expect(&stops, &history, &timeline, CHECK_PASS,
-           "minority stopped 0.61 s after the split (2 s allowed; 1 operations tried later)");
+           "minority stopped 0.61 s after the split (2 s allowed)");
     at(&history, 1, HISTORY_OK, 11900, 12010); /* answered by the heal */
     at(&history, 1, HISTORY_OK, 7000, 7010);   /* begun at the last allowed moment */
     at(&history, 1, HISTORY_OK, 12000, 12010); /* begun after the heal */
     expect(&stops, &history, &timeline, CHECK_PASS,
-           "minority stopped 2.00 s after the split (2 s allowed; 2 operations tried later)");
+           "minority stopped 2.00 s after the split (2 s allowed)");
     at(&history, 1, HISTORY_MISMATCH, 8500, 8510);
     struct check_result result;
     check_expectation(&stops, &history, &timeline, &result);
@@ -203,7 +200,7 @@ static void recovery_counts_the_restart(void **state)
     periods[0].faulty = true;
     periods[1].alive[0] = periods[1].partitioned = false;
     for (uint32_t node = 1; node <= 3; node++)
-        at(&history, node, HISTORY_OK, node == 1 ? 12100 : 5100, node == 1 ? 12200 : 5200);
+        at(&history, node, HISTORY_OK, node == 1 ? 5900 : 5100, node == 1 ? 12200 : 5200);
     struct check_result result;
     check_expectation(&heals, &history, &timeline, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
@@ -228,9 +225,16 @@ static void who_serves_once_and_then_no_more_has_not_recovered(void **state)
     for (uint32_t node = 1; node <= 3; node++)
         at(&history, node, HISTORY_OK, 12100, 12200);
     at(&history, 1, HISTORY_FAIL, 13000, 13100);
-    expect(&heals, &history, &timeline, CHECK_FAIL,
-           "n1 served again, but nothing for 5.80 s from 0.20 s after the last heal on (3 s "
-           "allowed)");
+    expect(
+        &heals, &history, &timeline, CHECK_UNKNOWN,
+        "not tested: no operation succeeded on n1 for 5.80 s after it had recovered, but too few "
+        "were sent to blame it; raise the workload's 'rate' or shorten its 'timeout'");
+    at(&history, 1, HISTORY_FAIL, 17000, 17100);
+    expect(
+        &heals, &history, &timeline, CHECK_FAIL,
+        "n1 served again, but then stopped for 5.80 s, beginning 0.20 s after the last heal (3 s "
+        "allowed)");
+    history.count--;
     at(&history, 1, HISTORY_OK, 14000, 14100); /* it had 1.9 s without one */
     expect(&heals, &history, &timeline, CHECK_PASS,
            "all 3 live nodes served again within 0.20 s, n3 last (3 s allowed)");
@@ -247,15 +251,22 @@ static void recovers(void **state)
     split_timeline(periods, &timeline);
     at(&history, 1, HISTORY_OK, 11000, 12100); /* begun before the heal: doesn't count */
     at(&history, 2, HISTORY_OK, 12000, 12010);
-    at(&history, 3, HISTORY_MISMATCH, 12200, 12300);
+    at(&history, 3, HISTORY_OK, 12200, 12300);
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun at n1 after the heal");
-    at(&history, 1, HISTORY_FAIL, 12500, 12600);
+           "not tested: no operation was sent to n1 after the heal; give every node a client, "
+           "raise the workload's 'rate' or shorten its 'timeout'");
+    at(&history, 1, HISTORY_FAIL, 12500, 12600); /* Its client then sends nothing more. */
+    expect(&heals, &history, &timeline, CHECK_UNKNOWN,
+           "not tested: n1 may have recovered in time, but no operation was pending there when the "
+           "5 s ran out; raise the workload's 'rate' or shorten its 'timeout'");
+    at(&history, 1, HISTORY_FAIL, 17500, 17600);
     expect(&heals, &history, &timeline, CHECK_FAIL,
            "n1 served nothing in the 6.00 s after the last heal");
+    history.count--;
     periods[2].end_ns = 16 * NS_PER_S;
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: n1 served nothing, but the run ended 4.00 s after the last heal");
+           "not tested: n1 had not recovered when the run ended 4.00 s after the last heal; make "
+           "the 'duration' longer");
     periods[2].end_ns = 18 * NS_PER_S;
     at(&history, 1, HISTORY_OK, 13000, 13500);
     expect(&heals, &history, &timeline, CHECK_PASS,
@@ -268,9 +279,11 @@ static void recovers(void **state)
            "all 2 live nodes served again within 0.30 s, n3 last (1 s allowed)");
     periods[2].faulty = true;
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: faults were in force to the end of the run");
+           "not tested: faults were in force to the end of the run; end them with 'heal', 'clear', "
+           "'resume' or 'restart'");
     periods[1].faulty = periods[2].faulty = false;
-    expect(&heals, &history, &timeline, CHECK_UNKNOWN, "not tested: no fault was ever in force");
+    expect(&heals, &history, &timeline, CHECK_UNKNOWN,
+           "not tested: the run had no fault; add one to the timeline");
     history_free(&history);
 }
 
@@ -403,7 +416,7 @@ static void linearizable_is_judged_elsewhere(void **state)
            "not judged here: check_linearizable does it");
     expectation.kind = EXPECT_RECOVERS;
     expect(&expectation, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no fault was ever in force");
+           "not tested: the run had no fault; add one to the timeline");
 }
 
 /* Whatever was never answered took for ever. */

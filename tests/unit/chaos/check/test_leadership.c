@@ -145,7 +145,8 @@ static void terms_rise(void **state)
     expect(after, &timeline, storm, 9, CHECK_FAIL, "from 3 to 9, by 6 (1 allowed)");
     expect(during, &timeline, storm, 5, CHECK_PASS, "from 2 to 3, by 1 (1 allowed)");
     expect(after, &timeline, storm, 5, CHECK_PASS, "from 3 to 3, by 0 (1 allowed)");
-    expect(after, &timeline, storm, 0, CHECK_UNKNOWN, "not tested: no node told its term");
+    expect(after, &timeline, storm, 0, CHECK_UNKNOWN,
+           "not tested: no node reported its term in time");
     during.phase = EXPERIMENT_PHASE_ALL;
     expect(during, &timeline, storm, 9, CHECK_FAIL, "from 2 to 9, by 7 (1 allowed)");
 }

@@ -83,6 +83,7 @@ static int ask(struct fixture *f, const char *type, uint64_t patience_ns, char s
 {
     struct error error = {0};
     json_t *answer = NULL;
+    program_await(f->program, &f->asker, monotonic_now_ns() + LONG_NS, &error);
     int code = program_ask(f->program, &f->asker, json_pack("{s:s}", "type", type),
                            monotonic_now_ns() + patience_ns, &answer, sent, &error);
     const char *text = answer ? json_string_value(json_object_get(answer, "type")) : error.message;
@@ -148,6 +149,7 @@ static void one_that_ends_says_why_and_is_there_again(void **state)
     char said[64];
     bool sent;
     open_program(&f, script, false);
+    assert_int_equal(program_await(f.program, &f.asker, monotonic_now_ns() + LONG_NS, &error), 0);
     assert_int_equal(program_ask(f.program, &f.asker, json_pack("{s:s}", "type", "end"),
                                  monotonic_now_ns() + LONG_NS, &answer, &sent, &error),
                      -ECONNRESET);
@@ -208,6 +210,22 @@ static void one_that_never_is_ready_is_no_answer_and_tells_why(void **state)
     close_program(&f);
 }
 
+/* The time that a program needs to start must not count as the cluster's. */
+static void a_request_does_not_wait_for_a_program_that_is_starting(void **state)
+{
+    (void)state;
+    struct fixture f = {0};
+    struct error error = {0};
+    json_t *answer;
+    bool sent;
+    open_program(&f, "exec sleep 600", false);
+    assert_int_equal(program_ask(f.program, &f.asker, json_pack("{s:s}", "type", "echo"),
+                                 monotonic_now_ns() + LONG_NS, &answer, &sent, &error),
+                     -ENOTCONN);
+    assert_false(sent);
+    close_program(&f);
+}
+
 static void who_asks_can_be_told_to_give_up(void **state)
 {
     (void)state;
@@ -215,6 +233,7 @@ static void who_asks_can_be_told_to_give_up(void **state)
     char said[64];
     bool sent;
     open_program(&f, script, true);
+    assert_int_equal(ask(&f, "echo", LONG_NS, said, &sent), 0);
     f.asker.abort_fd = eventfd(1, EFD_CLOEXEC);
     assert_int_equal(ask(&f, "silent", LONG_NS, said, &sent), -ECANCELED);
     close(f.asker.abort_fd);
@@ -233,6 +252,7 @@ int main(void)
         cmocka_unit_test(one_that_closes_its_output_is_told_so),
         cmocka_unit_test(one_that_ends_at_once_is_not_started_without_a_pause),
         cmocka_unit_test(one_that_never_is_ready_is_no_answer_and_tells_why),
+        cmocka_unit_test(a_request_does_not_wait_for_a_program_that_is_starting),
         cmocka_unit_test(who_asks_can_be_told_to_give_up),
     };
     return cmocka_run_group_tests_name("program", tests, NULL, NULL);

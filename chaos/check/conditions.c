@@ -1,0 +1,294 @@
+/* The coverage conditions about the run as a whole. */
+#include "chaos/check/conditions.h"
+
+#include <string.h>
+
+#include "chaos/experiment/type.h"
+#include "proxy/base/random.h"
+
+enum { SAMPLE_MIN = 10 };
+#define SAMPLE_WAIT_NS NS_PER_S
+
+#define START_LATER                                                                                \
+    "start the first fault later, or make 'ready' wait until the cluster serves requests"
+
+static const char *plural(size_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+/* ---- faults ---------------------------------------------------------------------------------- */
+
+struct fault {
+    uint64_t begin_ns, end_ns;
+    bool node_down;
+};
+
+static bool has_node_down(const struct check_timeline *timeline, const struct check_period *period)
+{
+    for (size_t node = 0; node < timeline->node_count; node++)
+        if (!period->alive[node])
+            return true;
+    return false;
+}
+
+/* A partition or a stopped node is an outage. Latency, packet loss and clock skew are not: they may
+ * be the background of a whole run, so nothing has to be answered before them. */
+static bool is_fault(const struct check_timeline *timeline, size_t index, bool outage)
+{
+    const struct check_period *period = &timeline->periods[index];
+    return period->faulty && (!outage || period->partitioned || has_node_down(timeline, period));
+}
+
+/* Finds the next stretch of faulty periods from *at on, and moves *at past it. */
+static bool next_fault(const struct check_timeline *timeline, bool outage, size_t *at,
+                       struct fault *fault)
+{
+    while (*at < timeline->count && !is_fault(timeline, *at, outage))
+        (*at)++;
+    if (*at == timeline->count)
+        return false;
+    *fault = (struct fault){.begin_ns = timeline->periods[*at].begin_ns};
+    for (; *at < timeline->count && is_fault(timeline, *at, outage); (*at)++) {
+        fault->end_ns = timeline->periods[*at].end_ns;
+        fault->node_down |= has_node_down(timeline, &timeline->periods[*at]);
+    }
+    return true;
+}
+
+struct answers {
+    size_t before, during, after; /* answered operations, by the time of their answer */
+    size_t pending;               /* operations that were in flight during the fault */
+    size_t observing;             /* answers that could have shown its effect */
+};
+
+static struct answers count_answers(const struct coverage *coverage, const struct fault *fault)
+{
+    const struct history *history = coverage->judge.history;
+    bool has_reads = workload_has_reads(coverage->workload);
+    struct answers answers = {.observing = history->final.read};
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        answers.pending +=
+            operation->invoke_ns < fault->end_ns && operation->settled_ns >= fault->begin_ns;
+        if (!judge_is_answered(operation))
+            continue;
+        if (operation->return_ns < fault->begin_ns)
+            answers.before++;
+        else if (operation->return_ns < fault->end_ns)
+            answers.during++;
+        else
+            answers.after++;
+        answers.observing += operation->invoke_ns >= fault->begin_ns &&
+                             (!has_reads || judge_reads(&coverage->judge, operation));
+    }
+    return answers;
+}
+
+static const char *find_gap(const struct answers *answers, const struct fault *fault, bool outage)
+{
+    if (outage && answers->before == 0)
+        return "no operation was answered before the fault; " START_LATER;
+    if (answers->pending == 0 && !fault->node_down)
+        return "no operation was sent during the fault; make the fault longer, or raise the "
+               "workload's 'rate'";
+    if (answers->observing == 0)
+        return "nothing that could show the effect of the fault was answered during or after it; "
+               "end the fault, and let the run go on until the cluster serves again";
+    return NULL;
+}
+
+bool coverage_fault_was_exercised(struct coverage *coverage)
+{
+    const struct judge *judge = &coverage->judge;
+    if (!judge->faults)
+        return coverage_met(coverage, "the run had no fault");
+    struct fault fault, all = {.begin_ns = judge->begin_ns, .end_ns = judge->end_ns};
+    if (judge->expectation->phase == EXPERIMENT_PHASE_BEFORE) {
+        size_t before = count_answers(coverage, &all).before;
+        return before < SAMPLE_MIN
+                   ? coverage_missing(coverage, "only %zu operation%s came before the fault; %s",
+                                      before, plural(before), START_LATER)
+                   : coverage_met(coverage, "%zu operations were answered before the fault",
+                                  before);
+    }
+    size_t at = 0;
+    bool outage = next_fault(judge->timeline, true, &at, &fault);
+    const char *gap = NULL;
+    for (at = 0; next_fault(judge->timeline, outage, &at, &fault);) {
+        struct answers answers = count_answers(coverage, &fault);
+        gap = find_gap(&answers, &fault, outage);
+        if (!gap)
+            return coverage_met(
+                coverage, "%zu operation%s answered before the fault, %zu during it and %zu after",
+                answers.before, answers.before == 1 ? " was" : "s were", answers.during,
+                answers.after);
+    }
+    return coverage_missing(coverage, "%s", gap ? gap : "the run had no fault");
+}
+
+/* ---- after the faults ------------------------------------------------------------------------ */
+
+static bool was_cut_off(const struct check_timeline *timeline, size_t node)
+{
+    for (size_t i = 0; i < timeline->count; i++)
+        if (timeline->periods[i].side[node] == CHECK_SIDE_MINORITY)
+            return true;
+    return false;
+}
+
+bool coverage_convergence_was_read(struct coverage *coverage)
+{
+    const struct judge *judge = &coverage->judge;
+    const struct check_timeline *timeline = judge->timeline;
+    uint64_t from_ns = judge->end_ns + judge->expectation->within_ns;
+    size_t total = 0;
+    if (judge->expectation->phase != EXPERIMENT_PHASE_AFTER || !judge->faults)
+        return true;
+    for (size_t node = 0; node < timeline->node_count; node++) {
+        if (!was_cut_off(timeline, node) || !timeline->periods[timeline->count - 1].alive[node])
+            continue;
+        size_t reads = 0;
+        for (size_t i = 0; i < judge->history->count; i++) {
+            const struct history_operation *operation = &judge->history->operations[i];
+            reads += operation->invoke_ns >= from_ns && judge_is_answered(operation) &&
+                     judge_reads(judge, operation) &&
+                     strcmp(operation->node, timeline->nodes[node]) == 0;
+        }
+        if (reads == 0)
+            return coverage_missing(coverage,
+                                    "%s, which had been cut off, answered no read later than %.3g "
+                                    "s after the faults; make the 'duration' longer",
+                                    timeline->nodes[node],
+                                    judge_seconds(judge->expectation->within_ns));
+        total += reads;
+    }
+    return total == 0 ||
+           coverage_met(coverage, "the former minority answered %zu read%s after the deadline",
+                        total, plural(total));
+}
+
+bool coverage_service_was_resumed(struct coverage *coverage)
+{
+    const struct judge *judge = &coverage->judge;
+    struct fault until_heal = {.begin_ns = judge->begin_ns, .end_ns = judge_last_heal_ns(judge)};
+    struct answers answers = count_answers(coverage, &until_heal);
+    size_t writes = 0;
+    if (answers.before + answers.during == 0)
+        return coverage_missing(coverage, "no operation was answered before the last heal; %s",
+                                START_LATER);
+    for (size_t i = 0; i < judge->history->count; i++)
+        writes += judge->history->operations[i].invoke_ns >= until_heal.end_ns &&
+                  judge_is_acknowledged_write(judge, &judge->history->operations[i]);
+    if (writes == 0 && workload_has_writes(coverage->workload))
+        return coverage_missing(coverage, "no write was acknowledged after the last heal; give "
+                                          "writes more weight in the 'mix', or raise the 'rate'");
+    return coverage_met(coverage, "%zu operation%s answered after the heal, including %zu write%s",
+                        answers.after, answers.after == 1 ? " was" : "s were", writes,
+                        plural(writes));
+}
+
+/* ---- shares ---------------------------------------------------------------------------------- */
+
+/* A node that hangs receives few operations. For an upper bound it is therefore enough that they
+ * waited in vain for a second in total. */
+bool coverage_share_has_a_sample(struct coverage *coverage)
+{
+    const struct judge *judge = &coverage->judge;
+    bool asked[EXPERIMENT_NODES_MAX] = {0};
+    size_t sent = 0, nodes = 0;
+    uint64_t waited_ns = 0;
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        size_t node = judge_node_index(judge, operation->node);
+        if (node == JUDGE_NO_NODE || !judge_is_in_share(judge, operation))
+            continue;
+        sent++;
+        nodes += !asked[node];
+        asked[node] = true;
+        if (!judge_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
+            waited_ns += operation->settled_ns - operation->invoke_ns;
+    }
+    bool at_most = judge->expectation->at_most;
+    bool always_holds = judge->expectation->share_ppb == (at_most ? RANDOM_PPB_ONE : 0);
+    if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && waited_ns >= SAMPLE_WAIT_NS))
+        return coverage_missing(coverage,
+                                "%zu such operation%s sent on that side and in that phase, and a "
+                                "share needs %d; check that the timeline has them and that the "
+                                "nodes have clients, or raise the workload's 'rate'",
+                                sent, sent == 1 ? " was" : "s were", SAMPLE_MIN);
+    return coverage_met(coverage, "%zu %s sent to %zu node%s", sent, sent == 1 ? "was" : "were",
+                        nodes, plural(nodes));
+}
+
+/* ---- writes that wait ------------------------------------------------------------------------ */
+
+static size_t count_held_writes(const struct judge *judge, uint64_t from_ns, uint64_t until_ns)
+{
+    size_t count = 0;
+    for (size_t i = 0; from_ns < until_ns && i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        count += operation->invoke_ns < until_ns && operation->settled_ns > from_ns &&
+                 !judge_reads(judge, operation);
+    }
+    return count;
+}
+
+bool coverage_write_was_held(struct coverage *coverage)
+{
+    const struct judge *judge = &coverage->judge;
+    const struct check_timeline *timeline = judge->timeline;
+    size_t held = 0, before = 0;
+    for (size_t i = 0; i < timeline->count; i++) {
+        if (!timeline->periods[i].partitioned)
+            continue;
+        struct fault cut = {.begin_ns = timeline->periods[i].begin_ns};
+        while (i + 1 < timeline->count && timeline->periods[i + 1].partitioned)
+            i++;
+        cut.end_ns = timeline->periods[i].end_ns;
+        held += count_held_writes(judge, cut.begin_ns + judge->expectation->within_ns, cut.end_ns);
+        before = count_answers(coverage, &cut).before;
+    }
+    if (held == 0)
+        return coverage_missing(coverage,
+                                "no write was pending during a partition later than %.3g s after "
+                                "the cut; add a partition that lasts longer than that",
+                                judge_seconds(judge->expectation->within_ns));
+    if (before == 0)
+        return coverage_missing(coverage, "no operation was answered before the cut; %s",
+                                START_LATER);
+    return coverage_met(coverage, "%zu write%s pending between the deadline and the heal", held,
+                        held == 1 ? " was" : "s were");
+}
+
+/* ---- roles ----------------------------------------------------------------------------------- */
+
+bool coverage_leader_was_lost(struct coverage *coverage)
+{
+    size_t losses = judge_count_lost_leaders(&coverage->judge);
+    if (losses == 0)
+        return coverage_missing(
+            coverage, "no node was %s while it reported that it led; add 'isolate: leader'",
+            coverage->judge.expectation->kind == EXPECT_STEPS_DOWN ? "without a majority"
+                                                                   : "cut off, paused or killed");
+    return coverage_met(coverage, "a leader was lost %zu time%s", losses, plural(losses));
+}
+
+bool coverage_terms_were_reported(struct coverage *coverage)
+{
+    const struct check_timeline *timeline = coverage->judge.timeline;
+    bool reported[EXPERIMENT_NODES_MAX] = {0};
+    size_t nodes = 0;
+    for (size_t i = 0; i < timeline->role_count; i++)
+        reported[timeline->roles[i].node] |= timeline->roles[i].term > 0;
+    for (size_t node = 0; node < timeline->node_count; node++) {
+        nodes += reported[node];
+        if (!reported[node] && timeline->count &&
+            timeline->periods[timeline->count - 1].alive[node])
+            return coverage_missing(coverage,
+                                    "%s never reported a term; make 'role' answer with one on "
+                                    "every node, as in \"follower 7\"",
+                                    timeline->nodes[node]);
+    }
+    return coverage_met(coverage, "%zu node%s reported terms", nodes, plural(nodes));
+}

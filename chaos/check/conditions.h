@@ -1,0 +1,58 @@
+/* The coverage conditions from which the rows in coverage.c are built. */
+#ifndef SEVER_CHAOS_CHECK_CONDITIONS_H
+#define SEVER_CHAOS_CHECK_CONDITIONS_H
+
+#include "chaos/check/judge.h"
+
+struct coverage {
+    struct judge judge; /* without a result */
+    const struct experiment_workload *workload;
+    struct text evidence; /* clauses that each begin with "; " */
+    struct text missing;  /* what the run lacks, followed by advice */
+};
+
+/* A condition either adds its evidence and returns true, or says what is missing and returns false.
+ */
+typedef bool coverage_condition(struct coverage *coverage);
+
+/* Both append one clause. coverage_met returns true and coverage_missing returns false. */
+bool coverage_met(struct coverage *coverage, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+bool coverage_missing(struct coverage *coverage, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* ---- conditions.c ---- */
+
+/* If the run had faults, at least one of them met a working cluster under load, and a later answer
+ * could have shown its effect. */
+coverage_condition coverage_fault_was_exercised;
+/* Each node that was cut off answered a read after the faults and the expectation's deadline. */
+coverage_condition coverage_convergence_was_read;
+/* Enough operations of the side and the phase were sent to give their share a meaning. */
+coverage_condition coverage_share_has_a_sample;
+/* The cluster worked before the last fault ended, and it was asked again afterwards. */
+coverage_condition coverage_service_was_resumed;
+/* A partition outlasted the deadline, and a write was pending between the deadline and the heal. */
+coverage_condition coverage_write_was_held;
+/* A node reported that it led, and it was then cut off, paused or killed. */
+coverage_condition coverage_leader_was_lost;
+/* Every node that was running reported its term. */
+coverage_condition coverage_terms_were_reported;
+
+/* ---- conditions_minority.c ----
+ * These apply to every node that was on a side without a majority. */
+
+/* It had answered before, and it was sent reads and writes after the deadline. */
+coverage_condition coverage_minority_was_asked_late;
+/* It was sent reads, and writes too unless the partition was short. */
+coverage_condition coverage_minority_was_read;
+/* If it answered reads until the heal, a write was acknowledged before the last of them. */
+coverage_condition coverage_reads_could_be_stale;
+/* It was sent writes. */
+coverage_condition coverage_minority_was_written;
+/* It was sent operations, if the expectation's side and phase include it. */
+coverage_condition coverage_minority_is_in_the_share;
+/* It had answered before the partition. */
+coverage_condition coverage_minority_had_served;
+
+#endif

@@ -1,0 +1,321 @@
+/* The coverage conditions about nodes without a majority.
+ *
+ * The time that a node spends without a majority is a stay, and the part of a stay that an
+ * expectation talks about is its window. Each node must have been asked within its windows, taken
+ * together, and each long window must have been used by itself. A node that was in the minority
+ * only for an instant, between two steps of the timeline, is ignored if another stayed longer.
+ *
+ * A read counts if it began within the window. A write also counts if it was still waiting when the
+ * window opened, because the node could have acknowledged it there. */
+#include <string.h>
+
+#include "chaos/check/conditions.h"
+#include "chaos/experiment/type.h"
+
+#define INSTANT_NS (100 * NS_PER_MS)
+/* Probes (chaos/load/probe.h) send a silent node both a read and a write within this time. */
+#define LONG_WINDOW_NS (2 * NS_PER_S)
+
+struct demand {
+    bool reads, writes; /* if neither is set, any operation will do */
+    bool writes_if_long;
+    bool after_deadline; /* the window opens at the expectation's deadline */
+};
+
+struct sent {
+    size_t reads, writes, waiting_writes;
+    uint64_t window_ns;
+};
+
+struct stay {
+    uint64_t from_ns, until_ns;
+    size_t next; /* the period from which the search goes on; 0 at first */
+};
+
+static bool next_stay(const struct check_timeline *timeline, size_t node, struct stay *stay)
+{
+    for (size_t i = stay->next; i < timeline->count; i++) {
+        size_t end = judge_end_of_stay(timeline, node, i);
+        if (end > i) {
+            *stay = (struct stay){timeline->periods[i].begin_ns, timeline->periods[end - 1].end_ns,
+                                  end};
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_sent(struct sent *sum, const struct sent *more)
+{
+    sum->reads += more->reads;
+    sum->writes += more->writes;
+    sum->waiting_writes += more->waiting_writes;
+    sum->window_ns += more->window_ns;
+}
+
+static struct sent count_sent(const struct judge *judge, size_t node, uint64_t from_ns,
+                              uint64_t until_ns)
+{
+    struct sent sent = {.window_ns = until_ns - from_ns};
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (operation->invoke_ns >= until_ns || operation->settled_ns < from_ns ||
+            strcmp(operation->node, judge->timeline->nodes[node]) != 0)
+            continue;
+        if (operation->settled_ns >= until_ns && until_ns - operation->invoke_ns < INSTANT_NS)
+            continue; /* The partition ended before the node had time to answer. */
+        bool reads = judge_reads(judge, operation), within = operation->invoke_ns >= from_ns;
+        sent.reads += reads && within;
+        sent.writes += !reads && within;
+        sent.waiting_writes += !reads && !within;
+    }
+    return sent;
+}
+
+/* Returns the kind of operation that is missing, or NULL. */
+static const char *find_unsent(const struct demand *demand, const struct sent *sent, bool is_long)
+{
+    size_t writes = sent->writes + sent->waiting_writes;
+    if (sent->reads + writes == 0)
+        return "operation";
+    if (demand->reads && sent->reads == 0)
+        return "read";
+    return writes == 0 && (demand->writes || (demand->writes_if_long && is_long)) ? "write" : NULL;
+}
+
+/* Sums up the windows of one node. *unsent names what a long window lacks. */
+static struct sent count_windows(const struct judge *judge, const struct demand *demand,
+                                 size_t node, const char **unsent)
+{
+    uint64_t deadline_ns = demand->after_deadline ? judge->expectation->within_ns : 0;
+    struct sent sum = {0};
+    for (struct stay stay = {0}; next_stay(judge->timeline, node, &stay);) {
+        if (stay.until_ns - stay.from_ns <= deadline_ns)
+            continue;
+        struct sent sent = count_sent(judge, node, stay.from_ns + deadline_ns, stay.until_ns);
+        if (sent.window_ns >= LONG_WINDOW_NS && !*unsent)
+            *unsent = find_unsent(demand, &sent, true);
+        add_sent(&sum, &sent);
+    }
+    return sum;
+}
+
+static bool report_unsent(struct coverage *coverage, const struct demand *demand, size_t node,
+                          const char *unsent)
+{
+    const struct check_timeline *timeline = coverage->judge.timeline;
+    if (node >= coverage->workload->clients)
+        return coverage_missing(coverage,
+                                "%s was on the minority side, but it has no client; set the "
+                                "workload's 'clients' to at least %zu",
+                                timeline->nodes[node], timeline->node_count);
+    return coverage_missing(coverage,
+                            "no %s was sent to %s while it was on the minority side%s; make the "
+                            "partition longer, raise the workload's 'rate' or 'clients', or "
+                            "shorten its 'timeout'",
+                            unsent, timeline->nodes[node],
+                            demand->after_deadline ? " after the deadline" : "");
+}
+
+static bool check_windows(struct coverage *coverage, const struct demand *demand, struct sent *sum)
+{
+    const struct judge *judge = &coverage->judge;
+    struct sent sent[EXPERIMENT_NODES_MAX];
+    const char *unsent[EXPERIMENT_NODES_MAX] = {0};
+    uint64_t shortest_ns = 1; /* that is not ignored */
+    for (size_t node = 0; node < judge->timeline->node_count; node++) {
+        sent[node] = count_windows(judge, demand, node, &unsent[node]);
+        if (sent[node].window_ns >= INSTANT_NS)
+            shortest_ns = INSTANT_NS;
+    }
+    for (size_t node = 0; node < judge->timeline->node_count; node++) {
+        if (sent[node].window_ns < shortest_ns)
+            continue;
+        const char *kind = unsent[node] ? unsent[node] : find_unsent(demand, &sent[node], false);
+        if (kind)
+            return report_unsent(coverage, demand, node, kind);
+        add_sent(sum, &sent[node]);
+    }
+    return true;
+}
+
+/* Notes "14 reads and 9 writes were sent to the minority", followed by `when`. */
+static bool note_sent(struct coverage *coverage, const struct sent *sent, const char *when)
+{
+    if (workload_has_reads(coverage->workload))
+        coverage_met(coverage, "%zu read%s and %zu write%s were", sent->reads,
+                     sent->reads == 1 ? "" : "s", sent->writes, sent->writes == 1 ? "" : "s");
+    else
+        coverage_met(coverage, "%zu operation%s", sent->reads + sent->writes,
+                     sent->reads + sent->writes == 1 ? " was" : "s were");
+    text_append(&coverage->evidence, " sent to the minority%s", when);
+    if (sent->writes == 0 && sent->waiting_writes > 0)
+        text_append(&coverage->evidence, ", and %zu earlier write%s still waiting",
+                    sent->waiting_writes, sent->waiting_writes == 1 ? " was" : "s were");
+    return true;
+}
+
+static bool was_asked(struct coverage *coverage, struct demand demand)
+{
+    struct sent sum = {0};
+    if (coverage->judge.expectation->phase == EXPERIMENT_PHASE_BEFORE)
+        return true;
+    return check_windows(coverage, &demand, &sum) &&
+           (sum.window_ns == 0 || note_sent(coverage, &sum, ""));
+}
+
+/* Clients of long-fork write in turns, so a node may rightly get no write for a long time. */
+static bool writes_regularly(const struct experiment_workload *workload)
+{
+    return workload_has_writes(workload) && workload->kind != EXPERIMENT_LONG_FORK;
+}
+
+bool coverage_minority_was_read(struct coverage *coverage)
+{
+    return was_asked(coverage,
+                     (struct demand){.reads = workload_has_reads(coverage->workload),
+                                     .writes_if_long = writes_regularly(coverage->workload)});
+}
+
+bool coverage_minority_was_written(struct coverage *coverage)
+{
+    return was_asked(coverage, (struct demand){.writes = true});
+}
+
+/* ---- stale reads ----------------------------------------------------------------------------- */
+
+/* Whether the node still answered the last read of this stay although no node had acknowledged a
+ * write since the stay began. Its data was then current, however it handles reads. */
+static bool stayed_current(const struct judge *judge, size_t node, uint64_t from_ns,
+                           uint64_t until_ns)
+{
+    const struct history_operation *last_read = NULL;
+    uint64_t first_write_ns = HISTORY_NEVER;
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (operation->invoke_ns < from_ns || operation->invoke_ns >= until_ns)
+            continue;
+        if (judge_is_acknowledged_write(judge, operation) && operation->return_ns < first_write_ns)
+            first_write_ns = operation->return_ns;
+        if (judge_reads(judge, operation) && operation->settled_ns < until_ns &&
+            strcmp(operation->node, judge->timeline->nodes[node]) == 0)
+            last_read = operation;
+    }
+    return last_read && judge_is_answered(last_read) && last_read->invoke_ns < first_write_ns;
+}
+
+bool coverage_reads_could_be_stale(struct coverage *coverage)
+{
+    const struct check_timeline *timeline = coverage->judge.timeline;
+    for (size_t node = 0; node < timeline->node_count; node++) {
+        size_t stays = 0, current = 0;
+        for (struct stay stay = {0}; next_stay(timeline, node, &stay);) {
+            if (stay.until_ns - stay.from_ns < INSTANT_NS)
+                continue;
+            stays++;
+            current += stayed_current(&coverage->judge, node, stay.from_ns, stay.until_ns);
+        }
+        if (stays > 0 && current == stays)
+            return coverage_missing(coverage,
+                                    "%s answered reads until the partition ended, but no write was "
+                                    "acknowledged before them, so none could be stale; leave a "
+                                    "majority, and keep the partition until it accepts writes",
+                                    timeline->nodes[node]);
+    }
+    return true;
+}
+
+/* ---- service before the partition ------------------------------------------------------------ */
+
+/* Returns when the node's last stay began, or HISTORY_NEVER if it had none. */
+static uint64_t last_stay_ns(const struct check_timeline *timeline, size_t node)
+{
+    uint64_t begin_ns = HISTORY_NEVER;
+    for (struct stay stay = {0}; next_stay(timeline, node, &stay);)
+        begin_ns = stay.from_ns;
+    return begin_ns;
+}
+
+static uint64_t first_answer_ns(const struct judge *judge, size_t node)
+{
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (judge_is_answered(operation) &&
+            strcmp(operation->node, judge->timeline->nodes[node]) == 0)
+            return operation->return_ns;
+    }
+    return HISTORY_NEVER;
+}
+
+/* A node that never answers in the whole run is a standby, which is fine beside one that does.
+ * Returns how many had answered, or 0 after saying what is missing. */
+static size_t count_serving(struct coverage *coverage)
+{
+    const struct check_timeline *timeline = coverage->judge.timeline;
+    size_t serving = 0, idle = JUDGE_NO_NODE;
+    for (size_t node = 0; node < timeline->node_count; node++) {
+        uint64_t stay_ns = last_stay_ns(timeline, node);
+        if (stay_ns == HISTORY_NEVER)
+            continue;
+        uint64_t answer_ns = first_answer_ns(&coverage->judge, node);
+        if (answer_ns < stay_ns) {
+            serving++;
+            continue;
+        }
+        idle = node;
+        if (answer_ns != HISTORY_NEVER) {
+            serving = 0;
+            break;
+        }
+    }
+    if (serving == 0 && idle == JUDGE_NO_NODE)
+        coverage_missing(coverage, "no node was ever on a side without a majority; add a 'split' "
+                                   "or an 'isolate' step");
+    else if (serving == 0 && idle >= coverage->workload->clients)
+        report_unsent(coverage, &(struct demand){0}, idle, "operation");
+    else if (serving == 0)
+        coverage_missing(coverage,
+                         "%s answered nothing before it lost the majority; start the partition "
+                         "later, or make 'ready' wait until the node serves requests",
+                         timeline->nodes[idle]);
+    return serving;
+}
+
+bool coverage_minority_had_served(struct coverage *coverage)
+{
+    size_t serving = count_serving(coverage);
+    return serving > 0 &&
+           coverage_met(coverage, "%zu of its nodes had answered before the split", serving);
+}
+
+bool coverage_minority_was_asked_late(struct coverage *coverage)
+{
+    const struct demand demand = {.reads = workload_has_reads(coverage->workload),
+                                  .writes = writes_regularly(coverage->workload),
+                                  .after_deadline = true};
+    struct sent sum = {0};
+    if (count_serving(coverage) == 0 || !check_windows(coverage, &demand, &sum))
+        return false;
+    if (sum.window_ns == 0)
+        return coverage_missing(coverage,
+                                "no partition lasted longer than the deadline of %.3g s; make the "
+                                "partition longer, or the deadline shorter",
+                                judge_seconds(coverage->judge.expectation->within_ns));
+    note_sent(coverage, &sum, " after the deadline");
+    return coverage_met(coverage, "none succeeded");
+}
+
+bool coverage_minority_is_in_the_share(struct coverage *coverage)
+{
+    const struct experiment_expectation *expectation = coverage->judge.expectation;
+    bool named = expectation->side == EXPERIMENT_SIDE_MINORITY;
+    bool bounded = named && expectation->at_most; /* Silence passes, so it must be real. */
+    struct demand demand = {.reads = bounded && expectation->part == EXPERIMENT_PART_ALL &&
+                                     workload_has_reads(coverage->workload)};
+    if ((!named && expectation->side != EXPERIMENT_SIDE_ALL) ||
+        expectation->phase == EXPERIMENT_PHASE_BEFORE ||
+        expectation->phase == EXPERIMENT_PHASE_AFTER)
+        return true;
+    return (!bounded || count_serving(coverage) > 0) &&
+           check_windows(coverage, &demand, &(struct sent){0});
+}

@@ -1,0 +1,116 @@
+/* The coverage conditions of each expectation. An expectation without a row does not compile. */
+#include "chaos/check/coverage.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/check/conditions.h"
+
+enum { CONDITIONS_MAX = 3 };
+
+struct row {
+    coverage_condition *conditions[CONDITIONS_MAX]; /* all must hold; at least one */
+    /* For a run that meets the conditions and that the checker itself calls "not tested". NULL if
+     * the checker gives its own advice. */
+    const char *advice;
+};
+
+#define MORE_LOAD "raise the workload's 'rate' or the 'duration', and check its 'mix'"
+#define LONGER_FAULT "make the fault last longer than the deadline"
+
+static const struct row linearizable = {
+    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_reads_could_be_stale},
+    MORE_LOAD};
+static const struct row transactions = {
+    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_reads_could_be_stale},
+    MORE_LOAD};
+static const struct row behind = {
+    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_reads_could_be_stale},
+    MORE_LOAD};
+static const struct row balances = {{coverage_fault_was_exercised, coverage_minority_was_read},
+                                    MORE_LOAD};
+static const struct row offsets = {{coverage_fault_was_exercised, coverage_minority_was_read},
+                                   MORE_LOAD};
+static const struct row adds_up = {
+    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_convergence_was_read},
+    MORE_LOAD};
+static const struct row seen = {
+    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_convergence_was_read},
+    MORE_LOAD};
+static const struct row lost = {{coverage_fault_was_exercised, coverage_minority_was_written},
+                                "the run needs a fault, acknowledged writes and a final read"};
+static const struct row once = {{coverage_fault_was_exercised, coverage_minority_was_written},
+                                "the run needs messages that are dequeued, and a final read"};
+static const struct row order = {{coverage_fault_was_exercised, coverage_minority_was_written},
+                                 "the run needs reads in its 'mix', and a final read"};
+static const struct row unique = {{coverage_fault_was_exercised, coverage_minority_was_written},
+                                  MORE_LOAD};
+static const struct row echoes = {{coverage_fault_was_exercised, coverage_minority_was_written},
+                                  MORE_LOAD};
+static const struct row minority_stops = {{coverage_minority_was_asked_late},
+                                          "shorten the workload's 'timeout', or " LONGER_FAULT};
+static const struct row shuts_down = {{coverage_minority_had_served}, NULL};
+static const struct row recovers = {{coverage_service_was_resumed}, NULL};
+static const struct row availability = {
+    {coverage_share_has_a_sample, coverage_minority_is_in_the_share}, MORE_LOAD};
+static const struct row latency = {{coverage_share_has_a_sample, coverage_minority_is_in_the_share},
+                                   MORE_LOAD};
+static const struct row writes_wait = {{coverage_write_was_held},
+                                       "make the workload's 'timeout' longer than the partition"};
+static const struct row steps_down = {{coverage_leader_was_lost},
+                                      "isolate the leader, and " LONGER_FAULT};
+static const struct row new_leader = {{coverage_leader_was_lost}, LONGER_FAULT};
+static const struct row terms = {{coverage_terms_were_reported},
+                                 "add a fault, and leave time before and after it"};
+
+#define ROW(NAME, name) [EXPECT_##NAME] = &name
+static const struct row *const rows[EXPERIMENT_EXPECTATIONS] = {EXPERIMENT_EXPECTATION_LIST(ROW)};
+
+bool coverage_met(struct coverage *coverage, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    text_append(&coverage->evidence, "; ");
+    text_append_va(&coverage->evidence, format, args);
+    va_end(args);
+    return true;
+}
+
+bool coverage_missing(struct coverage *coverage, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    text_append_va(&coverage->missing, format, args);
+    va_end(args);
+    return false;
+}
+
+enum check_verdict check_coverage(const struct experiment_expectation *expectation,
+                                  const struct check_run *run, enum check_verdict verdict,
+                                  char *summary, size_t size)
+{
+    static const char untested[] = "not tested";
+    const struct row *row = rows[expectation->kind];
+    assert(row->conditions[0]);
+    bool needs_advice = verdict == CHECK_UNKNOWN && row->advice &&
+                        strncmp(summary, untested, strlen(untested)) == 0;
+    if (verdict != CHECK_PASS && !needs_advice)
+        return verdict;
+
+    struct coverage coverage = {.judge = judge_begin(expectation, run->history, run->timeline),
+                                .workload = run->workload};
+    bool covered = true;
+    for (size_t i = 0; covered && i < CONDITIONS_MAX && row->conditions[i]; i++)
+        covered = row->conditions[i](&coverage);
+    size_t length = strlen(summary);
+    if (!covered)
+        snprintf(summary, size, "%s: %s", untested, text_get(&coverage.missing));
+    else if (needs_advice)
+        snprintf(summary + length, size - length, "; %s", row->advice);
+    else
+        snprintf(summary + length, size - length, "%s", text_get(&coverage.evidence));
+    text_free(&coverage.evidence);
+    text_free(&coverage.missing);
+    return covered ? verdict : CHECK_UNKNOWN;
+}

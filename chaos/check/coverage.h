@@ -1,0 +1,28 @@
+/* Coverage: an expectation passes only if the run exercised it.
+ *
+ * A checker looks for a violation, and it also finds none in a run in which none could have shown,
+ * for example because nobody asked the node that was cut off. So every expectation has a row of
+ * coverage conditions in coverage.c, and every verdict of a run goes through check_coverage. */
+#ifndef SEVER_CHAOS_CHECK_COVERAGE_H
+#define SEVER_CHAOS_CHECK_COVERAGE_H
+
+#include "chaos/check/check.h"
+
+struct check_run {
+    const struct experiment_workload *workload;
+    const struct history *history;
+    const struct check_timeline *timeline;
+};
+
+/* Takes a checker's verdict and its summary, a buffer of `size` bytes, and returns the verdict of
+ * the run.
+ * - A pass stays a pass if all conditions of the expectation hold. Their evidence is appended to
+ *   the summary.
+ * - Any other pass becomes unknown. The summary then says what was missing and how to get it.
+ * - An unknown verdict whose summary begins with "not tested" gets such advice, too.
+ * - A failure is never changed. */
+enum check_verdict check_coverage(const struct experiment_expectation *expectation,
+                                  const struct check_run *run, enum check_verdict verdict,
+                                  char *summary, size_t size);
+
+#endif

@@ -1,0 +1,270 @@
+/* The expectation "recovers within DURATION".
+ *
+ * A node has recovered when it acknowledges a write again. A node that is never sent a write only
+ * has to answer. In a cluster with read-only replicas, each node has to answer and some node has to
+ * acknowledge a write, because a failover may move the writable role.
+ *
+ * The cluster is blamed only for operations that were sent to it. If the deadline passed while no
+ * operation was in flight, for example while a client's program restarted, the verdict is unknown.
+ */
+#include <string.h>
+
+#include "chaos/check/judge.h"
+
+enum { REPLICA_REFUSALS_MIN = 3 };
+
+struct service {      /* what is expected to recover */
+    const char *node; /* NULL: any node */
+    bool writes;      /* otherwise any answer counts */
+};
+
+struct recovery {
+    struct service service;
+    size_t tried;      /* operations that began after the last heal */
+    uint64_t first_ns; /* when the first one succeeded, or HISTORY_NEVER */
+    uint64_t last_ns;  /* when the latest one did */
+    bool overdue; /* before the first success, an operation waited or failed past the deadline */
+    uint64_t failing_from_ns,
+        failing_until_ns; /* the failures since last_ns; 0 if there are none */
+    /* The worst relapse: a gap between two successes that was longer than allowed and had failures
+     * in it. It is proven if the failures alone span more than the allowed time. */
+    uint64_t gap_ns, gap_from_ns;
+    bool gap_proven;
+};
+
+static bool is_attempt(const struct judge *judge, struct service service,
+                       const struct history_operation *operation)
+{
+    if (service.node && strcmp(operation->node, service.node) != 0)
+        return false;
+    /* A comparison that found another value is neither an acknowledged write nor a failure. */
+    return !service.writes || judge_is_acknowledged_write(judge, operation) ||
+           (!judge_reads(judge, operation) && !judge_is_answered(operation));
+}
+
+static void note_success(struct recovery *recovery, uint64_t now_ns, uint64_t within_ns)
+{
+    uint64_t gap_ns = now_ns > recovery->last_ns ? now_ns - recovery->last_ns : 0;
+    bool proven = recovery->failing_until_ns - recovery->failing_from_ns > within_ns;
+    if (recovery->last_ns && recovery->failing_from_ns && gap_ns > within_ns &&
+        (proven == recovery->gap_proven ? gap_ns > recovery->gap_ns : proven)) {
+        recovery->gap_ns = gap_ns;
+        recovery->gap_from_ns = recovery->last_ns;
+        recovery->gap_proven = proven;
+    }
+    recovery->failing_from_ns = recovery->failing_until_ns = 0;
+    recovery->last_ns += gap_ns;
+}
+
+static void note_failure(struct recovery *recovery, const struct history_operation *operation,
+                         uint64_t end_ns)
+{
+    uint64_t settled_ns = operation->settled_ns < end_ns ? operation->settled_ns : end_ns;
+    if (operation->invoke_ns <= recovery->last_ns || operation->invoke_ns > end_ns)
+        return;
+    if (!recovery->failing_from_ns)
+        recovery->failing_from_ns = operation->invoke_ns;
+    if (settled_ns > recovery->failing_until_ns)
+        recovery->failing_until_ns = settled_ns;
+}
+
+static struct recovery find_recovery(const struct judge *judge, struct service service,
+                                     uint64_t healed_ns, uint64_t end_ns)
+{
+    uint64_t within_ns = judge->expectation->within_ns, deadline_ns = healed_ns + within_ns;
+    struct recovery recovery = {.service = service, .first_ns = HISTORY_NEVER};
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (operation->invoke_ns < healed_ns || !is_attempt(judge, service, operation))
+            continue;
+        bool succeeded = judge_is_answered(operation);
+        recovery.tried++;
+        recovery.overdue |= operation->invoke_ns < recovery.first_ns &&
+                            operation->settled_ns > deadline_ns &&
+                            (!succeeded || operation->invoke_ns <= deadline_ns);
+        if (!succeeded) {
+            note_failure(&recovery, operation, end_ns);
+            continue;
+        }
+        if (operation->return_ns < recovery.first_ns)
+            recovery.first_ns = operation->return_ns;
+        note_success(&recovery, operation->return_ns, within_ns);
+    }
+    note_success(&recovery, end_ns, within_ns);
+    return recovery;
+}
+
+/* ---- what has to recover --------------------------------------------------------------------- */
+
+struct node_writes {
+    size_t sent;                           /* in the whole run */
+    size_t answered, acknowledged, failed; /* before the first fault */
+};
+
+/* Returns how many services it filled in: one for each live node, and perhaps one for the cluster.
+ */
+static size_t list_services(const struct judge *judge, struct service *services, size_t *live)
+{
+    const struct check_timeline *timeline = judge->timeline;
+    const struct check_period *last = &timeline->periods[timeline->count - 1];
+    struct node_writes nodes[EXPERIMENT_NODES_MAX] = {0};
+    bool has_replica = false;
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        size_t node = judge_node_index(judge, operation->node);
+        if (node == JUDGE_NO_NODE)
+            continue;
+        bool writes = !judge_reads(judge, operation);
+        nodes[node].sent += writes;
+        if (operation->settled_ns >= judge->begin_ns)
+            continue;
+        nodes[node].answered += judge_is_answered(operation);
+        nodes[node].acknowledged += judge_is_acknowledged_write(judge, operation);
+        nodes[node].failed += writes && !judge_is_answered(operation);
+    }
+    for (size_t node = 0; node < timeline->node_count; node++)
+        has_replica |= nodes[node].answered > 0 && nodes[node].acknowledged == 0 &&
+                       nodes[node].failed >= REPLICA_REFUSALS_MIN;
+    *live = 0;
+    for (size_t node = 0; node < timeline->node_count; node++)
+        if (last->alive[node] || last->restarting[node])
+            services[(*live)++] = (struct service){.node = timeline->nodes[node],
+                                                   .writes = !has_replica && nodes[node].sent > 0};
+    services[*live] = (struct service){.writes = true};
+    return *live + has_replica;
+}
+
+/* ---- the verdict ----------------------------------------------------------------------------- */
+
+static const char *name_of(const struct recovery *recovery)
+{
+    return recovery->service.node ? recovery->service.node : "the cluster";
+}
+
+static void add_failures(struct judge *judge, struct service service, uint64_t from_ns,
+                         uint64_t for_ns)
+{
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (operation->invoke_ns >= from_ns && operation->invoke_ns - from_ns < for_ns &&
+            !judge_is_answered(operation) && is_attempt(judge, service, operation))
+            judge_add_example(judge, i);
+    }
+}
+
+/* Concludes with a failure and returns true if the run proves one. */
+static bool blame(struct judge *judge, const struct recovery *recovery, uint64_t healed_ns,
+                  uint64_t end_ns)
+{
+    uint64_t within_ns = judge->expectation->within_ns;
+    bool writes = recovery->service.writes;
+    const char *served = writes ? "acknowledged writes" : "served";
+    if (recovery->overdue && recovery->first_ns == HISTORY_NEVER) {
+        add_failures(judge, recovery->service, healed_ns, end_ns - healed_ns);
+        judge_conclude(judge, CHECK_FAIL, "%s %s in the %.2f s after the last heal",
+                       name_of(recovery), writes ? "acknowledged no write" : "served nothing",
+                       judge_seconds(end_ns - healed_ns));
+    } else if (recovery->overdue && recovery->first_ns - healed_ns > within_ns) {
+        add_failures(judge, recovery->service, healed_ns, recovery->first_ns - healed_ns);
+        judge_conclude(judge, CHECK_FAIL, "%s %s again %.2f s after the last heal (%.3g s allowed)",
+                       name_of(recovery), served, judge_seconds(recovery->first_ns - healed_ns),
+                       judge_seconds(within_ns));
+    } else if (recovery->gap_proven) {
+        add_failures(judge, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
+        judge_conclude(judge, CHECK_FAIL,
+                       "%s %s again, but then stopped for %.2f s, beginning %.2f s after the last "
+                       "heal (%.3g s allowed)",
+                       name_of(recovery), served, judge_seconds(recovery->gap_ns),
+                       judge_seconds(recovery->gap_from_ns - healed_ns), judge_seconds(within_ns));
+    }
+    return judge->result->verdict == CHECK_FAIL;
+}
+
+/* Concludes with unknown and returns true unless the run proves a recovery. */
+static bool doubt(struct judge *judge, const struct recovery *recovery, uint64_t healed_ns,
+                  uint64_t end_ns)
+{
+    uint64_t within_ns = judge->expectation->within_ns;
+    const char *kind = recovery->service.writes ? "write" : "operation";
+    static const char advice[] = "raise the workload's 'rate' or shorten its 'timeout'";
+    if (recovery->first_ns == HISTORY_NEVER && end_ns - healed_ns <= within_ns)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: %s had not recovered when the run ended %.2f s after the last "
+                       "heal; make the 'duration' longer",
+                       name_of(recovery), judge_seconds(end_ns - healed_ns));
+    else if (recovery->tried == 0)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: no %s was sent to %s after the heal; give every node a client, "
+                       "%s",
+                       kind, name_of(recovery), advice);
+    else if (recovery->first_ns - healed_ns > within_ns)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: %s may have recovered in time, but no %s was pending there "
+                       "when the %.3g s ran out; %s",
+                       name_of(recovery), kind, judge_seconds(within_ns), advice);
+    else if (recovery->gap_ns)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: no %s succeeded on %s for %.2f s after it had recovered, but "
+                       "too few were sent to blame it; %s",
+                       kind, name_of(recovery), judge_seconds(recovery->gap_ns), advice);
+    else
+        return false;
+    return true;
+}
+
+static void judge_services(struct judge *judge, uint64_t healed_ns, uint64_t end_ns)
+{
+    struct service services[EXPERIMENT_NODES_MAX + 1];
+    struct recovery recoveries[EXPERIMENT_NODES_MAX + 1] = {0};
+    size_t live, count = list_services(judge, services, &live), slowest = 0;
+    if (live == 0) {
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: no node was running at the end; add a 'restart' step");
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        recoveries[i] = find_recovery(judge, services[i], healed_ns, end_ns);
+        if (recoveries[i].first_ns >= recoveries[slowest].first_ns)
+            slowest = i;
+    }
+    if (blame(judge, &recoveries[slowest], healed_ns, end_ns))
+        return;
+    for (size_t i = 0; i < count; i++)
+        if (blame(judge, &recoveries[i], healed_ns, end_ns))
+            return;
+    for (size_t i = 0; i < count; i++)
+        if (doubt(judge, &recoveries[i], healed_ns, end_ns))
+            return;
+    judge_conclude(judge, CHECK_PASS,
+                   "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)", live,
+                   judge_seconds(recoveries[slowest].first_ns - healed_ns),
+                   services[slowest].node ? services[slowest].node : "writes",
+                   judge_seconds(judge->expectation->within_ns));
+}
+
+uint64_t judge_last_heal_ns(const struct judge *judge)
+{
+    const struct check_timeline *timeline = judge->timeline;
+    size_t after = timeline->count; /* the first period after the last faulty one */
+    while (after > 0 &&
+           (!timeline->periods[after - 1].faulty || timeline->periods[after - 1].only_restarting))
+        after--;
+    return after == 0                 ? 0
+           : after == timeline->count ? HISTORY_NEVER
+                                      : timeline->periods[after].begin_ns;
+}
+
+void judge_recovers(struct judge *judge)
+{
+    uint64_t healed_ns = judge_last_heal_ns(judge);
+    if (healed_ns == 0)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: the run had no fault; add one to the timeline");
+    else if (healed_ns == HISTORY_NEVER)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: faults were in force to the end of the run; end them with "
+                       "'heal', 'clear', 'resume' or 'restart'");
+    else
+        judge_services(judge, healed_ns,
+                       judge->timeline->periods[judge->timeline->count - 1].end_ns);
+}

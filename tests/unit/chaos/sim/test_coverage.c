@@ -1,0 +1,373 @@
+/* An expectation passes only if the run exercised it. The runs are simulated. Where the simulator
+ * cannot produce a gap by itself, the test removes or changes operations of the history. */
+#include "tests/unit/chaos/sim/sim_fixture.h"
+
+#include "chaos/check/coverage.h"
+#include "chaos/check/judge.h"
+#include "chaos/timeline/verdict.h"
+
+#define SPLIT "timeline: [{at: 1s, isolate: n1}, {at: 4s, heal: all}]\n"
+#define SPLIT_LEADER "timeline: [{at: 1s, isolate: leader}, {at: 4s, heal: all}]\n"
+#define STOPS "expect: [minority stops within 1s]\n"
+#define RECOVERS "expect: [recovers within 1500ms]\n"
+
+/* Checks the first expectation, as `sever sim` does. */
+static void assert_verdict(const struct played *played, enum check_verdict expected,
+                           const char *words)
+{
+    const struct experiment *experiment = &played->experiment;
+    const struct experiment_expectation *expectation = &experiment->expectations[0];
+    const struct sim_result *result = &played->result;
+    struct check_role *roles =
+        verdict_roles(&experiment->cluster, result->roles, result->role_count);
+    struct check_timeline timeline =
+        verdict_timeline(&experiment->cluster, &result->periods, roles, result->role_count);
+    struct check_result found = {0};
+    char summary[512];
+    if (expectation->kind == EXPECT_LINEARIZABLE) {
+        struct check_linearizable order;
+        check_linearizable(&result->history, NULL, &order);
+        found.verdict = order.verdict;
+        verdict_sum_up(&order, 1, found.summary, sizeof(found.summary));
+        check_linearizable_free(&order);
+    } else {
+        check_expectation(expectation, &result->history, &timeline, &found);
+    }
+    snprintf(summary, sizeof(summary), "%s", found.summary);
+    struct check_run run = {&experiment->workload, &result->history, &timeline};
+    enum check_verdict verdict =
+        check_coverage(expectation, &run, found.verdict, summary, sizeof(summary));
+    if (verdict != expected || !strstr(summary, words))
+        fail_msg("expected %s with '%s', got %s: %s", check_verdict_name(expected), words,
+                 check_verdict_name(verdict), summary);
+    free(roles);
+}
+
+static void assert_run(const char *text, enum check_verdict expected, const char *words)
+{
+    struct played played;
+    play(text, 1, &played);
+    assert_verdict(&played, expected, words);
+    forget(&played);
+}
+
+enum kind { READS = 1, WRITES = 2, ALL = 3 };
+struct selection {
+    const char *node; /* NULL: every node */
+    enum kind kind;
+    double from_s, until_s;
+};
+
+static bool is_selected(const struct played *played, const struct history_operation *operation,
+                        struct selection selection)
+{
+    double at_s = (double)(operation->invoke_ns - played->result.start_ns) / (double)NS_PER_S;
+    return (!selection.node || strcmp(operation->node, selection.node) == 0) &&
+           (selection.kind & (history_reads(operation->function) ? READS : WRITES)) &&
+           at_s >= selection.from_s && at_s < selection.until_s;
+}
+
+static void never_send(struct played *played, struct selection selection)
+{
+    struct history *history = &played->result.history;
+    size_t kept = 0;
+    for (size_t i = 0; i < history->count; i++)
+        if (!is_selected(played, &history->operations[i], selection))
+            history->operations[kept++] = history->operations[i];
+    history->count = kept;
+}
+
+static void refuse(struct played *played, struct selection selection)
+{
+    for (size_t i = 0; i < played->result.history.count; i++)
+        if (is_selected(played, &played->result.history.operations[i], selection))
+            played->result.history.operations[i].outcome = HISTORY_FAIL;
+}
+
+static void assert_changed_run(const char *text, void (*change)(struct played *, struct selection),
+                               struct selection selection, enum check_verdict expected,
+                               const char *words)
+{
+    struct played played;
+    play(text, 1, &played);
+    change(&played, selection);
+    assert_verdict(&played, expected, words);
+    forget(&played);
+}
+
+/* ---- every expectation ----------------------------------------------------------------------- */
+
+static void no_expectation_passes_in_a_partition_without_operations(void **state)
+{
+    (void)state;
+    struct played played;
+    play(RAFTKV REGISTER SPLIT STOPS, 1, &played);
+    struct check_timeline timeline =
+        verdict_timeline(&played.experiment.cluster, &played.result.periods, NULL, 0);
+    struct check_run run = {&played.experiment.workload, &(struct history){0}, &timeline};
+    for (unsigned kind = 0; kind < EXPERIMENT_EXPECTATIONS; kind++) {
+        struct experiment_expectation expectation = {.kind =
+                                                         (enum experiment_expectation_kind)kind};
+        char summary[512] = "no violation";
+        assert_int_equal(check_coverage(&expectation, &run, CHECK_FAIL, summary, sizeof(summary)),
+                         CHECK_FAIL);
+        assert_string_equal(summary, "no violation");
+        assert_int_equal(check_coverage(&expectation, &run, CHECK_PASS, summary, sizeof(summary)),
+                         CHECK_UNKNOWN);
+        assert_ptr_equal(strstr(summary, "not tested: "), summary);
+        assert_non_null(strstr(summary, "; ")); /* Advice follows. */
+    }
+    forget(&played);
+}
+
+/* ---- minority stops -------------------------------------------------------------------------- */
+
+static void the_minority_must_get_reads_and_writes_after_the_deadline(void **state)
+{
+    (void)state;
+    const char *text = RAFTKV REGISTER SPLIT STOPS;
+    assert_run(text, CHECK_PASS, " writes were sent to the minority after the deadline; none succ");
+    assert_changed_run(text, never_send, (struct selection){"n1", READS, 2, 4}, CHECK_UNKNOWN,
+                       "no read was sent to n1");
+    assert_changed_run(text, never_send, (struct selection){"n1", WRITES, 1, 4}, CHECK_UNKNOWN,
+                       "no write was sent to n1");
+    assert_run(RAFTKV REGISTER SPLIT "expect: [minority stops within 3s]\n", CHECK_UNKNOWN,
+               "no partition lasted longer than the deadline");
+}
+
+static void every_node_and_every_partition_must_be_asked(void **state)
+{
+    (void)state;
+    assert_changed_run(RAFTKV REGISTER "timeline: [{at: 1s, split: n1 / n2 / n3}]\n" STOPS,
+                       never_send, (struct selection){"n2", ALL, 1, 6}, CHECK_UNKNOWN,
+                       "no operation was sent to n2");
+    assert_run(RAFTKV "workload: {kind: register, clients: 2}\n"
+                      "timeline: [{at: 1s, split: n1 / n2 / n3}]\n" STOPS,
+               CHECK_UNKNOWN, "n3 was on the minority side, but it has no client");
+    assert_changed_run(RAFTKV REGISTER "timeline: [{at: 500ms, isolate: n1}, {at: 2s, heal: all},"
+                                       " {at: 2800ms, isolate: n1}]\n" STOPS,
+                       never_send, (struct selection){"n1", ALL, 2.8, 6}, CHECK_UNKNOWN,
+                       "no operation was sent to n1");
+}
+
+static void a_cluster_that_had_not_served_yet_proves_nothing(void **state)
+{
+    (void)state;
+    const struct selection warm_up = {NULL, ALL, 0, 4};
+    assert_changed_run(RAFTKV REGISTER SPLIT STOPS, refuse, warm_up, CHECK_UNKNOWN,
+                       "n1 answered nothing before it lost the majority");
+    assert_changed_run(RAFTKV REGISTER SPLIT RECOVERS, refuse, warm_up, CHECK_UNKNOWN,
+                       "no operation was answered before the last heal");
+    assert_changed_run(RAFTKV REGISTER SPLIT
+                       "expect: [availability of minority during faults at most 10%]\n",
+                       refuse, warm_up, CHECK_UNKNOWN, "n1 answered nothing before");
+    assert_run(RAFTKV REGISTER "timeline: [{at: 0s, isolate: n1}]\nexpect: [linearizable]\n",
+               CHECK_UNKNOWN, "no operation was answered before the fault");
+    assert_run(RAFTKV REGISTER "timeline: [{at: 0s, delay: {link: 'n1<->n2', by: 5ms}}]\n"
+                               "expect: [linearizable]\n",
+               CHECK_PASS, "0 operations were answered before the fault");
+}
+
+/* ---- safety ---------------------------------------------------------------------------------- */
+
+static void linearizable_needs_answers_that_could_have_been_wrong(void **state)
+{
+    (void)state;
+    const char *text = RAFTKV REGISTER SPLIT "expect: [linearizable]\n";
+    assert_run(text, CHECK_PASS, " writes were sent to the minority");
+    assert_changed_run(text, never_send, (struct selection){"n1", READS, 1, 4}, CHECK_UNKNOWN,
+                       "no read was sent to n1");
+    assert_run(RAFTKV REGISTER "timeline: [{at: 1s, kill: n1}, {at: 1s, kill: n2}, "
+                               "{at: 1s, kill: n3}]\nexpect: [linearizable]\n",
+               CHECK_UNKNOWN, "nothing that could show the effect of the fault was answered");
+    assert_run(RAFTKV REGISTER "expect: [linearizable]\n", CHECK_PASS, "the run had no fault");
+}
+
+static void convergence_must_be_read_where_the_partition_was(void **state)
+{
+    (void)state;
+    const char *text = APKV "workload: {kind: counter, clients: 3}\n" SPLIT
+                            "expect: [counter adds up within 1s after faults]\n";
+    assert_run(text, CHECK_PASS, "the former minority answered");
+    assert_changed_run(text, refuse, (struct selection){"n1", READS, 4, 6}, CHECK_UNKNOWN,
+                       "n1, which had been cut off, answered no read");
+}
+
+/* ---- shares, recovery and terms -------------------------------------------------------------- */
+
+static void a_share_needs_a_sample(void **state)
+{
+    (void)state;
+    assert_run(RAFTKV REGISTER "timeline: [{at: 20ms, isolate: n1}]\n"
+                               "expect: [availability before faults at least 90%]\n",
+               CHECK_UNKNOWN, "a share needs 10");
+    assert_run(APKV "workload: {kind: register, clients: 2}\ntimeline: [{at: 1s, isolate: n3}]\n"
+                    "expect: [availability during faults at least 90%]\n",
+               CHECK_UNKNOWN, "n3 was on the minority side, but it has no client");
+}
+
+static void recovery_means_that_writes_are_acknowledged(void **state)
+{
+    (void)state;
+    const char *text = RAFTKV REGISTER SPLIT RECOVERS;
+    assert_run(text, CHECK_PASS, "were answered after the heal, including ");
+    assert_changed_run(text, refuse, (struct selection){NULL, WRITES, 1, 6}, CHECK_FAIL,
+                       "acknowledged no write in the 2.00 s after the last heal");
+    assert_changed_run(text, refuse, (struct selection){"n2", WRITES, 1, 6}, CHECK_FAIL,
+                       "n2 acknowledged no write");
+    /* A replica that never accepted writes does not have to accept them after the heal. */
+    assert_changed_run(text, refuse, (struct selection){"n2", WRITES, 0, 6}, CHECK_PASS, "all 3");
+    assert_run(RAFTKV "workload: {kind: register, clients: 3, mix: {read: 1}}\n" SPLIT RECOVERS,
+               CHECK_PASS, "including 0 writes");
+}
+
+static void a_client_that_restarts_is_not_charged_to_the_cluster(void **state)
+{
+    (void)state;
+    assert_changed_run(RAFTKV REGISTER SPLIT RECOVERS, never_send,
+                       (struct selection){"n1", ALL, 4, 5.7}, CHECK_UNKNOWN,
+                       "n1 may have recovered in time");
+}
+
+static void terms_need_no_phase(void **state)
+{
+    (void)state;
+    assert_run(RAFTKV REGISTER SPLIT_LEADER "expect: [terms rise by at most 5]\n", CHECK_PASS,
+               "from 1 to 2, by 1 (5 allowed); 3 nodes reported terms");
+    assert_run(RAFTKV REGISTER SPLIT_LEADER "expect: [terms rise by at most 0]\n", CHECK_FAIL,
+               "from 1 to 2");
+    assert_run(RAFTKV REGISTER SPLIT_LEADER "expect: [terms rise by at most 0 before faults]\n",
+               CHECK_PASS, "from 1 to 1");
+}
+
+/* ---- probes and readers ---------------------------------------------------------------------- */
+
+static void play_with_stale_reads(const char *text, struct played *played)
+{
+    char bug[] = "--bug", local[] = "local-reads", stubborn[] = "no-check-quorum";
+    play_with(text, 1, (char *[]){bug, local, bug, stubborn}, 4, played);
+    assert_int_equal(played->code, 0);
+}
+
+/* The old leader lets writes hang, so its one client hardly ever reads. */
+static void probes_find_stale_reads_while_all_clients_hang(void **state)
+{
+    (void)state;
+    struct played played;
+    play_with_stale_reads(RAFTKV
+                          "workload: {kind: register, clients: 3, timeout: 10s}\n" SPLIT_LEADER
+                          "expect: [linearizable]\n",
+                          &played);
+    assert_verdict(&played, CHECK_FAIL, "no order explains");
+    size_t answered = 0;
+    for (size_t i = 0; i < played.result.history.count; i++) {
+        const struct history_operation *operation = &played.result.history.operations[i];
+        answered += operation->client >= 3 && operation->outcome == HISTORY_OK &&
+                    operation->function == HISTORY_READ;
+    }
+    assert_compare(answered, >=, 20);
+    forget(&played);
+}
+
+static void reads_cannot_be_stale_if_nobody_writes(void **state)
+{
+    (void)state;
+    struct played played;
+    play_with_stale_reads(RAFTKV REGISTER "timeline: [{at: 1s, split: n1 / n2 / n3}]\n"
+                                          "expect: [linearizable]\n",
+                          &played);
+    assert_verdict(&played, CHECK_UNKNOWN, "so none could be stale");
+    forget(&played);
+}
+
+static void readers_only_read_and_nobody_probes_a_healthy_cluster(void **state)
+{
+    (void)state;
+    static const char *const kinds[] = {
+        "register, mix: {write: 1}", "set", "kv", "bank", "list-append", "long-fork"};
+    for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
+        struct text text = {0};
+        struct played played;
+        size_t operations[5] = {0}, writes[5] = {0};
+        text_append(&text,
+                    RAFTKV "workload: {kind: %s, clients: 3, readers: 2, rate: 30}\n" RECOVERS,
+                    kinds[k]);
+        play(text_get(&text), 1, &played);
+        struct judge judge = {.history = &played.result.history};
+        for (size_t i = 0; i < played.result.history.count; i++) {
+            const struct history_operation *operation = &played.result.history.operations[i];
+            assert_compare(operation->client, <, 5);
+            operations[operation->client]++;
+            writes[operation->client] += !judge_reads(&judge, operation);
+        }
+        assert_compare(writes[0] + writes[1] + writes[2], >, 0);
+        assert_int_equal(writes[3] + writes[4], 0);
+        assert_compare(operations[4], >, 30);
+        forget(&played);
+        text_free(&text);
+    }
+}
+
+static void readers_need_a_workload_that_can_read(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"kind: unique-ids", "kind unique-ids has no operation that only reads"},
+        {"kind: register", "readers need the client's 'read'"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct text text = {0};
+        struct experiment experiment;
+        struct error error = {0};
+        text_append(
+            &text,
+            "name: t\nduration: 1s\ncluster: {nodes: 1, ports: {client: 1}, system: client,\n"
+            "  command: [db], client: {generate: id, write: 'put {value}'}}\n"
+            "workload: {%s, clients: 1, readers: 1}\n" RECOVERS,
+            cases[i][0]);
+        assert_compare(experiment_parse(text_get(&text), text.length, "t", &experiment, &error), <,
+                       0);
+        if (!strstr(error.message, cases[i][1]))
+            fail_msg("%s", error.message);
+        text_free(&text);
+    }
+}
+
+/* ---- the timeline ---------------------------------------------------------------------------- */
+
+static void a_late_step_postpones_the_rest_of_the_timeline(void **state)
+{
+    (void)state;
+    struct played played;
+    char option[] = "--election-timeout", value[] = "1500ms";
+    play_with(RAFTKV REGISTER "timeline: [{at: 1s, kill: leader}, {at: 1s, restart: leader},\n"
+                              "  {at: 1100ms, isolate: leader}, {at: 2100ms, heal: all}]\n" STOPS,
+              1, (char *[]){option, value}, 2, &played);
+    const struct nemesis_record *isolate = &played.result.records[2], *heal = isolate + 1;
+    assert_int_equal(played.code, 0);
+    assert_compare(isolate->postponed_ns, >, NS_PER_S);
+    assert_int_equal(heal->began_ns - isolate->done_ns, NS_PER_S);
+    assert_compare(played.result.end_ns - heal->done_ns, >=, 3900 * NS_PER_MS);
+    forget(&played);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_expectation_passes_in_a_partition_without_operations),
+        cmocka_unit_test(the_minority_must_get_reads_and_writes_after_the_deadline),
+        cmocka_unit_test(every_node_and_every_partition_must_be_asked),
+        cmocka_unit_test(a_cluster_that_had_not_served_yet_proves_nothing),
+        cmocka_unit_test(linearizable_needs_answers_that_could_have_been_wrong),
+        cmocka_unit_test(convergence_must_be_read_where_the_partition_was),
+        cmocka_unit_test(a_share_needs_a_sample),
+        cmocka_unit_test(recovery_means_that_writes_are_acknowledged),
+        cmocka_unit_test(a_client_that_restarts_is_not_charged_to_the_cluster),
+        cmocka_unit_test(terms_need_no_phase),
+        cmocka_unit_test(probes_find_stale_reads_while_all_clients_hang),
+        cmocka_unit_test(reads_cannot_be_stale_if_nobody_writes),
+        cmocka_unit_test(readers_only_read_and_nobody_probes_a_healthy_cluster),
+        cmocka_unit_test(readers_need_a_workload_that_can_read),
+        cmocka_unit_test(a_late_step_postpones_the_rest_of_the_timeline),
+    };
+    return cmocka_run_group_tests_name("coverage", tests, NULL, NULL);
+}
