@@ -47,12 +47,13 @@ struct shell_stage {
 struct shell_syntax {
     struct shell_stage *stages;
     size_t stage_count;
-    bool malformed; /* something is not closed, or is nested too deeply */
     /* The context in which more text would continue the script. */
+    char *nested; /* inside the script of another shell: that script so far; otherwise NULL */
     enum shell_quoting quoting;
     bool escaped;    /* directly after a backslash */
     bool backquoted; /* inside `...` */
-    char *nested;    /* inside the script of another shell: that script so far; otherwise NULL */
+
+    bool malformed; /* something is not closed, or is nested too deeply */
 };
 /* Accepts any text. Release the result with shell_syntax_free. */
 void shell_scan(const char *script, struct shell_syntax *syntax);

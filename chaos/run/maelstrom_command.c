@@ -81,9 +81,12 @@ static void save(const struct attempt *attempt, const char *name,
         int fd = openat(attempt->folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
         FILE *file = fd < 0 ? NULL : memory_must(fdopen(fd, "w"));
         bool written = file && fwrite(content.data, content.length, 1, file) == 1;
-        if ((file && fclose(file) != 0) || !written)
+        if ((file && fclose(file) != 0) || !written) {
             command_print_line(stderr, "sever: %s/%s can't be written: %s", attempt->told, name,
                                strerror(errno));
+            if (file) /* a part of it could be mistaken for the whole */
+                unlinkat(attempt->folder, name, 0);
+        }
     }
     text_free(&content);
 }

@@ -154,9 +154,12 @@ static void print_hints(const struct wrap *wrap)
     if (wrap->options.page_port)
         printf("\nOpen the web UI in a browser:\n  http://127.0.0.1:%u/#token=%s\n",
                wrap->options.page_port, lab_token(wrap->lab));
+    struct text directory = {0};
+    report_append_shell_word(&directory, wrap->absolute);
     printf("\nTo inject faults, run these commands in another terminal:\n"
            "  export SEVER_URL=unix:%s/severd.sock\n",
-           wrap->absolute);
+           text_get(&directory));
+    text_free(&directory);
     if (lab_node_count(wrap->lab) > 1) {
         const char *second = lab_node_name(wrap->lab, 1);
         print_hint("partition one node from the others", "isolate %s", first);

@@ -19,6 +19,7 @@
 
 #define STOP_TIMEOUT_NS (10 * NS_PER_S)
 #define PROGRESS_NS (2 * NS_PER_S)
+#define SURVEY_MAX_NS (60 * NS_PER_S)
 #define SEVERD_END_NS (20 * NS_PER_S) /* on a busy machine */
 enum { WATCH_PAUSE_MS = 100, END_PAUSE_MS = 20 };
 
@@ -140,7 +141,32 @@ static enum report_outcome outcome_of_exits(const struct lab *lab)
     return REPORT_PASS;
 }
 
-enum report_outcome wrap_watch(struct lab *lab, int abort_fd)
+static void print_warnings(const char *lines)
+{
+    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1)
+        command_print_line(stdout, "warning: %.*s", (int)(end - lines), lines);
+    fflush(stdout);
+}
+
+/* The search for files that nodes share. Servers open most files when they start, so the pauses
+ * between searches grow. */
+struct survey {
+    struct text warnings;
+    uint64_t last_ns, pause_ns;
+};
+
+static void survey_when_due(const struct lab *lab, struct survey *survey)
+{
+    size_t printed = survey->warnings.length;
+    if (monotonic_now_ns() - survey->last_ns < survey->pause_ns)
+        return;
+    lab_warn_of_shared_files(lab, &survey->warnings);
+    print_warnings(text_get(&survey->warnings) + printed);
+    survey->last_ns = monotonic_now_ns();
+    survey->pause_ns = 2 * survey->pause_ns < SURVEY_MAX_NS ? 2 * survey->pause_ns : SURVEY_MAX_NS;
+}
+
+static enum report_outcome watch(struct lab *lab, int abort_fd, struct survey *survey)
 {
     struct error error = {0};
     for (;;) {
@@ -163,10 +189,23 @@ enum report_outcome wrap_watch(struct lab *lab, int abort_fd)
                 "and then severctl lab restart NODE for each node.\n");
         }
         restart_requested(lab);
+        survey_when_due(lab, survey);
         fflush(stdout);
         if (poll(&wait, 1, WATCH_PAUSE_MS) == 1)
             return REPORT_PASS;
     }
+}
+
+enum report_outcome wrap_watch(struct lab *lab, int abort_fd)
+{
+    uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
+    struct survey survey = {.last_ns = monotonic_now_ns(), .pause_ns = NS_PER_S / 2};
+    enum report_outcome outcome = watch(lab, abort_fd, &survey);
+    text_clear(&survey.warnings);
+    lab_warn_of_long_logs(lab, &survey.warnings, intact_bytes);
+    print_warnings(text_get(&survey.warnings));
+    text_free(&survey.warnings);
+    return outcome;
 }
 
 static void print_waiting(const struct lab *lab)

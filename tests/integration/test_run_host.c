@@ -1,6 +1,8 @@
 /* Runs on an awkward host: odd paths, shared and private directories, floods and a full disk. */
 #include "tests/integration/sever.h"
 
+#include <signal.h>
+
 static const char top[] = "name: host\n"
                           "duration: 200ms\n"
                           "workload: {kind: register, clients: 1, rate: 20, timeout: 20s}\n"
@@ -93,6 +95,21 @@ static void nodes_that_share_a_socket_or_a_file_get_a_warning(void **state)
     text_free(&cluster);
 }
 
+static void wrap_quotes_its_directory_and_warns_too(void **state)
+{
+    (void)state;
+    char out[256];
+    struct child child;
+    start_program(&child, (const char *const[]){sever, "wrap", "--nodes", "2", "--out",
+                                                path_of(out, sizeof(out), "a $(b)", ""), "--", "sh",
+                                                "-c", "exec sleep 1000 3>>{dir}/../../db", NULL});
+    await_line(&child, "/a $(b)'/severd.sock");
+    await_line(&child, "/a $(b)/db through the host's file system");
+    kill(child.pid, SIGTERM);
+    child_finish(&child, NULL);
+    expect_no_process("a $(b)");
+}
+
 static void a_private_directory_does_not_hide_the_experiment_silently(void **state)
 {
     (void)state;
@@ -181,6 +198,7 @@ int main(void)
         cmocka_unit_test(the_path_of_the_run_is_never_executed),
         cmocka_unit_test(a_failing_setup_is_named_once_while_sever_waits),
         cmocka_unit_test(nodes_that_share_a_socket_or_a_file_get_a_warning),
+        cmocka_unit_test(wrap_quotes_its_directory_and_warns_too),
         cmocka_unit_test(a_private_directory_does_not_hide_the_experiment_silently),
         cmocka_unit_test(logs_are_bounded_and_nobody_dies_of_writing_to_them),
         cmocka_unit_test(all_outputs_agree_when_the_disk_is_full),
