@@ -199,7 +199,8 @@ bool edn_is_collection(struct edn value)
 struct edn_reader edn_elements(struct edn collection)
 {
     if (!edn_is_collection(collection))
-        return (struct edn_reader){.at = "", .end = "", .depth = EDN_DEPTH_MAX};
+        return (struct edn_reader){
+            .at = collection.at, .end = collection.at, .depth = EDN_DEPTH_MAX};
     return (struct edn_reader){.at = collection.at + (collection.type == EDN_SET ? 2 : 1),
                                .end = collection.at + collection.length - 1,
                                .json = collection.json};

@@ -59,7 +59,7 @@ static bool begins_with_event(struct span span)
 {
     struct edn process = take_word(&span), type = take_word(&span), function = take_word(&span);
     if (is_number(process))
-        return is_keyword(type) || (is_type(type) && is_keyword(function));
+        return is_keyword(type) || is_type(type);
     return is_keyword(type) && is_type(type) && is_keyword(function) &&
            !edn_is_named(process, "type") && *process.at != '{' && *process.at != '[';
 }
@@ -72,7 +72,10 @@ static bool resembles_event(struct span span)
     if (span.at < span.end && (*span.at == '{' || *span.at == '#') && edn_read(&reader, &map) &&
         edn_member(map, "type").type && edn_member(map, "process").type)
         return true;
+    const char *begin = span.at;
     struct edn first = take_word(&span), second = take_word(&span), third = take_word(&span);
+    if (first.at == begin && is_keyword(first) && is_type(first) && is_keyword(second))
+        return true; /* It lacks only the process. */
     for (; third.length > 0; first = second, second = third, third = take_word(&span))
         if (isdigit((unsigned char)first.at[first.length - 1]) && is_keyword(second) &&
             is_type(second) && is_keyword(third))
@@ -126,6 +129,9 @@ static int parse_event(const struct event_source *source, struct span line, stru
         (!event_is_nemesis(event->process) && !edn_read(&reader, &event->value)))
         return event_refuse(source, event->line,
                             "this line is not a complete event: expected PROCESS :TYPE :F VALUE");
+    struct edn_reader ahead = reader; /* The value of a nemesis need not be EDN. */
+    if (event_is_nemesis(event->process) && edn_read(&ahead, &event->value))
+        reader = ahead;
     struct span rest = trim((struct span){reader.at, line.end});
     if (rest.at == rest.end || *rest.at == ';')
         return 0;
@@ -133,7 +139,7 @@ static int parse_event(const struct event_source *source, struct span line, stru
     bool may_have_error = !edn_is_named(event->type, "invoke") &&
                           (!edn_is_named(event->type, "ok") || *reader.at == '\t');
     if (!event_is_nemesis(event->process) &&
-        (!may_have_error || resembles_event((struct span){event->value.at, line.end})))
+        (!may_have_error || resembles_event((struct span){event->function.at, line.end})))
         return event_refuse(source, event->line, "there is unexpected text after the value");
     event->error =
         (struct edn){.at = rest.at, .length = (uint32_t)(rest.end - rest.at), .type = EDN_WORD};

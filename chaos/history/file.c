@@ -152,6 +152,9 @@ static int read_own_format(struct history_file *file, unsigned kinds)
     if (collections &&
         (history->final.read || strcmp(history->operations[0].key, HISTORY_SET_KEY) == 0))
         kinds = collections;
+    if (kinds & HISTORY_KIND_COUNTER &&
+        strcmp(history->operations[0].key, HISTORY_COUNTER_KEY) == 0)
+        kinds = HISTORY_KIND_COUNTER;
     file->kind = (enum history_kind)(kinds & -kinds);
     file->counts.total = history->count;
     file->count = 1;

@@ -102,11 +102,19 @@ static enum shape shape_of(const struct call *call)
     return reads_list && !edn_split(call->result, 2, pair) ? PLAIN : KEYED;
 }
 
+/* If the elements of a set are pairs, a read of two of them begins with a list, not with a key. */
+static bool has_keyed_result(const struct call *call)
+{
+    struct edn pair[2];
+    return edn_split(call->result, 2, pair) && pair[0].type != EDN_LIST;
+}
+
 /* Decides whether the values are [KEY VALUE]. */
 static int find_tuples(struct history_file *file, bool *tuples)
 {
-    const struct call *first[3] = {0}, *head = &file->calls.items[0], *pair_write = NULL;
-    bool plain_write = false, has_keys = !edn_is_nothing(head->key);
+    const struct call *first[3] = {0}, *head = &file->calls.items[0];
+    bool plain_write = false, pair_write = false, ambiguous = false;
+    bool has_keys = !edn_is_nothing(head->key);
     for (size_t i = 0; i < file->calls.count; i++) {
         const struct call *call = &file->calls.items[i];
         enum shape shape = shape_of(call);
@@ -121,14 +129,17 @@ static int find_tuples(struct history_file *file, bool *tuples)
                           "either all values or none must be [KEY VALUE], but this one and the one "
                           "on line %zu differ",
                           first[shape == PLAIN ? KEYED : PLAIN]->line);
-        if (call->function->has_argument && call->function->kinds & HISTORY_KIND_REGISTERS) {
+        if (call->function->has_argument) {
             plain_write |= shape == PLAIN;
-            pair_write = shape == PLAIN ? pair_write : call;
+            pair_write |= shape != PLAIN;
         }
+        ambiguous |= call->function->has_argument
+                         ? (call->function->kinds & HISTORY_KIND_REGISTERS) != 0
+                         : call->function->function != HISTORY_DEQUEUE && has_keyed_result(call);
     }
     if (has_keys && first[KEYED])
         return REFUSE(first[KEYED]->line, "the operation has both a :key and a value [KEY VALUE]");
-    if (!has_keys && first[PLAIN] && pair_write && !plain_write)
+    if (!has_keys && first[PLAIN] && pair_write && !plain_write && ambiguous)
         return REFUSE(first[PLAIN]->line,
                       "this read names no key, although every write looks like [KEY VALUE]");
     *tuples = !has_keys && !first[PLAIN];
@@ -218,6 +229,24 @@ static int check_values(struct history_file *file, const struct call *call)
     return 0;
 }
 
+/* A function without an argument ignores the value of its invocation. If such values differ, they
+ * may name locks or queues. Knossos copies the result of a read there, which is harmless. */
+static int check_ignored_value(struct history_file *file, const struct call *call,
+                               const struct call **first)
+{
+    if (call->function->has_argument || call->function == transaction ||
+        edn_is_nothing(call->argument) ||
+        (call->function->kinds != HISTORY_KIND_LOCK && edn_equal(call->argument, call->result)))
+        return 0;
+    *first = *first ? *first : call;
+    if (edn_equal(call->argument, (*first)->argument))
+        return 0;
+    return REFUSE(call->line,
+                  "this %s is invoked with a value that Sever does not understand; to name "
+                  "an object, use :key or [KEY nil]",
+                  call->function->name);
+}
+
 /* Returns the kinds of history in which a read can return this value. */
 static unsigned kinds_of_result(struct edn value)
 {
@@ -253,6 +282,7 @@ static int narrow(struct history_file *file, const struct call *call, unsigned *
 int jepsen_classify(struct history_file *file, unsigned kinds)
 {
     struct calls *calls = &file->calls;
+    const struct call *with_value = NULL;
     bool tuples = false, reads_collection = false;
     for (size_t i = 0; i < calls->count; i++)
         if (find_function(file, &calls->items[i]))
@@ -262,7 +292,7 @@ int jepsen_classify(struct history_file *file, unsigned kinds)
     for (size_t i = 0; i < calls->count; i++) {
         struct call *call = &calls->items[i];
         if ((tuples && unwrap(file, call)) || check_values(file, call) ||
-            narrow(file, call, &kinds))
+            check_ignored_value(file, call, &with_value) || narrow(file, call, &kinds))
             return -EINVAL;
         reads_collection |= call->outcome == HISTORY_OK && edn_is_collection(call->result);
         call->key = !tuples && edn_is_nothing(call->key) ? (struct edn){0} : call->key;

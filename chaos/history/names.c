@@ -78,7 +78,7 @@ void names_restore(const struct names *names, struct text *text)
             at += NUMBER_LENGTH - 1;
             continue;
         }
-        bool gap = at[0] == ' ' && at[1] == ' ';
+        bool gap = at[0] == ' ' && (at[1] == ' ' || at[1] == '|');
         if (gap && saved > 0)
             text_append(&out, "%*s", saved, "");
         saved = gap || *at == '\n' ? 0 : saved;

@@ -65,6 +65,8 @@ static const struct {
     {LOG LOGGED("0\t:ok\t:wri"), 2, "not a complete event"},
     {LOG LOGGED("0 okay write 1"), 2, "the type must be"},
     {LOG "INFO [worker 0] my.logger: 0\t:ok\t:write\t1\n", 2, "looks like an event"},
+    {LOG LOGGED(":ok\t:write\t1"), 2, "looks like an event"},
+    {WRITE ":nemesis :info :start nil\ngarbage\n", 4, "not an event"},
     /* Pairs of events. */
     {MAP("call", ":f :read"), 1, "the type must be"},
     {"{:process -1 :type :invoke :f :read}", 1, "the process must be"},
@@ -105,6 +107,8 @@ static const struct {
     {WRITE "0 :invoke :read [7 nil]\n", 3, "all values or none"},
     {"0 :invoke :write [7 1]\n1 :invoke :read nil\n", 2, "names no key"},
     {"0 :invoke :read [7 nil]\n0 :ok :read [8 1]\n", 2, "key of the invocation"},
+    {"0 :invoke :add [7 1]\n1 :invoke :read nil\n1 :ok :read [7 #{1}]\n", 2, "names no key"},
+    {"0 :invoke :acquire :a\n1 :invoke :release :b\n", 2, "to name an object"},
     /* Sever's own format. */
     {OURS(0, "invoke", "write", "k", "1") OURS(1, "invoke", "add", "k", "1"), 2, "does not belong"},
     {OURS(0, "invoke", "write", "k", "1") FINAL, 2, "\"final\" line does not belong"},
