@@ -32,7 +32,7 @@ struct pairing {
     double latest_invoke, latest_end;
     size_t untimed_line;                        /* A client's event without :time, or 0. */
     struct event_field first[EVENT_FIELDS_MAX]; /* The unknown fields of the first call. */
-    size_t first_count;
+    size_t first_count, first_line;
 };
 
 #define REFUSE(...) event_refuse(pairing->source, event->line, __VA_ARGS__)
@@ -113,6 +113,7 @@ static const struct event_field *find_difference(const struct event_field *field
 static int check_unknown_fields(struct pairing *pairing, const struct event *event, bool begins)
 {
     if (pairing->calls->count == 0) {
+        pairing->first_line = event->line;
         for (size_t i = 0; i < event->unknown_count; i++)
             pairing->first[pairing->first_count++] = event->unknown[i];
         return 0;
@@ -205,7 +206,7 @@ static int pair(struct pairing *pairing, const struct event *event, uint32_t pro
     bool open = call && call->end_line == 0;
     calls->uninvoked |= calls->count == 0 && !invoke;
     if (invoke && calls->uninvoked)
-        return event_refuse(pairing->source, calls->items[0].line,
+        return event_refuse(pairing->source, pairing->first_line,
                             "this completion has no invocation");
     if (invoke && open)
         return REFUSE("the process invokes an operation while its operation on line %zu is still "

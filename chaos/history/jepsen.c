@@ -295,7 +295,8 @@ int jepsen_classify(struct history_file *file, unsigned kinds)
             check_ignored_value(file, call, &with_value) || narrow(file, call, &kinds))
             return -EINVAL;
         reads_collection |= call->outcome == HISTORY_OK && edn_is_collection(call->result);
-        call->key = !tuples && edn_is_nothing(call->key) ? (struct edn){0} : call->key;
+        if (!tuples && call->key.type == EDN_NIL)
+            call->key.type = EDN_ABSENT;
     }
     if (reads_collection && kinds & (HISTORY_KIND_SET | HISTORY_KIND_BANK))
         kinds &= HISTORY_KIND_SET | HISTORY_KIND_BANK; /* Nothing was written to a register. */

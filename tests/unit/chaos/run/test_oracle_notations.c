@@ -318,5 +318,5 @@ static void notations_agree_and_defects_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(notations_agree_and_defects_are_refused)};
-    return cmocka_run_group_tests_name("run/notation_oracle", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("run/oracle_notations", tests, NULL, NULL);
 }
