@@ -82,6 +82,14 @@ function porcupine_row(title, target, peer_ms, peer) {
     else peer = peer ", on another machine"
     checker_row(title ", ms: 0.1 x Porcupine", target, "mean_ms", 1, peer_ms / 10, "%.3f", "Porcupine " peer_ms peer)
 }
+function transaction_rows() {
+    checker_row("100,000 list transactions, snapshot isolation, CPU s", "transactions", "list_snapshot_s", 1, 10, "%.2f")
+    checker_row("100,000 list transactions, read atomic, CPU s", "transactions", "list_atomic_s", 1, 10, "%.2f")
+    checker_row("10,000 register transactions, snapshot isolation, CPU s", "transactions", "register_snapshot_s", 1, 10, "%.2f")
+    checker_row("  without times, one session after the other", "transactions", "register_sessions_s", 1, 10, "%.2f")
+    checker_row("10,000 register transactions, strict serializable, CPU s", "transactions", "register_strict_s", 1, 10, "%.2f")
+    checker_row("100,000 register transactions, read atomic, CPU s", "transactions", "register_atomic_s", 1, 10, "%.2f")
+}
 function verdict_rows(target, whose,    files) {
     files = cell("checkers", target, "files", "%d", 1) " recorded histories" whose ": "
     checker_row(files "unknown after 10 s or 1 GiB", target, "unknown", 1, 0, "%d")
@@ -99,6 +107,7 @@ function print_checkers() {
     checker_row("sever check, 1,000,000 operations of 100 clients, s", "1000000 operations", "wall_s", 1, 5, "%.2f")
     checker_row("sever check, 1,000,000 operations, peak MiB", "1000000 operations", "peak_mib", 1, 1024, "%.0f")
     checker_row("transactions on lists, 1/s", "transactions", "transactions_per_s", 0, 1000000, "%d", "Elle 100000 to 160000")
+    transaction_rows()
     verdict_rows("verdicts", ""); verdict_rows("verdicts of yours", " of yours")
     checker_time_row("check alone, 10,000 operations of 100 clients, ms", "unique_values_ms")
     checker_time_row("  with a stale read", "stale_read_ms")

@@ -63,7 +63,7 @@ static void transactions_are_judged_by_a_model(void **state)
     (void)state;
     static const char *const told[] = {
         "skew.edn: fail: 2 transactions, strict-serializable\n",
-        "T1 before T2, because T1 read y without the 1 that T2 appended; but T2 before T1"};
+        "T1 precedes T2 because T1 read y without the 1 that T2 appended; but T2 precedes T1"};
     write_history("skew.edn",
                   "{:process 0 :type :invoke :f :txn :value [[:append :x 1] [:r :y nil]]}\n"
                   "{:process 1 :type :invoke :f :txn :value [[:append :y 1] [:r :x nil]]}\n"
@@ -73,7 +73,7 @@ static void transactions_are_judged_by_a_model(void **state)
         expect(NULL, "skew.edn", FAIL, told[i]);
     expect("--model=snapshot-isolation", "skew.edn", UNKNOWN,
            ": unknown: 2 transactions, snapshot");
-    expect("--model=snapshot", "skew.edn", CANNOT_RUN, "write one of read-uncommitted, ");
+    expect("--model=snapshot", "skew.edn", CANNOT_RUN, "use one of read-uncommitted, ");
     write_history("sessions.txt", "w 0 1\n=====\nr 0 1\n");
     expect(NULL, "sessions.txt", PASS, "sessions.txt: pass: 2 transactions, strict-serializable\n");
 }

@@ -1,124 +1,94 @@
-/* Theory of operation.
+/* Decides all consistency models for a history.
  *
- * What is known of the order of transactions are edges: T1 -> T2 says that T1 comes before T2 in
- * any execution that could look like this. lists.c and registers.c find them. A model forbids some
- * kinds of cycles through them, and some anomalies that one sees without.
+ * An edge T1 -> T2 says that T1 comes before T2 in every execution that could have produced the
+ * history. lists.c and registers.c find such edges. A model forbids some kinds of cycles, and some
+ * anomalies that need no cycle.
  *
- * First all transactions are taken away that nothing left comes before, in real time either. When
- * none remains, the order in which they went is a serial execution with the same reads (appends
- * that nobody read take place in it where their transactions do), so that the strongest model
- * holds, and all others. That is one pass. Only of what remains, the core, is asked which kinds of
- * cycles it has: from few edges to many, since what a weaker model forbids a stronger one does,
- * too.
+ * Reads of lists reveal the version order, so the edges decide most models. A topological sort
+ * first removes every transaction that is not on or after a cycle. If none remains, that order is a
+ * strictly serializable execution and all models hold. Otherwise subgraph.c finds the kinds of
+ * cycles among the rest. Only appends that nobody read can leave snapshot isolation open, and
+ * search.c then orders them.
  *
- * So nothing depends on finding the shortest cycle: it explains, after the verdicts are known. */
+ * The version order of registers has to be inferred for each model, by search.c or visibility.c.
+ * The strongest models are tried first, because a pass settles all weaker ones. Every model gets a
+ * modest effort at first, and the requested one gets more if it is still open. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "chaos/check/txn/model.h"
-#include "chaos/check/txn/registers.h"
+#include "chaos/check/txn/decide.h"
 
-struct judge {
+/* The default effort in steps. A step takes some nanoseconds. */
+enum { EFFORT_BASE = 20000000, EFFORT_PER_OPERATION = 100, EFFORT_FACTOR = 8 };
+
+struct checker {
     struct work *work;
-    struct core core;
-    bool has_core;
-    /* By rule and order: */
+    enum txn_model explained; /* the model that the cycle in the result contradicts */
+    /* For lists: the transactions on cycles, and the cycles that were found by rule and order. */
+    struct subgraph subgraph;
+    bool has_subgraph;
     struct cycles cycles[RULES][ORDERS];
     bool known[RULES][ORDERS];
 };
 
-/* Every model's cycles are among those of the models with a later rule and order. */
-static struct cycles find_cycles(struct judge *judge, enum rule rule, enum order order)
+/* ---- cycles of lists ------------------------------------------------------------------------- */
+
+static struct cycles find_cycles(struct checker *checker, enum rule rule, enum order order)
 {
-    if (!judge->has_core)
+    if (!checker->has_subgraph)
         return (struct cycles){0};
-    if (!judge->known[rule][order]) {
-        judge->cycles[rule][order] = core_find(&judge->core, rule, order);
-        judge->known[rule][order] = true;
+    if (!checker->known[rule][order]) {
+        checker->cycles[rule][order] = subgraph_find(&checker->subgraph, rule, order);
+        checker->known[rule][order] = true;
     }
-    return judge->cycles[rule][order];
+    return checker->cycles[rule][order];
 }
 
-static bool has_cycle(struct judge *judge, enum rule rule, enum order order)
+/* A cycle of one rule and order is also a cycle of every later rule and order. */
+static bool has_cycle(struct checker *checker, enum rule rule, enum order order)
 {
     for (int i = 0; i <= (int)rule; i++)
         for (int j = 0; j <= (int)order; j++)
-            if (judge->known[i][j] && judge->cycles[i][j].any)
+            if (checker->known[i][j] && checker->cycles[i][j].any)
                 return true;
-    return find_cycles(judge, rule, order).any;
+    return find_cycles(checker, rule, order).any;
 }
 
-static bool shows_forbidden(const struct txn_result *result, const struct model *model)
+/* Builds the subgraph of the transactions that lie on cycles, if there are any. */
+static void find_subgraph(struct checker *checker)
 {
-    for (int i = 0; i < TXN_G0; i++)
-        if (result->found[i] && (model->forbidden >> i & 1))
-            return true;
-    return false;
-}
-
-/* Read atomic and causal: such a cycle is one that a prefix forbids, too. */
-static enum check_verdict sees_all(struct judge *judge, const struct model *model, bool asked)
-{
-    struct txn_result *result = judge->work->result;
-    if (!model->sees || !has_cycle(judge, RULE_PREFIX, model->order))
-        return CHECK_PASS;
-    core_find(&judge->core, RULE_PREFIX, model->order);
-    enum check_verdict verdict = core_sees_all(&judge->core, model->sees, model->order, asked);
-    if (verdict == CHECK_FAIL && asked)
-        result->cycle_anomaly = txn_name_cycle(result);
-    return verdict;
-}
-
-static void judge_model(struct judge *judge, enum txn_model number)
-{
-    struct work *work = judge->work;
-    const struct model *model = txn_model(number);
-    enum check_verdict verdict = CHECK_PASS;
-    if (shows_forbidden(work->result, model) || has_cycle(judge, model->rule, model->order))
-        verdict = CHECK_FAIL;
-    else
-        verdict = sees_all(judge, model, number == work->result->model);
-    if (verdict == CHECK_PASS && (work->ambiguous || !work->tested))
-        verdict = CHECK_UNKNOWN;
-    if (work_ends(work) && verdict != CHECK_FAIL)
-        verdict = CHECK_UNKNOWN;
-    work->result->models[number] = verdict;
-}
-
-/* The core of what is left, without what only comes behind cycles. */
-static void make_core(struct judge *judge, bool *left, const uint32_t *successors)
-{
-    struct work *work = judge->work;
-    uint32_t txn_count = (uint32_t)work->history->count;
-    for (uint32_t i = 0; i < txn_count; i++)
-        left[i] &= work->history->txns[i].outcome != HISTORY_FAIL;
-    for (int round = 0; round < 2 && !work_ends(work); round++) {
-        if (round == 1)
-            core_free(&judge->core);
-        if (!core_make(work, left, successors, &judge->core))
-            return;
-        if (round == 1)
-            break;
-        core_find(&judge->core, RULE_ANY, ORDER_REALTIME);
-        core_mark(&judge->core, left);
+    struct work *work = checker->work;
+    const struct txn *txns = work->history->txns;
+    for (uint32_t i = 0; i < work->history->count; i++) {
+        uint32_t previous = work->previous[i];
+        if (previous != NONE && txns[previous].end >= txns[i].invoke) /* Real time has no edge. */
+            work_link(work, TXN_PROCESS, (struct place){NONE, previous}, (struct place){NONE, i});
     }
-    judge->has_core = !work->out_of_memory;
+    bool *left = work_allocate(work, work->node_count, sizeof(left[0]));
+    size_t mark = work->block_count;
+    if (!graph_peel(work, left) || !subgraph_make(work, left, &checker->subgraph))
+        return;
+    subgraph_find(&checker->subgraph, RULE_ANY, ORDER_REALTIME);
+    if (work_ends(work))
+        return;
+    subgraph_mark(&checker->subgraph, left);
+    work_release(work, mark);
+    checker->has_subgraph = subgraph_make(work, left, &checker->subgraph);
 }
 
-/* The worst cycle of one family and order: its name is counted, and it is kept when the model that
- * was asked for forbids it and nothing worse was found. */
-static void name_cycle(struct judge *judge, enum rule rule, enum order order, bool with_rw)
+/* Counts the shortest cycle of a rule and order under its name. The cycle becomes the explanation
+ * if the requested model forbids it and there is none yet. */
+static void name_cycle(struct checker *checker, enum rule rule, enum order order, bool with_rw)
 {
-    struct txn_result *result = judge->work->result;
+    struct txn_result *result = checker->work->result;
     const struct model *model = txn_model(result->model);
     struct txn_step *kept = result->cycle;
     size_t kept_count = result->cycle_count;
     bool shortest = result->shortest;
     result->cycle = NULL;
-    core_find(&judge->core, rule, order);
-    if (core_shortest(&judge->core, rule, order, with_rw)) {
+    subgraph_find(&checker->subgraph, rule, order);
+    if (subgraph_shortest(&checker->subgraph, rule, order, with_rw)) {
         enum txn_anomaly anomaly = txn_name_cycle(result);
         result->found[anomaly]++;
         if (!kept && rule <= model->rule && order <= model->order) {
@@ -132,150 +102,146 @@ static void name_cycle(struct judge *judge, enum rule rule, enum order order, bo
     result->shortest = shortest;
 }
 
-/* Cycles without an rw, and those with one: of each the worst kind, and of the weakest order. */
-static void name_cycles(struct judge *judge)
+/* Names the worst cycle without an rw edge and the worst with one, each in the weakest order. */
+static void name_cycles(struct checker *checker)
 {
     bool without = false, with = false;
     for (int i = 0; i < ORDERS; i++) {
         enum order order = (enum order)i;
-        if (!without && has_cycle(judge, RULE_WR, order)) {
-            name_cycle(judge, find_cycles(judge, RULE_WW, order).any ? RULE_WW : RULE_WR, order,
+        if (!without && has_cycle(checker, RULE_WR, order)) {
+            name_cycle(checker, find_cycles(checker, RULE_WW, order).any ? RULE_WW : RULE_WR, order,
                        false);
             without = true;
         }
         if (with || (without && order == ORDER_REALTIME))
             continue;
-        bool si = find_cycles(judge, RULE_SI, order).with_rw;
-        with = si || find_cycles(judge, RULE_ANY, order).with_rw;
+        bool si = find_cycles(checker, RULE_SI, order).with_rw;
+        with = si || find_cycles(checker, RULE_ANY, order).with_rw;
         if (with)
-            name_cycle(judge, si ? RULE_SI : RULE_ANY, order, true);
+            name_cycle(checker, si ? RULE_SI : RULE_ANY, order, true);
     }
-    const struct model *model = txn_model(judge->work->result->model);
-    if (!judge->work->result->cycle && has_cycle(judge, model->rule, model->order))
-        name_cycle(judge, model->rule, model->order, false);
+    const struct model *model = txn_model(checker->work->result->model);
+    if (!checker->work->result->cycle && has_cycle(checker, model->rule, model->order))
+        name_cycle(checker, model->rule, model->order, false);
 }
 
-/* A serial order has one for all writes; else one is looked for. */
-static void confirm_snapshots(struct judge *judge, const uint32_t *successors)
+/* ---- verdicts -------------------------------------------------------------------------------- */
+
+static bool shows_forbidden(const struct txn_result *result, enum txn_model model)
 {
-    static const enum txn_model models[ORDERS][2] = {
-        {TXN_SNAPSHOT_ISOLATION, TXN_SERIALIZABLE},
-        {TXN_SESSION_SNAPSHOT_ISOLATION, TXN_SESSION_SERIALIZABLE},
-        {TXN_STRONG_SNAPSHOT_ISOLATION, TXN_STRICT_SERIALIZABLE}};
-    struct work *work = judge->work;
-    for (int i = 0; i < ORDERS && work->unordered_count > 0; i++) {
-        enum check_verdict *verdict = &work->result->models[models[i][0]];
-        if (*verdict == CHECK_PASS && work->result->models[models[i][1]] == CHECK_FAIL)
-            *verdict = guess_order(work, successors, (enum order)i);
-        work->order_unknown |= *verdict == CHECK_UNKNOWN;
-    }
+    return txn_forbidden_anomaly(result, model) != TXN_ANOMALY_COUNT;
 }
 
-static void explain_unknown(const struct work *work, struct txn_result *result)
+/* Without times, a strong model is the same as its session model. */
+static enum txn_model simplify(const struct work *work, enum txn_model model)
 {
-    char *reason = result->reason;
-    size_t size = sizeof(result->reason);
-    if (result->verdict != CHECK_UNKNOWN)
-        return;
-    if (work->out_of_memory) {
-        snprintf(reason, size, "it needs more than %" PRIu64 " MiB",
-                 work->limits.memory_bytes >> 20);
-    } else if (work_ends(work)) {
-        snprintf(reason, size, "the time is over");
-    } else if (work->ambiguous) {
-        const struct txn_operation *operation =
-            &work->history->operations[work->ambiguous_operation];
-        snprintf(reason, size, "%" PRId64 " was written to %.40s twice: who read it can't be told",
-                 operation->value, txn_key_name(work->history, operation->key));
-    } else if (!work->tested) {
-        snprintf(reason, size,
-                 "not tested: no acknowledged transaction read what another one wrote");
-    } else if (work->order_unknown) {
-        snprintf(reason, size, "it depends on the order of appends that nobody read");
-    } else {
-        snprintf(reason, size, "found neither a contradiction nor an order that fits all reads");
-    }
+    const struct model *strong = txn_model(model);
+    for (enum txn_model i = 0; i < model && !work->timed && strong->order == ORDER_REALTIME; i++)
+        if (txn_model(i)->order == ORDER_PROCESS && txn_model(i)->rule == strong->rule)
+            return i;
+    return model;
 }
 
-static void judge_all(struct judge *judge)
+/* Records a verdict, and passes it on to the open models that it settles. */
+static void settle(const struct work *work, enum txn_model model, enum check_verdict verdict)
 {
-    struct work *work = judge->work;
-    struct graph graph;
-    bool *left = NULL;
-    uint32_t *successors = graph_successors(work);
-    if (successors &&
-        graph_make(work, work->edges, work->edge_count, work->node_count, false, &graph)) {
-        uint32_t count = graph_peel(work, &graph, successors, &left);
-        graph_free(work, &graph);
-        if (count > 0 && !work_ends(work))
-            make_core(judge, left, successors);
-    }
-    for (int i = 0; i < TXN_MODEL_COUNT; i++)
-        judge_model(judge, (enum txn_model)i);
-    if (judge->has_core && !work_ends(work))
-        name_cycles(judge);
-    if (judge->has_core && !work_ends(work))
-        confirm_snapshots(judge, successors);
-    if (judge->has_core)
-        core_free(&judge->core);
-    free(left);
-    free(successors);
-}
-
-/* ---- registers ---- */
-
-static enum check_verdict verdict_of_others(const struct txn_result *result, const bool *known,
-                                            enum txn_model model)
-{
-    for (int i = 0; i < TXN_MODEL_COUNT; i++) {
-        enum txn_model other = (enum txn_model)i;
-        if (known[i] && result->models[i] == CHECK_FAIL && txn_model_implies(model, other))
-            return CHECK_FAIL;
-        if (known[i] && result->models[i] == CHECK_PASS && txn_model_implies(other, model))
-            return CHECK_PASS;
-    }
-    return CHECK_UNKNOWN;
-}
-
-/* *told: the model that the cycle in the result contradicts. The weakest is told. */
-static void solve_model(const struct registers *registers, const uint32_t *successors, int number,
-                        bool *known, enum txn_model *told)
-{
-    struct work *work = registers->work;
     struct txn_result *result = work->result;
-    const struct model *model = txn_model((enum txn_model)number);
-    struct txn_step *kept = result->cycle;
-    size_t kept_count = result->cycle_count;
-    enum check_verdict verdict = verdict_of_others(result, known, (enum txn_model)number);
-    known[number] = true;
-    if (shows_forbidden(result, model))
-        verdict = CHECK_FAIL;
-    else if (model->rule == RULE_WW)
-        verdict = CHECK_PASS; /* any order of the writes does */
-    else if (verdict == CHECK_UNKNOWN && !work_ends(work)) {
-        result->cycle = NULL;
-        result->cycle_count = 0;
-        verdict =
-            registers_solve(registers, successors, model->rule, model->order, model->sees, true);
-        if (result->cycle_count > 0 && verdict == CHECK_FAIL) {
-            if ((!kept || txn_model_implies(*told, (enum txn_model)number)) &&
-                txn_model_implies(result->model, (enum txn_model)number)) {
-                free(kept);
-                *told = (enum txn_model)number;
-                kept = result->cycle;
-                kept_count = result->cycle_count;
-                result->cycle = NULL;
-            }
-        }
-        free(result->cycle);
-        result->cycle = kept;
-        result->cycle_count = kept_count;
-    }
-    result->models[number] = verdict == CHECK_PASS && work_ends(work) ? CHECK_UNKNOWN : verdict;
+    if (verdict == CHECK_PASS && work_ends(work))
+        return; /* A search for cycles may have been cut short. */
+    for (enum txn_model other = 0; other < TXN_MODEL_COUNT; other++)
+        if (result->models[other] == CHECK_UNKNOWN &&
+            (verdict == CHECK_PASS ? txn_model_implies(model, simplify(work, other))
+                                   : txn_model_implies(other, model)))
+            result->models[other] = verdict;
 }
 
-/* Which order of the writes holds depends on the model, and with it the edges of a cycle. So what
- * was found is named after the weakest model that has no order. */
+/* Whether a history of lists satisfies a model as soon as it has no cycle that the model
+ * forbids. */
+static bool cycles_decide(struct checker *checker, const struct model *model)
+{
+    if (model->sees != SEES_NOTHING)
+        return !has_cycle(checker, RULE_PREFIX, model->order);
+    return model->rule != RULE_SI || !checker->work->unordered ||
+           !has_cycle(checker, RULE_ANY, model->order);
+}
+
+/* Whether a failure of this model should become the explanation. The weakest failing model that the
+ * requested one implies explains best, but a cycle that the lists show directly is clearer
+ * still. */
+static bool should_explain(struct checker *checker, enum txn_model model)
+{
+    const struct txn_result *result = checker->work->result;
+    const struct model *requested = txn_model(result->model);
+    return txn_model_implies(result->model, model) && model < checker->explained &&
+           !has_cycle(checker, requested->rule, requested->order);
+}
+
+static enum check_verdict decide(struct checker *checker, enum txn_model number, uint64_t effort)
+{
+    struct work *work = checker->work;
+    const struct model *model = txn_model(number);
+    if (has_cycle(checker, model->rule, model->order))
+        return CHECK_FAIL;
+    if (work->history->lists ? cycles_decide(checker, model) : model->rule == RULE_WW)
+        return CHECK_PASS;
+    if (!work->schedule)
+        schedule_estimate(work);
+    bool explain = should_explain(checker, number);
+    enum check_verdict verdict = model->rule == RULE_WR
+                                     ? visibility_decide(work, model, effort, explain)
+                                     : search_decide(work, model, effort, explain);
+    if (verdict == CHECK_FAIL && explain)
+        checker->explained = number;
+    return verdict;
+}
+
+/* Tries the open models from strong to weak: all of them, or those that imply the requested one. */
+static void decide_open(struct checker *checker, uint64_t effort, bool all)
+{
+    /* Session order and real time narrow a search, so a stronger model is often easier. */
+    static const enum txn_model sequence[] = {TXN_STRICT_SERIALIZABLE,
+                                              TXN_STRONG_SNAPSHOT_ISOLATION,
+                                              TXN_SESSION_SERIALIZABLE,
+                                              TXN_SESSION_SNAPSHOT_ISOLATION,
+                                              TXN_SERIALIZABLE,
+                                              TXN_SNAPSHOT_ISOLATION,
+                                              TXN_PREFIX,
+                                              TXN_SESSION_CAUSAL,
+                                              TXN_CAUSAL,
+                                              TXN_SESSION_READ_ATOMIC,
+                                              TXN_READ_ATOMIC,
+                                              TXN_STRONG_READ_COMMITTED,
+                                              TXN_SESSION_READ_COMMITTED,
+                                              TXN_READ_COMMITTED,
+                                              TXN_READ_UNCOMMITTED};
+    struct txn_result *result = checker->work->result;
+    for (size_t i = 0; i < sizeof(sequence) / sizeof(sequence[0]); i++) {
+        enum txn_model model = sequence[i];
+        bool helps = result->models[result->model] == CHECK_UNKNOWN &&
+                     txn_model_implies(model, simplify(checker->work, result->model));
+        if (result->models[model] != CHECK_UNKNOWN || !(all || helps) ||
+            simplify(checker->work, model) != model || work_ends(checker->work))
+            continue;
+        settle(checker->work, model, decide(checker, model, effort));
+    }
+}
+
+static void decide_all(struct checker *checker)
+{
+    struct work *work = checker->work;
+    struct txn_result *result = work->result;
+    const enum check_verdict *requested = &result->models[result->model];
+    uint64_t effort = work->limits.effort;
+    decide_open(checker, effort, true);
+    do {
+        effort *= EFFORT_FACTOR;
+        decide_open(checker, effort, false);
+    } while (*requested == CHECK_UNKNOWN && work->limits.patient && !work_ends(work) &&
+             effort < UINT64_MAX / EFFORT_FACTOR);
+}
+
+/* The edges of a cycle between registers depend on the version order that was inferred for the
+ * model. The anomaly is therefore named after the weakest model that fails. */
 static void name_by_models(struct txn_result *result)
 {
     static const struct {
@@ -298,7 +264,7 @@ static void name_by_models(struct txn_result *result)
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         if (result->models[rows[i].model] != CHECK_FAIL ||
             !txn_model_implies(result->model, rows[i].model) ||
-            shows_forbidden(result, txn_model(rows[i].model)))
+            shows_forbidden(result, rows[i].model))
             continue;
         result->cycle_anomaly = rows[i].anomaly;
         result->found[rows[i].anomaly] = 1;
@@ -306,77 +272,94 @@ static void name_by_models(struct txn_result *result)
     }
 }
 
-/* A model whose own search gave up may follow from one that was judged after it. */
-static void settle_unknown(struct txn_result *result, const bool *known)
+static void name_anomalies(struct checker *checker)
 {
-    for (int i = 0; i < TXN_MODEL_COUNT; i++)
-        if (known[i] && result->models[i] == CHECK_UNKNOWN)
-            result->models[i] = verdict_of_others(result, known, (enum txn_model)i);
+    struct txn_result *result = checker->work->result;
+    if (!checker->work->history->lists) {
+        name_by_models(result);
+        return;
+    }
+    bool inferred = result->cycle != NULL;
+    if (checker->has_subgraph && !work_ends(checker->work))
+        name_cycles(checker);
+    if (inferred) {
+        result->cycle_anomaly = txn_name_cycle(result);
+        result->found[result->cycle_anomaly] += result->found[result->cycle_anomaly] == 0;
+    }
 }
 
-static void judge_registers(struct work *work)
+/* Withdraws the verdicts that the history does not support. */
+static void withdraw_unproven(const struct work *work)
 {
-    struct registers registers;
-    bool known[TXN_MODEL_COUNT] = {false};
-    enum txn_model told = work->result->model;
-    uint32_t *successors = graph_successors(work);
-    if (registers_read(work, &registers) && successors) {
-        if (!shows_forbidden(work->result, txn_model(TXN_STRICT_SERIALIZABLE)) &&
-            registers_replay(&registers, successors, ORDER_REALTIME) && !work_ends(work)) {
-            known[TXN_STRICT_SERIALIZABLE] = true;
-            work->result->models[TXN_STRICT_SERIALIZABLE] = CHECK_PASS;
-        }
-        if (!known[TXN_STRICT_SERIALIZABLE])
-            solve_model(&registers, successors, TXN_STRICT_SERIALIZABLE, known, &told);
-        /* What is serializable, in whatever order, fits most others. */
-        solve_model(&registers, successors, TXN_SESSION_SERIALIZABLE, known, &told);
-        solve_model(&registers, successors, TXN_SERIALIZABLE, known, &told);
-        /* Likewise; and with the order of processes there is much less to search. */
-        solve_model(&registers, successors, TXN_STRONG_SNAPSHOT_ISOLATION, known, &told);
-        solve_model(&registers, successors, TXN_SESSION_SNAPSHOT_ISOLATION, known, &told);
-        for (int i = 0; i < TXN_MODEL_COUNT; i++)
-            if (!known[i])
-                solve_model(&registers, successors, i, known, &told);
-        registers.insist = work->limits.patient && work->tested && !work->ambiguous;
-        if (registers.insist && work->result->models[work->result->model] == CHECK_UNKNOWN)
-            solve_model(&registers, successors, (int)work->result->model, known, &told);
-        settle_unknown(work->result, known);
-    }
+    struct txn_result *result = work->result;
     for (int i = 0; i < TXN_MODEL_COUNT; i++)
-        if (work->result->models[i] == CHECK_PASS &&
-            (!known[i] || work->ambiguous || !work->tested))
-            work->result->models[i] = CHECK_UNKNOWN;
-    name_by_models(work->result);
-    registers_free(&registers);
-    free(successors);
+        if (result->models[i] == CHECK_PASS && (work->ambiguous || !work->tested))
+            result->models[i] = CHECK_UNKNOWN;
+    /* A dirty read may return aborted writes, which leave the order of the others in doubt. */
+    enum check_verdict *dirty = &result->models[TXN_READ_UNCOMMITTED];
+    if (*dirty == CHECK_PASS ? result->found[TXN_INCOMPATIBLE_ORDER] > 0 : work->retried)
+        *dirty = CHECK_UNKNOWN;
+}
+
+static void explain_unknown(const struct work *work)
+{
+    struct txn_result *result = work->result;
+    char *reason = result->reason;
+    size_t size = sizeof(result->reason);
+    if (work->out_of_memory) {
+        snprintf(reason, size, "the check ran out of memory (the limit is %" PRIu64 " MiB)",
+                 work->limits.memory_bytes >> 20);
+    } else if (work_ends(work)) {
+        snprintf(reason, size, "the check ran out of time");
+    } else if (work->ambiguous) {
+        const struct txn_operation *write = &work->history->operations[work->ambiguous_operation];
+        char value[24] = "nil";
+        if (write->value != HISTORY_NIL)
+            snprintf(value, sizeof(value), "%" PRId64, write->value);
+        snprintf(reason, size,
+                 "%.40s held the value %s more than once, so its reads cannot be matched to "
+                 "writes; write unique values",
+                 txn_key_name(work->history, write->key), value);
+    } else if (!work->tested) {
+        snprintf(reason, size,
+                 "not tested: no acknowledged transaction read another transaction's write");
+    } else if (result->model == TXN_READ_UNCOMMITTED) {
+        snprintf(reason, size, "reads of aborted writes leave the order of the others in doubt");
+    } else {
+        snprintf(reason, size,
+                 "the search found neither a valid order nor a contradiction; `sever check --time` "
+                 "lets it run longer");
+    }
 }
 
 void txn_check(const struct txn_history *history, enum txn_model model,
                const struct txn_limits *limits, struct txn_result *result)
 {
-    *result = (struct txn_result){.model = model};
+    *result = (struct txn_result){.model = model, .unordered = {.txn = NONE}};
     struct work work = {.history = history, .result = result};
-    struct judge judge = {.work = &work};
+    struct checker checker = {.work = &work, .explained = TXN_MODEL_COUNT};
     work.limits = limits ? *limits : (struct txn_limits){0};
-    work.limits.memory_bytes =
-        work.limits.memory_bytes ? work.limits.memory_bytes : UINT64_C(4) << 30;
-    work.limits.steps = work.limits.steps ? work.limits.steps : 50000000;
-    work.limits.effort = work.limits.effort ? work.limits.effort : 500000000;
-    work.node_count = (uint32_t)history->count;
+    if (!work.limits.memory_bytes)
+        work.limits.memory_bytes = UINT64_C(4) << 30;
+    if (!work.limits.steps)
+        work.limits.steps = 50000000;
+    if (!work.limits.effort)
+        work.limits.effort =
+            EFFORT_BASE + EFFORT_PER_OPERATION * (uint64_t)history->operation_count;
     for (size_t i = 0; i < history->count; i++)
         result->checked += history->txns[i].outcome != HISTORY_FAIL;
     work_index(&work);
-    work_link_processes(&work, false);
-    if (!work_ends(&work) && history->lists)
-        work_read_lists(&work);
-    if (history->lists)
-        judge_all(&judge);
-    else
-        judge_registers(&work);
+    if (!work_ends(&work))
+        (history->lists ? work_read_lists : work_read_registers)(&work);
+    for (enum txn_model i = 0; i < TXN_MODEL_COUNT; i++)
+        result->models[i] = shows_forbidden(result, i) ? CHECK_FAIL : CHECK_UNKNOWN;
+    if (history->lists && !work_ends(&work))
+        find_subgraph(&checker);
+    decide_all(&checker);
+    name_anomalies(&checker);
+    withdraw_unproven(&work);
     result->verdict = result->models[model];
-    explain_unknown(&work, result);
-    free(work.places);
-    free(work.key_begin);
-    free(work.edges);
-    free(work.unordered);
+    if (result->verdict == CHECK_UNKNOWN)
+        explain_unknown(&work);
+    work_release(&work, 0);
 }

@@ -1,16 +1,15 @@
-/* Theory of operation. The shortest cycle is looked for breadth first from each state of a
- * component, first for those of 2 transactions, then of 3, and so on: short ones are found where
- * they are, and no search goes further than the cycle that ends all.
+/* Finds the shortest cycle, to explain a failure. No verdict depends on it.
  *
- * In real time a search would see at once all that comes later. It doesn't follow real time, but
- * asks of whoever it comes to whether he had returned before the first one was called. That finds
- * all that matter: of a cycle with two such steps, b before c and d before a, one can be left out,
- * since either b had returned when a was called, or d when c was.
+ * A breadth-first search starts from each state of a component, first for cycles of two
+ * transactions, then of three, and so on. No search goes deeper than the cycle that is found.
  *
- * When the steps that are allowed run out, any cycle does: there is one, the component says so. */
-#include <assert.h>
+ * Following real time would reach all later transactions at once. The search instead asks of each
+ * transaction that it reaches whether it returned before the first one was invoked. That is enough,
+ * because a shortest cycle has only one real-time edge: given b before c and d before a, either b
+ * returned before a was invoked, or d before c.
+ *
+ * When the allowed steps run out, the search settles for any cycle of the smallest component. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "chaos/check/txn/graph.h"
 
@@ -20,14 +19,14 @@ struct level {
 };
 
 struct search {
-    struct core *core;
+    struct subgraph *subgraph;
     enum rule rule;
     enum order order;
-    bool all_relations; /* real time is followed like any other */
+    bool all_relations; /* Real-time edges are followed like the others. */
     uint32_t start;
     uint64_t steps;
     uint32_t round;
-    uint32_t *seen;   /* by state: the round that came to it */
+    uint32_t *seen;   /* by state: the last round that reached it */
     uint32_t *parent; /* the state before */
     uint32_t *via;    /* the edge from there, by its place in the graph */
     struct level now, next;
@@ -37,14 +36,15 @@ struct search {
 
 static bool is_txn(const struct search *search, uint32_t state)
 {
-    return state / 2 < search->core->count;
+    return state / 2 < search->subgraph->count;
 }
 
 static bool returned_before_start(const struct search *search, uint32_t state)
 {
-    const struct core *core = search->core;
+    const struct subgraph *subgraph = search->subgraph;
     return search->order == ORDER_REALTIME && !search->all_relations && is_txn(search, state) &&
-           core->successors[core->numbers[state / 2]] <= core->numbers[search->start / 2];
+           subgraph->work->successors[subgraph->numbers[state / 2]] <=
+               subgraph->numbers[search->start / 2];
 }
 
 static void come_to(struct search *search, uint32_t from, uint32_t edge, uint32_t state)
@@ -57,15 +57,16 @@ static void come_to(struct search *search, uint32_t from, uint32_t edge, uint32_
     level->states[level->count++] = state;
 }
 
-/* Looks at what follows a state. True: the cycle is closed. */
+/* Visits the successors of a state, and returns true if one closes the cycle. */
 static bool expand(struct search *search, uint32_t from, bool last_level)
 {
-    const struct core *core = search->core;
-    for (uint32_t i = core->graph.begin[from / 2]; i < core->graph.begin[from / 2 + 1]; i++) {
-        uint32_t target = core->graph.targets[i];
-        uint32_t state = core_follow(search->rule, search->order, from, target);
+    const struct subgraph *subgraph = search->subgraph;
+    for (uint32_t i = subgraph->graph.begin[from / 2]; i < subgraph->graph.begin[from / 2 + 1];
+         i++) {
+        uint32_t target = subgraph->graph.targets[i];
+        uint32_t state = subgraph_follow(search->rule, search->order, from, target);
         search->steps++;
-        if (state == NONE || core->component[state] != core->component[search->start] ||
+        if (state == NONE || subgraph->component[state] != subgraph->component[search->start] ||
             (graph_relation(target) == TXN_REALTIME && !search->all_relations))
             continue;
         if (state == search->start) {
@@ -82,7 +83,7 @@ static bool expand(struct search *search, uint32_t from, bool last_level)
     return false;
 }
 
-/* Whether a cycle of at most so many transactions goes through search->start. */
+/* Whether a cycle of at most length_max transactions goes through search->start. */
 static bool search_from(struct search *search, uint32_t length_max)
 {
     search->round++;
@@ -107,36 +108,41 @@ static bool search_from(struct search *search, uint32_t length_max)
     return false;
 }
 
-/* The cycle's steps, from the last to the first; those through relays become one. */
+/* Collects the steps from the last to the first. A path through relays becomes one step. */
 static void write_cycle(struct search *search, struct txn_result *result)
 {
-    const struct core *core = search->core;
+    const struct subgraph *subgraph = search->subgraph;
     size_t capacity = 8;
     result->cycle = memory_allocate_zeroed(capacity, sizeof(result->cycle[0]));
     result->cycle_count = 0;
     uint32_t state = search->last;
     if (search->closed_by_time)
-        result->cycle[result->cycle_count++] = (struct txn_step){core->numbers[state / 2],
-                                                                 core->numbers[search->start / 2],
-                                                                 TXN_REALTIME,
-                                                                 NONE,
-                                                                 NONE,
-                                                                 NONE};
+        result->cycle[result->cycle_count++] =
+            (struct txn_step){subgraph->numbers[state / 2],
+                              subgraph->numbers[search->start / 2],
+                              TXN_REALTIME,
+                              NONE,
+                              NONE,
+                              NONE};
     do {
         uint32_t to = state,
-                 to_operation = core->edges[core->graph.edges[search->via[to]]].to_operation;
+                 to_operation =
+                     subgraph->edges[subgraph->graph.edges[search->via[to]]].to_operation;
         const struct edge *edge;
         do {
-            edge = &core->edges[core->graph.edges[search->via[state]]];
+            edge = &subgraph->edges[subgraph->graph.edges[search->via[state]]];
             state = search->parent[state];
         } while (!is_txn(search, state));
         if (result->cycle_count == capacity) {
             capacity *= 2;
             result->cycle = memory_resize(result->cycle, capacity, sizeof(result->cycle[0]));
         }
-        result->cycle[result->cycle_count++] = (struct txn_step){
-            core->numbers[state / 2], core->numbers[to / 2], (enum txn_relation)edge->relation,
-            edge->from_operation,     to_operation,          edge->witness - 1};
+        result->cycle[result->cycle_count++] = (struct txn_step){subgraph->numbers[state / 2],
+                                                                 subgraph->numbers[to / 2],
+                                                                 (enum txn_relation)edge->relation,
+                                                                 edge->from_operation,
+                                                                 to_operation,
+                                                                 edge->witness - 1};
     } while (state != search->start);
     for (size_t i = 0; i < result->cycle_count / 2; i++) {
         struct txn_step step = result->cycle[i];
@@ -145,14 +151,14 @@ static void write_cycle(struct search *search, struct txn_result *result)
     }
 }
 
-/* Leaves the shortest piece that real time closes: see above. */
-static void shorten(const struct core *core, struct txn_result *result)
+/* Keeps the shortest part of the cycle that one real-time edge closes. */
+static void shorten(const struct subgraph *subgraph, struct txn_result *result)
 {
     size_t count = result->cycle_count, begin = 0, length = count;
     struct txn_step *cycle = result->cycle;
     for (size_t i = 0; i < count; i++)
         for (size_t j = 1; j < length; j++)
-            if (core->successors[cycle[(i + j) % count].from] <= cycle[i].from) {
+            if (subgraph->work->successors[cycle[(i + j) % count].from] <= cycle[i].from) {
                 begin = i;
                 length = j;
             }
@@ -181,20 +187,21 @@ static bool is_simple(const struct txn_result *result)
 
 static bool may_start(const struct search *search, uint32_t state, bool with_rw)
 {
-    const struct core *core = search->core;
-    return is_txn(search, state) && core->size[core->component[state]] > 1 &&
+    const struct subgraph *subgraph = search->subgraph;
+    return is_txn(search, state) && subgraph->size[subgraph->component[state]] > 1 &&
            (!with_rw || state % 2 == 1);
 }
 
 static bool find_shortest(struct search *search, bool with_rw)
 {
-    struct core *core = search->core;
-    struct txn_result *result = core->work->result;
-    uint64_t steps_max = core->work->limits.steps;
-    for (uint32_t length = 2; length <= core->count && search->steps < steps_max; length++) {
+    struct subgraph *subgraph = search->subgraph;
+    struct txn_result *result = subgraph->work->result;
+    uint64_t steps_max = subgraph->work->limits.steps;
+    for (uint32_t length = 2; length <= subgraph->count && search->steps < steps_max; length++) {
         uint64_t steps = search->steps;
-        for (uint32_t state = 0; state < 2 * core->count && search->steps < steps_max; state++) {
-            if (!may_start(search, state, with_rw) || work_ends(core->work))
+        for (uint32_t state = 0; state < 2 * subgraph->count && search->steps < steps_max;
+             state++) {
+            if (!may_start(search, state, with_rw) || work_ends(subgraph->work))
                 continue;
             search->start = state;
             search->steps++;
@@ -213,15 +220,15 @@ static bool find_shortest(struct search *search, bool with_rw)
     return false;
 }
 
-/* From a state of the smallest component. */
+/* Finds a cycle through some state of the smallest component. */
 static bool find_any(struct search *search, bool with_rw)
 {
-    struct core *core = search->core;
+    struct subgraph *subgraph = search->subgraph;
     uint32_t best = NONE;
-    for (uint32_t state = 0; state < 2 * core->count; state++)
+    for (uint32_t state = 0; state < 2 * subgraph->count; state++)
         if (may_start(search, state, with_rw) &&
-            (best == NONE ||
-             core->size[core->component[state]] < core->size[core->component[best]]))
+            (best == NONE || subgraph->size[subgraph->component[state]] <
+                                 subgraph->size[subgraph->component[best]]))
             best = state;
     if (best == NONE)
         return false;
@@ -229,18 +236,18 @@ static bool find_any(struct search *search, bool with_rw)
     search->all_relations = true;
     if (!search_from(search, NONE))
         return false;
-    write_cycle(search, core->work->result);
+    write_cycle(search, subgraph->work->result);
     if (search->order == ORDER_REALTIME)
-        shorten(core, core->work->result);
+        shorten(subgraph, subgraph->work->result);
     return true;
 }
 
-bool core_shortest(struct core *core, enum rule rule, enum order order, bool with_rw)
+bool subgraph_shortest(struct subgraph *subgraph, enum rule rule, enum order order, bool with_rw)
 {
-    struct work *work = core->work;
-    struct search search = {.core = core, .rule = rule, .order = order};
-    uint64_t used_bytes = work->used_bytes;
-    size_t states = 2 * (size_t)core->graph.node_count;
+    struct work *work = subgraph->work;
+    struct search search = {.subgraph = subgraph, .rule = rule, .order = order};
+    size_t mark = work->block_count;
+    size_t states = 2 * (size_t)subgraph->graph.node_count;
     uint32_t **const arrays[] = {&search.seen, &search.parent, &search.via, &search.now.states,
                                  &search.next.states};
     for (size_t i = 0; i < 5; i++)
@@ -249,13 +256,23 @@ bool core_shortest(struct core *core, enum rule rule, enum order order, bool wit
     work->result->cycle = NULL;
     work->result->cycle_count = 0;
     bool found = false;
-    if (!work->out_of_memory) {
+    if (!work_ends(work)) {
         work->result->shortest = found = find_shortest(&search, with_rw);
         if (!found && !work_ends(work))
             found = find_any(&search, with_rw);
     }
-    for (size_t i = 0; i < 5; i++)
-        free(*arrays[i]);
-    work->used_bytes = used_bytes;
+    work_release(work, mark);
     return found;
+}
+
+void subgraph_explain(struct work *work, enum rule rule, enum order order)
+{
+    struct subgraph subgraph;
+    size_t mark = work->block_count;
+    free(work->result->cycle);
+    work->result->cycle = NULL;
+    work->result->cycle_count = 0;
+    if (subgraph_make(work, NULL, &subgraph) && subgraph_find(&subgraph, rule, order).any)
+        subgraph_shortest(&subgraph, rule, order, false);
+    work_release(work, mark);
 }

@@ -1,141 +1,56 @@
-/* Theory of operation. Who reads a list sees all versions before: [1 2 3] says that 1, 2 and 3 were
- * appended in this order. So the longest list that was read of a key gives the order of its
- * versions, and every other read must be a beginning of it.
+/* Finds what the reads of lists show.
  *
- *   ww  from who appended an element to who appended the next
- *   wr  from who appended the last element of a list to who read it
- *   rw  from who read a list to who appended the element that comes next
+ * A read of [1 2 3] shows that 1, 2 and 3 were appended in this order. The longest list that was
+ * read from a key therefore gives its version order, and every other read must be a prefix of it.
  *
- * An element that no read shows was appended behind all that are: whoever read the whole list came
- * before it. Elements of failed transactions, and those that nobody appended, are anomalies, and
- * are passed over in the order. Where two reads contradict each other, only what all agree on is
- * taken for the order, and the rest for behind it, so that no cycle rests on a disputed order.
+ *   ww  from the transaction that appended an element to the one that appended the next
+ *   wr  from the transaction that appended the last element of a list to its reader
+ *   rw  from the reader of a list to the transaction that appended the next element
  *
- * Of a transaction of unknown outcome only what others saw of it is known to have happened. Nothing
- * leads out of one that nobody saw, so it may as well take part.
- *
- * Each key is looked at by itself, with all that is needed of it in the cache. */
-#include <stdlib.h>
+ * A reader's own appends at the end of a list are ignored for wr and rw. An element that no read
+ * contains comes after all elements that were read. Elements of failed transactions and elements
+ * that nobody appended are anomalies, and are left out of the order. If two reads contradict each
+ * other, only the prefix on which all reads agree counts as ordered, so that no cycle rests on a
+ * disputed order. */
 #include <string.h>
 
-#include "chaos/check/txn/work.h"
-#include "proxy/base/random.h"
-
-struct slot {
-    int64_t value;
-    uint32_t write; /* index into places + 1; 0: free */
-};
+#include "chaos/check/txn/key.h"
 
 struct lists {
-    struct work *work;
-    size_t place_max, length_max, slot_max; /* of any key */
-    struct slot *slots;                     /* value -> who appended it */
-    size_t mask;
-    uint32_t *position; /* of a write in the order; NONE */
-    bool *final;        /* no other write of its transaction follows */
-    uint32_t *stamp;    /* of a write: the read that was last seen to have it */
-    uint32_t *order;    /* position -> write; NONE: nobody's */
-    uint32_t *next;     /* position -> the first from there on that did not fail; NONE */
-    uint32_t *claimed;  /* length -> who read the list with it and appended, + 1 */
-    struct place *readers, *writers;
+    struct key key;
+    /* By write: */
+    uint32_t *position; /* its position in the longest list, or NONE */
+    uint32_t *stamp;    /* the last disputed read that contained it */
+    /* By position: */
+    uint32_t *order;   /* the write of that element, or NONE */
+    uint32_t *next;    /* the first position from here on whose write did not fail, or NONE */
+    uint32_t *claimed; /* an append that followed a read of this length, or NONE */
 
-    /* Of the key at hand: */
-    const struct place *places;
-    uint32_t count;
     const int64_t *longest;
     uint32_t longest_length, longest_read;
-    uint32_t agreed;                                  /* on so many elements all reads agree */
-    uint32_t first_failed, first_unwritten, repeated; /* positions in the longest; NONE */
-    uint32_t reader_count, writer_count;
+    uint32_t agreed;                                  /* the length of the undisputed prefix */
+    uint32_t first_failed, first_unwritten, repeated; /* positions in the longest list, or NONE */
+    struct place *readers;                            /* reads of the whole undisputed prefix */
+    struct place *unread;                             /* appends that come after that prefix */
+    uint32_t reader_count, unread_count;
 };
 
-static const int64_t nothing; /* stands for a list without elements */
+static const int64_t nothing; /* the elements of an empty list */
 
-static const struct txn_operation *operation_of(const struct lists *lists, uint32_t place)
+static const int64_t *elements_of(const struct key *key, uint32_t read)
 {
-    return &lists->work->history->operations[lists->places[place].operation];
+    const struct txn_operation *operation = key_operation(key, read);
+    return operation->length ? key->work->history->elements + operation->first : &nothing;
 }
 
-static enum history_outcome outcome_of(const struct lists *lists, uint32_t place)
+static uint32_t length_of(const struct key *key, uint32_t read)
 {
-    return lists->work->history->txns[lists->places[place].txn].outcome;
+    return key_operation(key, read)->length;
 }
 
-static const int64_t *elements_of(const struct lists *lists, const struct txn_operation *read)
+static bool is_valid_write(const struct key *key, uint32_t write)
 {
-    return read->length ? lists->work->history->elements + read->first : &nothing;
-}
-
-static bool is_read(const struct lists *lists, uint32_t place)
-{
-    return operation_of(lists, place)->length != TXN_WRITES &&
-           outcome_of(lists, place) == HISTORY_OK;
-}
-
-static struct slot *slot_of(const struct lists *lists, int64_t value)
-{
-    size_t at = (size_t)random_mix((uint64_t)value) & lists->mask;
-    while (lists->slots[at].write && lists->slots[at].value != value)
-        at = (at + 1) & lists->mask;
-    return &lists->slots[at];
-}
-
-/* Who appended it: an index into places; NONE. */
-static uint32_t find_write(const struct lists *lists, int64_t value)
-{
-    return slot_of(lists, value)->write - 1;
-}
-
-static void find(struct lists *lists, enum txn_anomaly anomaly, uint32_t place, uint32_t other,
-                 int64_t value)
-{
-    work_find(lists->work, anomaly,
-              &(struct txn_evidence){.txn = lists->places[place].txn,
-                                     .other = other == NONE ? NONE : lists->places[other].txn,
-                                     .operation = lists->places[place].operation,
-                                     .value = value});
-}
-
-/* False: a value was appended twice, so that nobody can tell whose was read. */
-static bool index_writes(struct lists *lists)
-{
-    uint32_t writes = 0, next_txn = NONE;
-    for (uint32_t i = 0; i < lists->count; i++)
-        writes += operation_of(lists, i)->length == TXN_WRITES;
-    for (lists->mask = 3; lists->mask < 2 * (size_t)writes; lists->mask = lists->mask * 2 + 1)
-        continue;
-    memset(lists->slots, 0, (lists->mask + 1) * sizeof(lists->slots[0]));
-    for (uint32_t i = lists->count; i-- > 0;) {
-        const struct txn_operation *operation = operation_of(lists, i);
-        if (operation->length != TXN_WRITES)
-            continue;
-        struct slot *slot = slot_of(lists, operation->value);
-        if (slot->write) {
-            lists->work->ambiguous = true;
-            lists->work->ambiguous_operation = lists->places[i].operation;
-            return false;
-        }
-        *slot = (struct slot){operation->value, i + 1};
-        lists->position[i] = lists->stamp[i] = NONE;
-        lists->final[i] = lists->places[i].txn != next_txn;
-        next_txn = lists->places[i].txn;
-    }
-    return true;
-}
-
-static void find_longest(struct lists *lists)
-{
-    lists->longest_length = 0;
-    lists->longest_read = NONE;
-    lists->longest = &nothing;
-    for (uint32_t i = 0; i < lists->count; i++) {
-        const struct txn_operation *operation = operation_of(lists, i);
-        if (operation->length > lists->longest_length && is_read(lists, i)) {
-            lists->longest_length = operation->length;
-            lists->longest_read = i;
-            lists->longest = elements_of(lists, operation);
-        }
-    }
+    return write != NONE && key_outcome(key, write) != HISTORY_FAIL;
 }
 
 static uint32_t common_length(const int64_t *a, const int64_t *b, uint32_t length)
@@ -148,36 +63,55 @@ static uint32_t common_length(const int64_t *a, const int64_t *b, uint32_t lengt
     return common;
 }
 
-static void find_agreed(struct lists *lists)
+static void find_longest(struct lists *lists)
 {
-    lists->agreed = lists->longest_length;
-    for (uint32_t i = 0; i < lists->count; i++) {
-        const struct txn_operation *operation = operation_of(lists, i);
-        if (operation->length == 0 || !is_read(lists, i))
-            continue;
-        uint32_t common =
-            common_length(elements_of(lists, operation), lists->longest, operation->length);
-        if (common < operation->length)
-            find(lists, TXN_INCOMPATIBLE_ORDER, i, lists->longest_read,
-                 elements_of(lists, operation)[common]);
-        if (common < operation->length && common < lists->agreed)
-            lists->agreed = common;
+    const struct key *key = &lists->key;
+    lists->longest_length = 0;
+    lists->longest_read = NONE;
+    lists->longest = &nothing;
+    for (uint32_t i = 0; i < key->count; i++) {
+        lists->position[i] = lists->stamp[i] = NONE;
+        if (!key_is_write(key, i) && length_of(key, i) > lists->longest_length) {
+            lists->longest_length = length_of(key, i);
+            lists->longest_read = i;
+            lists->longest = elements_of(key, i);
+        }
     }
 }
 
-/* Of the longest list: who appended each element, and what is wrong with it. */
+static void find_agreed(struct lists *lists)
+{
+    const struct key *key = &lists->key;
+    lists->agreed = lists->longest_length;
+    for (uint32_t i = 0; i < key->count; i++) {
+        if (key_is_write(key, i))
+            continue;
+        const int64_t *elements = elements_of(key, i);
+        uint32_t common = common_length(elements, lists->longest, length_of(key, i));
+        if (common == length_of(key, i))
+            continue;
+        /* A dirty read of an element that was later rolled back would explain the difference. */
+        struct txn_evidence evidence = key_evidence(key, i, lists->longest_read, elements[common]);
+        evidence.severe = is_valid_write(key, key_find_write(key, elements[common])) &&
+                          is_valid_write(key, key_find_write(key, lists->longest[common]));
+        work_find(key->work, TXN_INCOMPATIBLE_ORDER, &evidence);
+        lists->agreed = common < lists->agreed ? common : lists->agreed;
+    }
+}
+
+/* Finds the write of each element of the longest list. */
 static void find_order(struct lists *lists)
 {
+    const struct key *key = &lists->key;
     lists->first_failed = lists->first_unwritten = lists->repeated = NONE;
     for (uint32_t i = 0; i < lists->longest_length; i++) {
-        uint32_t write = find_write(lists, lists->longest[i]);
+        uint32_t write = key_find_write(key, lists->longest[i]);
         bool again = write != NONE && lists->position[write] != NONE;
         if (again && lists->repeated == NONE)
             lists->repeated = i;
         if (write == NONE && lists->first_unwritten == NONE)
             lists->first_unwritten = i;
-        if (write != NONE && outcome_of(lists, write) == HISTORY_FAIL &&
-            lists->first_failed == NONE)
+        if (write != NONE && !is_valid_write(key, write) && lists->first_failed == NONE)
             lists->first_failed = i;
         lists->order[i] = again ? NONE : write;
         if (write != NONE && !again)
@@ -186,264 +120,241 @@ static void find_order(struct lists *lists)
     if (lists->repeated < lists->agreed)
         lists->agreed = lists->repeated;
     lists->next[lists->agreed] = NONE;
-    for (uint32_t i = lists->agreed; i-- > 0;) {
-        uint32_t write = lists->order[i];
-        bool counts = write != NONE && outcome_of(lists, write) != HISTORY_FAIL;
-        lists->next[i] = counts ? i : lists->next[i + 1];
+    for (uint32_t i = lists->agreed; i-- > 0;)
+        lists->next[i] = is_valid_write(key, lists->order[i]) ? i : lists->next[i + 1];
+}
+
+/* An element must come after every element that its transaction appended earlier. */
+static void check_program_order(const struct lists *lists)
+{
+    const struct key *key = &lists->key;
+    uint32_t earlier = NONE;
+    for (uint32_t i = 0; i < key->count; i++) {
+        if (!key_is_write(key, i) || !key_is_committed(key, i))
+            continue;
+        if (earlier != NONE && lists->position[i] < lists->position[earlier])
+            key_report(key, TXN_REORDERED_APPENDS, lists->longest_read, i,
+                       key_operation(key, i)->value);
+        earlier = key->final[i] ? NONE : i;
     }
 }
 
-/* ww, and the writes behind the order. */
+/* Adds the ww edges and the writers, first those in the agreed order and then the others. */
 static void link_writes(struct lists *lists)
 {
-    struct work *work = lists->work;
+    const struct key *key = &lists->key;
+    struct work *work = key->work;
     uint32_t last = NONE, failed = NONE;
     for (uint32_t i = 0; i < lists->agreed; i++) {
         uint32_t write = lists->order[i];
-        if (write == NONE)
-            continue;
-        if (outcome_of(lists, write) == HISTORY_FAIL) {
-            failed = write;
+        if (!is_valid_write(key, write)) {
+            failed = write == NONE ? failed : write;
             continue;
         }
-        if (failed != NONE && outcome_of(lists, write) == HISTORY_OK) {
-            find(lists, TXN_DIRTY_UPDATE, write, failed, operation_of(lists, failed)->value);
+        if (failed != NONE && key_outcome(key, write) == HISTORY_OK) {
+            key_report(key, TXN_DIRTY_UPDATE, write, failed, key_operation(key, failed)->value);
             failed = NONE;
         }
         if (last != NONE)
-            work_link(work, TXN_WW, lists->places[last], lists->places[write]);
+            work_link(work, TXN_WW, key->places[last], key->places[write]);
+        if (key->final[write])
+            work_add_writer(work, key->places[write]);
         last = write;
     }
-    lists->writer_count = 0;
-    for (uint32_t i = 0; i < lists->count; i++) {
-        if (operation_of(lists, i)->length != TXN_WRITES || outcome_of(lists, i) == HISTORY_FAIL ||
+    lists->unread_count = 0;
+    for (uint32_t i = 0; i < key->count; i++) {
+        if (!key_is_write(key, i) || !key_is_committed(key, i) ||
             lists->position[i] < lists->agreed)
             continue;
-        lists->writers[lists->writer_count++] = lists->places[i];
+        lists->unread[lists->unread_count++] = key->places[i];
+        work->unordered |= lists->unread[0].txn != key->places[i].txn;
         if (last != NONE)
-            work_link(work, TXN_WW, lists->places[last], lists->places[i]);
+            work_link(work, TXN_WW, key->places[last], key->places[i]);
+        if (key->final[i])
+            work_add_writer(work, key->places[i]);
     }
-    work_leave_unordered(work, lists->writers, lists->writer_count);
 }
 
-/* A list that isn't a beginning of the longest: each element is looked at. */
-static void check_disputed(struct lists *lists, uint32_t place, const struct txn_operation *read)
+/* Checks each element of a read that is not a prefix of the longest list. */
+static void check_disputed(struct lists *lists, uint32_t read)
 {
+    const struct key *key = &lists->key;
     bool failed = false, unwritten = false, repeated = false;
-    for (uint32_t i = 0; i < read->length; i++) {
-        int64_t value = elements_of(lists, read)[i];
-        uint32_t write = find_write(lists, value);
+    for (uint32_t i = 0; i < length_of(key, read); i++) {
+        int64_t value = elements_of(key, read)[i];
+        uint32_t write = key_find_write(key, value);
         if (write == NONE) {
             if (!unwritten)
-                find(lists, TXN_UNWRITTEN, place, NONE, value);
+                key_report(key, TXN_UNWRITTEN, read, NONE, value);
             unwritten = true;
             continue;
         }
-        if (lists->stamp[write] == place && !repeated) {
-            find(lists, TXN_DUPLICATE_ELEMENTS, place, write, value);
+        if (lists->stamp[write] == read && !repeated) {
+            key_report(key, TXN_DUPLICATE_ELEMENTS, read, write, value);
             repeated = true;
         }
-        if (outcome_of(lists, write) == HISTORY_FAIL && !failed) {
-            find(lists, TXN_G1A, place, write, value);
+        if (!is_valid_write(key, write) && !failed) {
+            key_report(key, TXN_G1A, read, write, value);
             failed = true;
         }
-        lists->stamp[write] = place;
+        lists->stamp[write] = read;
     }
 }
 
-static void check_elements(struct lists *lists, uint32_t place, const struct txn_operation *read)
+static void check_elements(struct lists *lists, uint32_t read)
 {
+    const struct key *key = &lists->key;
     const int64_t *longest = lists->longest;
-    if (read->length > lists->agreed &&
-        common_length(elements_of(lists, read), longest, read->length) < read->length) {
-        check_disputed(lists, place, read);
+    uint32_t length = length_of(key, read);
+    if (length > lists->agreed && common_length(elements_of(key, read), longest, length) < length) {
+        check_disputed(lists, read);
         return;
     }
-    if (read->length > lists->first_failed)
-        find(lists, TXN_G1A, place, lists->order[lists->first_failed],
-             longest[lists->first_failed]);
-    if (read->length > lists->first_unwritten)
-        find(lists, TXN_UNWRITTEN, place, NONE, longest[lists->first_unwritten]);
-    if (read->length > lists->repeated)
-        find(lists, TXN_DUPLICATE_ELEMENTS, place, find_write(lists, longest[lists->repeated]),
-             longest[lists->repeated]);
+    if (length > lists->first_failed)
+        key_report(key, TXN_G1A, read, lists->order[lists->first_failed],
+                   longest[lists->first_failed]);
+    if (length > lists->first_unwritten)
+        key_report(key, TXN_UNWRITTEN, read, NONE, longest[lists->first_unwritten]);
+    if (length > lists->repeated)
+        key_report(key, TXN_DUPLICATE_ELEMENTS, read, key_find_write(key, longest[lists->repeated]),
+                   longest[lists->repeated]);
 }
 
-/* wr and rw. */
-static void link_read(struct lists *lists, uint32_t place, const struct txn_operation *read)
+/* Adds the wr and rw edges of a read whose first `length` elements came from other transactions. */
+static void link_read(struct lists *lists, uint32_t read, uint32_t length)
 {
-    struct place reader = lists->places[place];
+    const struct key *key = &lists->key;
+    struct work *work = key->work;
+    struct place reader = key->places[read];
     uint32_t last = NONE;
-    if (read->length > 0 && read->length <= lists->agreed)
-        last = lists->order[read->length - 1];
-    else if (read->length > 0)
-        last = find_write(lists, elements_of(lists, read)[read->length - 1]);
-    if (last != NONE && lists->places[last].txn == reader.txn) {
-        /* What it had appended itself: ww tells it all. What stands before is others', if it is. */
-        uint32_t first = find_write(lists, elements_of(lists, read)[0]);
-        lists->work->tested |= first != NONE && lists->places[first].txn != reader.txn;
-        return;
+    if (length > 0)
+        last = length <= lists->agreed ? lists->order[length - 1]
+                                       : key_find_write(key, elements_of(key, read)[length - 1]);
+    if (last != NONE && key->places[last].txn == reader.txn)
+        return; /* This is a future read or an internal anomaly. */
+    if (length == 0)
+        work_add_source(work, reader, NONE);
+    if (is_valid_write(key, last)) {
+        work_link(work, TXN_WR, key->places[last], reader);
+        work->tested = true;
+        if (key->final[last])
+            work_add_source(work, reader, work->by_operation[key->places[last].operation]);
+        else
+            key_report(key, TXN_G1B, read, last, key_operation(key, last)->value);
     }
-    if (last != NONE && outcome_of(lists, last) != HISTORY_FAIL) {
-        work_link(lists->work, TXN_WR, lists->places[last], reader);
-        lists->work->tested = true;
-        if (!lists->final[last])
-            find(lists, TXN_G1B, place, last, operation_of(lists, last)->value);
-    }
-    if (read->length > lists->agreed)
+    if (length > lists->agreed)
         return;
-    uint32_t next = lists->next[read->length];
+    uint32_t next = lists->next[length];
     if (next != NONE)
-        work_link(lists->work, TXN_RW, reader, lists->places[lists->order[next]]);
+        work_link(work, TXN_RW, reader, key->places[lists->order[next]]);
     else
         lists->readers[lists->reader_count++] = reader;
 }
 
-/* What a transaction must see is what it read last, if it did, and what it appended since. */
-struct own {
-    const struct txn_operation *read;
-    uint32_t first_write, writes; /* since: places, from the first one on */
-    uint32_t seen;                /* elements of the agreed order that it has read */
-};
-
-static bool agrees(const struct lists *lists, const struct own *own,
-                   const struct txn_operation *read)
+/* Whether a read ends with the `count` elements that its transaction appended from `begin` on. */
+static bool ends_with_own(const struct key *key, uint32_t begin, uint32_t read, uint32_t count)
 {
-    const int64_t *elements = elements_of(lists, read);
-    if (own->read && read->length != own->read->length + own->writes)
+    uint32_t length = length_of(key, read);
+    if (length < count)
         return false;
-    if (read->length < own->writes)
-        return false;
-    uint32_t before = read->length - own->writes;
-    if (own->read && common_length(elements, elements_of(lists, own->read), before) < before)
-        return false;
-    for (uint32_t i = own->first_write; before < read->length; i++)
-        if (operation_of(lists, i)->length == TXN_WRITES &&
-            operation_of(lists, i)->value != elements[before++])
+    for (uint32_t i = begin, at = length - count; at < length; i++)
+        if (key_is_write(key, i) && key_operation(key, i)->value != elements_of(key, read)[at++])
             return false;
     return true;
 }
 
-/* A transaction's operations on the key: places from `begin` to `end`. */
-static void check_own(struct lists *lists, uint32_t begin, uint32_t end)
+/* Checks one transaction's reads of the key. Each must end with the transaction's own appends so
+ * far, and all must have the same elements in front of those. */
+static void take_reads(struct lists *lists, uint32_t begin, uint32_t end)
 {
-    struct own own = {0};
-    bool internal = false, future = false, claims = false;
+    const struct key *key = &lists->key;
+    struct txn_evidence internal = {.txn = NONE};
+    uint32_t appended = 0, last_read = NONE, last_length = 0;
     for (uint32_t i = begin; i < end; i++) {
-        const struct txn_operation *operation = operation_of(lists, i);
-        if (operation->length != TXN_WRITES) {
-            if ((own.read || own.writes) && !internal && !agrees(lists, &own, operation)) {
-                find(lists, TXN_INTERNAL, i, NONE, 0);
-                internal = true;
-            }
-            uint32_t seen = operation->length < lists->agreed ? operation->length : lists->agreed;
-            own = (struct own){.read = operation, .seen = seen > own.seen ? seen : own.seen};
+        if (key_is_write(key, i)) {
+            appended++;
             continue;
         }
-        if (lists->position[i] < own.seen && !future) {
-            find(lists, TXN_FUTURE_READ, i, NONE, operation->value);
-            future = true;
+        bool has_own = ends_with_own(key, begin, i, appended);
+        uint32_t length = length_of(key, i) - (has_own ? appended : 0);
+        bool same =
+            last_read == NONE ||
+            (length == last_length &&
+             common_length(elements_of(key, i), elements_of(key, last_read), length) == length);
+        if ((!has_own || !same) && !internal.severe) {
+            internal = key_evidence(key, i, NONE, 0);
+            internal.severe = !has_own;
         }
-        if (own.read && i > begin && !claims &&
-            operation_of(lists, begin)->length <= lists->agreed) {
-            uint32_t *claimed = &lists->claimed[operation_of(lists, begin)->length];
-            if (*claimed)
-                find(lists, TXN_LOST_UPDATE, i, *claimed - 1, operation->value);
-            *claimed = i + 1;
+        check_elements(lists, i);
+        link_read(lists, i, length);
+        last_read = i;
+        last_length = length;
+    }
+    if (internal.txn != NONE)
+        work_find(key->work, TXN_INTERNAL, &internal);
+}
+
+/* Checks one transaction's appends to the key for future reads and lost updates. */
+static void take_appends(struct lists *lists, uint32_t begin, uint32_t end)
+{
+    const struct key *key = &lists->key;
+    uint32_t seen = 0; /* the number of elements of the agreed order that it has read */
+    for (uint32_t i = begin; i < end; i++) {
+        if (!key_is_write(key, i)) {
+            uint32_t length = length_of(key, i) < lists->agreed ? length_of(key, i) : lists->agreed;
+            seen = length > seen ? length : seen;
+            continue;
         }
-        claims = true;
-        if (own.writes++ == 0)
-            own.first_write = i;
+        if (lists->position[i] < seen)
+            key_report(key, TXN_FUTURE_READ, i, NONE, key_operation(key, i)->value);
+        if (!key->final[i] || key_is_write(key, begin) || length_of(key, begin) > lists->agreed)
+            continue;
+        uint32_t *claimed = &lists->claimed[length_of(key, begin)];
+        if (*claimed != NONE)
+            key_report(key, TXN_LOST_UPDATE, i, *claimed, key_operation(key, i)->value);
+        *claimed = i;
     }
 }
 
-static void link_reads(struct lists *lists)
+static void read_key(struct lists *lists)
 {
-    lists->reader_count = 0;
-    memset(lists->claimed, 0, (lists->agreed + 1) * sizeof(lists->claimed[0]));
-    for (uint32_t i = 0, end; i < lists->count; i = end) {
-        for (end = i + 1; end < lists->count && lists->places[end].txn == lists->places[i].txn;)
-            end++;
-        if (outcome_of(lists, i) != HISTORY_OK)
-            continue;
-        for (uint32_t j = i; j < end; j++) {
-            const struct txn_operation *operation = operation_of(lists, j);
-            if (operation->length == TXN_WRITES)
-                continue;
-            check_elements(lists, j, operation);
-            link_read(lists, j, operation);
-        }
-        if (end - i > 1)
-            check_own(lists, i, end);
-    }
-    work_link_all(lists->work, lists->readers, lists->reader_count, lists->writers,
-                  lists->writer_count);
-}
-
-static void read_key(struct lists *lists, uint32_t key)
-{
-    const struct work *work = lists->work;
-    lists->places = work->places + work->key_begin[key];
-    lists->count = work->key_begin[key + 1] - work->key_begin[key];
-    if (!index_writes(lists))
-        return;
+    const struct key *key = &lists->key;
     find_longest(lists);
     find_agreed(lists);
     find_order(lists);
+    check_program_order(lists);
     link_writes(lists);
-    link_reads(lists);
-}
-
-static void measure(struct lists *lists)
-{
-    const struct txn_history *history = lists->work->history;
-    for (size_t i = 0; i < history->key_count; i++) {
-        size_t count = lists->work->key_begin[i + 1] - lists->work->key_begin[i];
-        lists->place_max = count > lists->place_max ? count : lists->place_max;
+    lists->reader_count = 0;
+    memset(lists->claimed, 0xff, (lists->agreed + 1) * sizeof(lists->claimed[0]));
+    for (uint32_t i = 0, end; i < key->count; i = end) {
+        end = key_txn_end(key, i);
+        take_reads(lists, i, end);
+        take_appends(lists, i, end);
     }
-    for (size_t i = 0; i < history->operation_count; i++) {
-        uint32_t length = history->operations[i].length;
-        if (length != TXN_WRITES && length > lists->length_max)
-            lists->length_max = length;
-    }
-    for (lists->slot_max = 4; lists->slot_max < 2 * lists->place_max + 1; lists->slot_max *= 2)
-        continue;
-}
-
-/* All or none are there. */
-static bool allocate(struct lists *lists)
-{
-    struct work *work = lists->work;
-    size_t places = lists->place_max, lengths = lists->length_max + 1;
-    lists->slots = work_allocate(work, lists->slot_max, sizeof(lists->slots[0]));
-    lists->position = work_allocate(work, places, sizeof(lists->position[0]));
-    lists->final = work_allocate(work, places, sizeof(lists->final[0]));
-    lists->stamp = work_allocate(work, places, sizeof(lists->stamp[0]));
-    lists->readers = work_allocate(work, places, sizeof(lists->readers[0]));
-    lists->writers = work_allocate(work, places, sizeof(lists->writers[0]));
-    lists->order = work_allocate(work, lengths, sizeof(lists->order[0]));
-    lists->next = work_allocate(work, lengths, sizeof(lists->next[0]));
-    lists->claimed = work_allocate(work, lengths, sizeof(lists->claimed[0]));
-    return !work->out_of_memory;
+    work_link_all(key->work, lists->readers, lists->reader_count, lists->unread,
+                  lists->unread_count);
 }
 
 void work_read_lists(struct work *work)
 {
-    struct lists lists = {.work = work, .longest = &nothing};
-    uint64_t used_bytes = work->used_bytes - work->edge_capacity * sizeof(work->edges[0]);
-    measure(&lists);
-    if (allocate(&lists))
-        for (uint32_t i = 0; i < work->history->key_count && !work_ends(work); i++)
-            read_key(&lists, i);
-    free(lists.slots);
-    free(lists.position);
-    free(lists.final);
-    free(lists.stamp);
-    free(lists.readers);
-    free(lists.writers);
-    free(lists.order);
-    free(lists.next);
-    free(lists.claimed);
-    work->used_bytes = used_bytes + work->edge_capacity * sizeof(work->edges[0]) +
-                       work->unordered_capacity * sizeof(work->unordered[0]);
+    const struct txn_history *history = work->history;
+    struct lists lists = {.longest = &nothing};
+    size_t mark = work->block_count, length_max = 0;
+    for (size_t i = 0; i < history->operation_count; i++) {
+        uint32_t length = history->operations[i].length;
+        if (length != TXN_WRITES && length > length_max)
+            length_max = length;
+    }
+    key_allocate(work, &lists.key);
+    lists.position = work_allocate(work, lists.key.count_max, sizeof(lists.position[0]));
+    lists.stamp = work_allocate(work, lists.key.count_max, sizeof(lists.stamp[0]));
+    lists.readers = work_allocate(work, lists.key.count_max, sizeof(lists.readers[0]));
+    lists.unread = work_allocate(work, lists.key.count_max, sizeof(lists.unread[0]));
+    lists.order = work_allocate(work, length_max + 1, sizeof(lists.order[0]));
+    lists.next = work_allocate(work, length_max + 1, sizeof(lists.next[0]));
+    lists.claimed = work_allocate(work, length_max + 1, sizeof(lists.claimed[0]));
+    for (uint32_t i = 0; i < history->key_count && !work_ends(work); i++)
+        if (key_load(&lists.key, i))
+            read_key(&lists);
+    work_release(work, mark);
 }

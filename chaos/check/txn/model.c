@@ -1,6 +1,6 @@
-/* Each model in one row. "Session" orders the transactions of each process, "strong" all in real
- * time. Repeatable read, for operations on single keys, forbids the same cycles as
- * serializability. */
+/* Each model is one row of a table. The session models order the transactions of each process, and
+ * the strong models order all transactions by real time. Without predicate reads, repeatable read
+ * forbids the same cycles as serializability. */
 #include "chaos/check/txn/model.h"
 
 #include <errno.h>
@@ -10,31 +10,31 @@
 #define BIT(anomaly) (UINT32_C(1) << TXN_##anomaly)
 
 enum {
-    /* No order of versions at all. */
-    ANY_MODEL = BIT(DUPLICATE_ELEMENTS),
-    COMMITTED = ANY_MODEL | BIT(UNWRITTEN) | BIT(INCOMPATIBLE_ORDER) | BIT(G1A) |
-                BIT(DIRTY_UPDATE) | BIT(G1B) | BIT(FUTURE_READ),
+    /* No execution of any kind produces these. */
+    ANY_MODEL =
+        BIT(DUPLICATE_ELEMENTS) | BIT(UNWRITTEN) | BIT(FUTURE_READ) | BIT(REORDERED_APPENDS),
+    COMMITTED = ANY_MODEL | BIT(INCOMPATIBLE_ORDER) | BIT(G1A) | BIT(DIRTY_UPDATE) | BIT(G1B),
     ATOMIC = COMMITTED | BIT(INTERNAL),
     ISOLATED = ATOMIC | BIT(LOST_UPDATE),
 };
 
 static const struct model models[TXN_MODEL_COUNT] = {
-    [TXN_READ_UNCOMMITTED] = {ANY_MODEL, RULE_WW, ORDER_NONE, 0},
-    [TXN_READ_COMMITTED] = {COMMITTED, RULE_WR, ORDER_NONE, 0},
-    [TXN_READ_ATOMIC] = {ATOMIC, RULE_WR, ORDER_NONE, 1},
-    [TXN_CAUSAL] = {ATOMIC, RULE_WR, ORDER_NONE, UINT32_MAX},
-    [TXN_PREFIX] = {ATOMIC, RULE_PREFIX, ORDER_NONE, 0},
-    [TXN_SNAPSHOT_ISOLATION] = {ISOLATED, RULE_SI, ORDER_NONE, 0},
-    [TXN_REPEATABLE_READ] = {ISOLATED, RULE_ANY, ORDER_NONE, 0},
-    [TXN_SERIALIZABLE] = {ISOLATED, RULE_ANY, ORDER_NONE, 0},
-    [TXN_SESSION_READ_COMMITTED] = {COMMITTED, RULE_WR, ORDER_PROCESS, 0},
-    [TXN_SESSION_READ_ATOMIC] = {ATOMIC, RULE_WR, ORDER_PROCESS, 1},
-    [TXN_SESSION_CAUSAL] = {ATOMIC, RULE_WR, ORDER_PROCESS, UINT32_MAX},
-    [TXN_SESSION_SNAPSHOT_ISOLATION] = {ISOLATED, RULE_SI, ORDER_PROCESS, 0},
-    [TXN_SESSION_SERIALIZABLE] = {ISOLATED, RULE_ANY, ORDER_PROCESS, 0},
-    [TXN_STRONG_READ_COMMITTED] = {COMMITTED, RULE_WR, ORDER_REALTIME, 0},
-    [TXN_STRONG_SNAPSHOT_ISOLATION] = {ISOLATED, RULE_SI, ORDER_REALTIME, 0},
-    [TXN_STRICT_SERIALIZABLE] = {ISOLATED, RULE_ANY, ORDER_REALTIME, 0},
+    [TXN_READ_UNCOMMITTED] = {ANY_MODEL, RULE_WW, ORDER_NONE, SEES_NOTHING},
+    [TXN_READ_COMMITTED] = {COMMITTED, RULE_WR, ORDER_NONE, SEES_NOTHING},
+    [TXN_READ_ATOMIC] = {ATOMIC, RULE_WR, ORDER_NONE, SEES_DIRECT},
+    [TXN_CAUSAL] = {ATOMIC, RULE_WR, ORDER_NONE, SEES_TRANSITIVE},
+    [TXN_PREFIX] = {ATOMIC, RULE_PREFIX, ORDER_NONE, SEES_NOTHING},
+    [TXN_SNAPSHOT_ISOLATION] = {ISOLATED, RULE_SI, ORDER_NONE, SEES_NOTHING},
+    [TXN_REPEATABLE_READ] = {ISOLATED, RULE_ANY, ORDER_NONE, SEES_NOTHING},
+    [TXN_SERIALIZABLE] = {ISOLATED, RULE_ANY, ORDER_NONE, SEES_NOTHING},
+    [TXN_SESSION_READ_COMMITTED] = {COMMITTED, RULE_WR, ORDER_PROCESS, SEES_NOTHING},
+    [TXN_SESSION_READ_ATOMIC] = {ATOMIC, RULE_WR, ORDER_PROCESS, SEES_DIRECT},
+    [TXN_SESSION_CAUSAL] = {ATOMIC, RULE_WR, ORDER_PROCESS, SEES_TRANSITIVE},
+    [TXN_SESSION_SNAPSHOT_ISOLATION] = {ISOLATED, RULE_SI, ORDER_PROCESS, SEES_NOTHING},
+    [TXN_SESSION_SERIALIZABLE] = {ISOLATED, RULE_ANY, ORDER_PROCESS, SEES_NOTHING},
+    [TXN_STRONG_READ_COMMITTED] = {COMMITTED, RULE_WR, ORDER_REALTIME, SEES_NOTHING},
+    [TXN_STRONG_SNAPSHOT_ISOLATION] = {ISOLATED, RULE_SI, ORDER_REALTIME, SEES_NOTHING},
+    [TXN_STRICT_SERIALIZABLE] = {ISOLATED, RULE_ANY, ORDER_REALTIME, SEES_NOTHING},
 };
 
 const struct model *txn_model(enum txn_model model)
@@ -47,6 +47,18 @@ bool txn_model_implies(enum txn_model strong, enum txn_model weak)
     const struct model *a = &models[strong], *b = &models[weak];
     bool sees = a->sees >= b->sees || a->rule >= RULE_PREFIX;
     return a->rule >= b->rule && a->order >= b->order && sees;
+}
+
+enum txn_anomaly txn_forbidden_anomaly(const struct txn_result *result, enum txn_model model)
+{
+    uint32_t if_severe =
+        BIT(INCOMPATIBLE_ORDER) | (models[model].rule > RULE_WW ? BIT(INTERNAL) : 0);
+    for (enum txn_anomaly i = 0; i < TXN_G0; i++) {
+        uint32_t forbidden = models[model].forbidden | (result->evidence[i].severe ? if_severe : 0);
+        if (result->found[i] && (forbidden >> i & 1))
+            return i;
+    }
+    return TXN_ANOMALY_COUNT;
 }
 
 const char *txn_model_name(enum txn_model model)
@@ -77,7 +89,8 @@ int txn_model_parse(const char *name, enum txn_model *model, struct error *error
         size_t used = strlen(known);
         snprintf(known + used, sizeof(known) - used, "%s%s", i ? ", " : "", here);
     }
-    return error_set(error, -EINVAL, "no consistency model '%.40s': write one of %s", name, known);
+    return error_set(error, -EINVAL, "unknown consistency model '%.40s'; use one of %s", name,
+                     known);
 }
 
 enum txn_anomaly txn_name_cycle(const struct txn_result *result)

@@ -1,20 +1,25 @@
-/* What each model forbids. */
+/* What each consistency model forbids. */
 #ifndef SEVER_CHAOS_CHECK_TXN_MODEL_H
 #define SEVER_CHAOS_CHECK_TXN_MODEL_H
 
 #include "chaos/check/txn/graph.h"
 
+/* Whose writes a transaction must see completely, beyond what the rule requires. */
+enum sees {
+    SEES_NOTHING,
+    SEES_DIRECT,     /* the transactions that it read from */
+    SEES_TRANSITIVE, /* those, and everything that they saw */
+};
+
 struct model {
-    uint32_t forbidden; /* anomalies without a cycle: bits */
-    enum rule rule;     /* of the cycles that it forbids */
+    uint32_t forbidden; /* a bit for each acyclic anomaly that it forbids */
+    enum rule rule;     /* with `order`, the cycles that it forbids */
     enum order order;
-    /* Whoever reads from a transaction must see all that this one wrote, of the keys it reads: then
-     * 1, and of those that it read from, and so on: then UINT32_MAX. Else 0. */
-    uint32_t sees;
+    enum sees sees;
 };
 const struct model *txn_model(enum txn_model model);
 
-/* The name of the cycle in *result, by its edges. */
+/* Names the cycle in *result by its edges. */
 enum txn_anomaly txn_name_cycle(const struct txn_result *result);
 
 #endif

@@ -1,12 +1,13 @@
-/* Judges histories of transactions: which anomalies they show, which consistency models they still
- * fit, and the shortest contradiction, told in words. Pure.
+/* Checks histories of transactions. It finds the anomalies that a history shows, the consistency
+ * models that it satisfies, and a minimal counterexample. The module is pure.
  *
- * After Adya ("Weak consistency", 1999); Cerone, Bernardi, Gotsman ("A framework for transactional
- * consistency models with atomic visibility", 2015); Kingsbury, Alvaro ("Elle", 2020), whose names
- * for anomalies and models are used here. The sources say how; model.c has what each model forbids.
+ * The definitions follow Adya ("Weak consistency", 1999) and Cerone, Bernardi and Gotsman ("A
+ * framework for transactional consistency models with atomic visibility", 2015). The names of
+ * anomalies and models follow Kingsbury and Alvaro ("Elle", 2020). model.c lists what each model
+ * forbids.
  *
- * A verdict is a proof. `fail`: no execution that the model allows looks like this history. `pass`:
- * one does. `unknown`: neither was shown, or nothing was tested. */
+ * `fail` means that no execution allowed by the model produces the history, and `pass` means that
+ * one does. `unknown` means that neither was shown, or that the history tests nothing. */
 #ifndef SEVER_CHAOS_CHECK_TXN_H
 #define SEVER_CHAOS_CHECK_TXN_H
 
@@ -20,8 +21,8 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
-/* From weak to strong. "Strong session": each process' transactions also in the order in which it
- * called them. "Strong", and strict serializable: all in real time, too. */
+/* The models, from weak to strong. The "strong session" models also respect the order in which each
+ * process invoked its transactions. The "strong" and "strict" models also respect real time. */
 #define TXN_MODEL_LIST(X)                                                                          \
     X(READ_UNCOMMITTED, "read-uncommitted")                                                        \
     X(READ_COMMITTED, "read-committed")                                                            \
@@ -42,17 +43,18 @@
 #define TXN_MODEL_VALUE(name, text) TXN_##name,
 enum txn_model { TXN_MODEL_LIST(TXN_MODEL_VALUE) TXN_MODEL_COUNT };
 
-/* Those without a cycle first; then cycles, the worst first. */
+/* The acyclic anomalies come first, and then the cycles from the worst to the mildest. */
 #define TXN_ANOMALY_LIST(X)                                                                        \
-    X(DUPLICATE_ELEMENTS, "duplicate-elements") /* an element twice in a list */                   \
-    X(UNWRITTEN, "unwritten-read")              /* what nobody wrote was read */                   \
-    X(INCOMPATIBLE_ORDER, "incompatible-order") /* lists, neither the beginning of the other */    \
-    X(G1A, "G1a")                               /* read from a transaction that failed */          \
-    X(DIRTY_UPDATE, "dirty-update")             /* appended behind one that failed */              \
-    X(G1B, "G1b")                               /* read what its writer replaced */                \
-    X(FUTURE_READ, "future-read")               /* read what it wrote only later itself */         \
-    X(INTERNAL, "internal")                     /* contradicts what it read or wrote before */     \
-    X(LOST_UPDATE, "lost-update")               /* two replaced what both had read */              \
+    X(DUPLICATE_ELEMENTS, "duplicate-elements") /* a list contains an element twice */             \
+    X(UNWRITTEN, "unwritten-read")              /* a read of a value that nobody wrote */          \
+    X(INCOMPATIBLE_ORDER, "incompatible-order") /* neither of two lists is a prefix */             \
+    X(G1A, "G1a")                               /* a read from a failed transaction */             \
+    X(DIRTY_UPDATE, "dirty-update")             /* an append after a failed one */                 \
+    X(G1B, "G1b")                               /* a read of an intermediate version */            \
+    X(FUTURE_READ, "future-read")               /* a read of the reader's own later write */       \
+    X(REORDERED_APPENDS, "reordered-appends")   /* one transaction's appends are out of order */   \
+    X(INTERNAL, "internal")                     /* a transaction contradicts itself */             \
+    X(LOST_UPDATE, "lost-update")               /* two transactions updated the same version */    \
     X(G0, "G0")                                                                                    \
     X(G1C, "G1c")                                                                                  \
     X(G_SINGLE, "G-single")                                                                        \
@@ -73,25 +75,27 @@ enum txn_anomaly { TXN_ANOMALY_LIST(TXN_ANOMALY_VALUE) TXN_ANOMALY_COUNT };
 
 const char *txn_model_name(enum txn_model model);
 const char *txn_anomaly_name(enum txn_anomaly anomaly);
-/* Whatever fits `strong` fits `weak`. */
+/* Whether every history that satisfies `strong` also satisfies `weak`. */
 bool txn_model_implies(enum txn_model strong, enum txn_model weak);
-/* Also takes "strong-serializable" for strict-serializable. -EINVAL for others, which names all. */
+/* Also accepts "strong-serializable" for strict-serializable. For an unknown name it returns
+ * -EINVAL with a message that lists the models. */
 int txn_model_parse(const char *name, enum txn_model *model, struct error *error);
 
+/* A zero selects the default. */
 struct txn_limits {
-    uint64_t memory_bytes;   /* 0: 4 GiB. Above: unknown */
-    uint64_t steps;          /* for the shortest cycle; 0: 50 million. Above: one, maybe longer */
-    const atomic_bool *stop; /* becomes true when the time is over: unknown; may be NULL */
-    /* Of the search for an order of writes to registers, for each model; 0: about a second's.
-     * patient: but for the model that is asked for it goes on until the time is over. */
+    uint64_t memory_bytes;   /* Above it the verdict is unknown. The default is 4 GiB. */
+    uint64_t steps;          /* for finding the shortest cycle; after them any cycle will do */
+    const atomic_bool *stop; /* When it becomes true, the open verdicts are unknown. May be NULL. */
+    /* The steps that each model may spend on inferring a version order. The default grows with the
+     * history. The requested model gets a multiple, or as many as it needs if `patient` is set. */
     uint64_t effort;
     bool patient;
 };
 
 enum txn_relation {
-    TXN_WW, /* to replaced, or appended behind, what from wrote */
-    TXN_WR, /* to read what from wrote */
-    TXN_RW, /* from read what was there before to wrote */
+    TXN_WW, /* `to` overwrote, or appended after, what `from` wrote. */
+    TXN_WR, /* `to` read what `from` wrote. */
+    TXN_RW, /* `from` read a version that precedes the write of `to`. */
     TXN_PROCESS,
     TXN_REALTIME,
 };
@@ -100,43 +104,52 @@ enum txn_relation {
 struct txn_step {
     uint32_t from, to; /* numbers of transactions */
     enum txn_relation relation;
-    uint32_t from_operation, to_operation; /* that show it; TXN_NO_OPERATION for the last two */
-    /* Of registers: a read that shows it, since it comes after `from` and still found what `to` had
-     * written; or TXN_NO_OPERATION. */
+    uint32_t from_operation, to_operation; /* TXN_NO_OPERATION for session order and real time */
+    /* For a ww edge between registers: a read that comes after `from` and returned the write of
+     * `to`, or TXN_NO_OPERATION. */
     uint32_t witness;
 };
 
-/* The first anomaly of a kind without a cycle. */
+/* An instance of an acyclic anomaly. */
 struct txn_evidence {
-    uint32_t txn, other; /* other: UINT32_MAX when there is none */
-    uint32_t operation;  /* of txn */
-    int64_t value;       /* the element or value that it is about */
+    uint32_t txn, other; /* `other` is UINT32_MAX if only one transaction is involved. */
+    uint32_t operation;  /* of `txn` */
+    int64_t value;       /* the element or value concerned; HISTORY_NIL stands for nil */
+    /* A weaker model than usual forbids this instance. Read committed forbids an internal anomaly
+     * in which a transaction misses its own write. Read uncommitted forbids an incompatible order
+     * of elements that were not aborted. */
+    bool severe;
 };
 
 struct txn_result {
-    enum check_verdict verdict; /* of the model that was asked for */
+    enum check_verdict verdict; /* for the requested model */
     enum txn_model model;
-    char reason[256]; /* when it is unknown */
+    char reason[256]; /* why the verdict is unknown */
     enum check_verdict models[TXN_MODEL_COUNT];
-    /* How often each was found; cycles are counted by one each. What another found one implies is
-     * not looked for: G0 implies G1c, G-single implies G2-item, each implies its -process. */
+    /* How often each anomaly was found; a kind of cycle counts once. An anomaly that follows from
+     * another is not reported: G0 implies G1c, G-single implies G2-item, and each cycle implies its
+     * -process variant. */
     uint32_t found[TXN_ANOMALY_COUNT];
-    struct txn_evidence evidence[TXN_ANOMALY_COUNT]; /* of those without a cycle */
-    size_t checked;                                  /* transactions that took part */
-    /* Each step leads to where the next begins, the last to where the first began. Empty, when no
-     * cycle contradicts the model. */
+    struct txn_evidence evidence[TXN_ANOMALY_COUNT]; /* for the acyclic anomalies */
+    size_t checked;                                  /* the transactions that did not fail */
+    /* A cycle that contradicts the requested model, if one was found. Each step ends where the next
+     * one starts, and the last ends where the first starts. */
     struct txn_step *cycle;
     size_t cycle_count;
     enum txn_anomaly cycle_anomaly;
-    bool shortest; /* no shorter one contradicts the model in this way */
+    bool shortest; /* No shorter cycle of this kind exists. */
+    /* The two writes at which a search for a version order failed; `txn` is UINT32_MAX if none. */
+    struct txn_evidence unordered;
 };
 
-/* limits: NULL for the defaults. *result is overwritten; free it with txn_result_free. */
+/* `limits` may be NULL. This overwrites *result, which is freed with txn_result_free. */
 void txn_check(const struct txn_history *history, enum txn_model model,
                const struct txn_limits *limits, struct txn_result *result);
 void txn_result_free(struct txn_result *result);
-/* Tells why the model fails: the transactions and the cycle through them, or else the first anomaly
- * that the model forbids. Appends to *out, with newlines; nothing when it doesn't fail. */
+/* Returns the first acyclic anomaly of the result that a model forbids, or TXN_ANOMALY_COUNT. */
+enum txn_anomaly txn_forbidden_anomaly(const struct txn_result *result, enum txn_model model);
+/* Appends lines that explain why the model fails: the transactions involved, and then the cycle or
+ * the anomaly. It appends nothing for any other verdict. */
 void txn_explain(const struct txn_history *history, const struct txn_result *result,
                  struct text *out);
 

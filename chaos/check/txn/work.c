@@ -2,10 +2,9 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
-#include "chaos/history/flight.h"
-
-/* As many edges between each two are cheaper than relays. */
+/* Up to this many direct edges are cheaper than relays. */
 enum { DIRECT_EDGES = 64 };
 
 bool work_ends(const struct work *work)
@@ -13,46 +12,85 @@ bool work_ends(const struct work *work)
     return work->out_of_memory || (work->limits.stop && atomic_load(work->limits.stop));
 }
 
-static bool reserve(struct work *work, uint64_t bytes)
+/* Whether `count` more elements stay within the limit and within 32-bit indices. */
+static bool fits(const struct work *work, size_t count, size_t size)
 {
-    if (work->out_of_memory || bytes > work->limits.memory_bytes - work->used_bytes)
-        work->out_of_memory = true;
-    else
-        work->used_bytes += bytes;
-    return !work->out_of_memory;
+    return !work->out_of_memory && count < NONE && count <= SIZE_MAX / size &&
+           (uint64_t)count * size <= work->limits.memory_bytes - work->used_bytes;
 }
 
 void *work_allocate(struct work *work, size_t count, size_t size)
 {
-    return reserve(work, (uint64_t)count * size) ? memory_allocate_zeroed(count + 1, size) : NULL;
+    assert(work->block_count < WORK_BLOCKS_MAX);
+    count += count == 0;
+    void *address = fits(work, count, size) ? calloc(count, size) : NULL;
+    if (!address) {
+        work->out_of_memory = true;
+        return NULL;
+    }
+    work->blocks[work->block_count++] = (struct block){address, count * size};
+    work->used_bytes += count * size;
+    return address;
 }
 
-void work_free(struct work *work, void *block, size_t count, size_t size)
+uint32_t *work_allocate_none(struct work *work, size_t count)
 {
-    work->used_bytes -= block ? (uint64_t)count * size : 0;
-    free(block);
+    uint32_t *array = work_allocate(work, count, sizeof(array[0]));
+    if (array)
+        memset(array, 0xff, count * sizeof(array[0]));
+    return array;
+}
+
+void *work_grow(struct work *work, void *array, size_t count, size_t *capacity, size_t size)
+{
+    if (count <= *capacity)
+        return array;
+    if (work->out_of_memory)
+        return NULL;
+    struct block *block = work->blocks;
+    while (block->address != array)
+        block++;
+    count += count / 2 + 16;
+    work->used_bytes -= block->size_bytes;
+    void *address = fits(work, count, size) ? realloc(array, count * size) : NULL;
+    if (address) {
+        *block = (struct block){address, count * size};
+        *capacity = count;
+    }
+    work->used_bytes += block->size_bytes;
+    work->out_of_memory = !address;
+    return address;
+}
+
+void work_release(struct work *work, size_t mark)
+{
+    while (work->block_count > mark) {
+        const struct block *block = &work->blocks[--work->block_count];
+        work->used_bytes -= block->size_bytes;
+        free(block->address);
+    }
 }
 
 static void append(struct work *work, const struct edge *edge)
 {
-    if (work->edge_count == work->edge_capacity) {
-        size_t more = work->edge_capacity ? work->edge_capacity : 1024;
-        if (!reserve(work, (uint64_t)more * sizeof(work->edges[0])))
-            return;
-        work->edge_capacity += more;
-        work->edges = memory_resize(work->edges, work->edge_capacity, sizeof(work->edges[0]));
-    }
-    work->edges[work->edge_count++] = *edge;
+    struct edge *edges =
+        work_grow(work, work->edges, work->edge_count + 1, &work->edge_capacity, sizeof(edges[0]));
+    if (!edges)
+        return;
+    work->edges = edges;
+    edges[work->edge_count++] = *edge;
 }
 
 void work_link(struct work *work, enum txn_relation relation, struct place from, struct place to)
 {
-    if (from.txn != to.txn && from.txn != NONE && to.txn != NONE)
-        append(work, &(struct edge){.from = from.txn,
-                                    .to = to.txn,
-                                    .from_operation = from.operation,
-                                    .to_operation = to.operation,
-                                    .relation = relation});
+    if (from.txn != to.txn)
+        append(work, &(struct edge){from.txn, to.txn, from.operation, to.operation, relation, 0});
+}
+
+void work_link_witnessed(struct work *work, struct place from, struct place to, uint32_t witness)
+{
+    append(work,
+           &(struct edge){from.txn, to.txn, from.operation, to.operation, TXN_WW, witness + 1});
 }
 
 static void relay(struct work *work, uint32_t from, uint32_t to, uint32_t to_operation)
@@ -60,7 +98,7 @@ static void relay(struct work *work, uint32_t from, uint32_t to, uint32_t to_ope
     append(work, &(struct edge){from, to, NONE, to_operation, RELAY, 0});
 }
 
-/* The first of the writers, which are in the order of transactions, that is `txn` or later. */
+/* Returns the index of the first writer whose transaction is `txn` or a later one. */
 static size_t find_txn(const struct place *writers, size_t count, uint32_t txn)
 {
     size_t low = 0, high = count;
@@ -74,10 +112,10 @@ static size_t find_txn(const struct place *writers, size_t count, uint32_t txn)
     return low;
 }
 
-/* Two chains of relays: upward[i] leads to writer i and those behind it, downward[i] to writer i
- * and those before it. A reader that also writes enters them on both sides of itself; any other
- * enters the first at its beginning. So edges grow with the sum of both, not with their product,
- * and no relay leads back to where one came from. */
+/* Builds two chains of relays: upward[i] leads to writer i and the later ones, and downward[i] to
+ * writer i and the earlier ones. A reader that also writes enters the chains on both sides of
+ * itself, so no relay leads back to it. Any other reader enters the first chain at its start. The
+ * number of edges grows with the sum of readers and writers instead of their product. */
 static void link_by_relays(struct work *work, const struct place *readers, size_t reader_count,
                            const struct place *writers, size_t writer_count)
 {
@@ -119,70 +157,23 @@ void work_link_all(struct work *work, const struct place *readers, size_t reader
             work_link(work, TXN_RW, readers[i], writers[j]);
 }
 
-void work_leave_unordered(struct work *work, const struct place *writers, size_t count)
+void work_add_writer(struct work *work, struct place writer)
 {
-    if (count < 2 || writers[0].txn == writers[count - 1].txn)
-        return;
-    for (size_t i = 0; i < count && !work->out_of_memory; i++) {
-        if (i > 0 && writers[i].txn == writers[i - 1].txn)
-            continue;
-        if (work->unordered_count == work->unordered_capacity) {
-            size_t more = work->unordered_capacity ? work->unordered_capacity : 1024;
-            if (!reserve(work, (uint64_t)more * sizeof(work->unordered[0])))
-                return;
-            work->unordered_capacity += more;
-            work->unordered = memory_resize(work->unordered, work->unordered_capacity,
-                                            sizeof(work->unordered[0]));
-        }
-        work->unordered[work->unordered_count++] = writers[i];
-    }
+    work->by_operation[writer.operation] = work->writer_count;
+    work->writers[work->writer_count++] = writer;
+}
+
+void work_add_source(struct work *work, struct place reader, uint32_t writer)
+{
+    work->by_operation[reader.operation] = work->source_count;
+    work->sources[work->source_count++] = (struct source){reader, writer};
 }
 
 void work_find(struct work *work, enum txn_anomaly anomaly, const struct txn_evidence *evidence)
 {
-    if (work->result->found[anomaly]++ == 0)
-        work->result->evidence[anomaly] = *evidence;
-}
-
-/* Counting sort: it is stable, so that a key's operations stay in the order of transactions. */
-void work_index(struct work *work)
-{
-    const struct txn_history *history = work->history;
-    work->places = work_allocate(work, history->operation_count, sizeof(work->places[0]));
-    work->key_begin = work_allocate(work, history->key_count + 1, sizeof(work->key_begin[0]));
-    if (!work->places || !work->key_begin)
-        return;
-    for (size_t i = 0; i < history->operation_count; i++)
-        work->key_begin[history->operations[i].key + 1]++;
-    for (size_t i = 0; i < history->key_count; i++)
-        work->key_begin[i + 1] += work->key_begin[i];
-    for (uint32_t i = 0; i < history->count; i++) {
-        const struct txn *txn = &history->txns[i];
-        for (uint32_t j = txn->operation; j < txn->operation + txn->count; j++)
-            work->places[work->key_begin[history->operations[j].key]++] = (struct place){j, i};
-    }
-    /* Each begin has moved to the next one's. */
-    for (size_t i = history->key_count; i > 0; i--)
-        work->key_begin[i] = work->key_begin[i - 1];
-    work->key_begin[0] = 0;
-}
-
-void work_link_processes(struct work *work, bool all)
-{
-    const struct txn_history *history = work->history;
-    struct flight last = {0};
-    for (uint32_t i = 0; i < history->count && !work_ends(work); i++) {
-        const struct txn *txn = &history->txns[i];
-        if (txn->outcome == HISTORY_FAIL)
-            continue;
-        size_t *before = flight_find(&last, txn->process);
-        if (*before != FLIGHT_NONE && (all || history->txns[*before].end >= txn->invoke))
-            work_link(work, TXN_PROCESS, (struct place){NONE, (uint32_t)*before},
-                      (struct place){NONE, i});
-        if (txn->outcome == HISTORY_OK)
-            *before = i;
-    }
-    flight_free(&last);
+    struct txn_evidence *kept = &work->result->evidence[anomaly];
+    if (work->result->found[anomaly]++ == 0 || (evidence->severe && !kept->severe))
+        *kept = *evidence;
 }
 
 void txn_result_free(struct txn_result *result)

@@ -51,10 +51,15 @@ static void each_anomaly_is_named_with_the_models_that_it_breaks(void **state)
     assert_fails("! ax1 | ax2 | rx[1,2]", "G1a dirty-update", FROM_COMMITTED);
     assert_fails("! ax1 | ?ax2 | ax3 | rx[1,2,3]", "G1a dirty-update", FROM_COMMITTED);
     assert_fails("ax1 | ax2 | rx[1,2,1]", "duplicate-elements", FROM_UNCOMMITTED);
-    assert_fails("ax1 | rx[7]", "unwritten-read", FROM_COMMITTED);
-    assert_fails("rx[1] ax1", "future-read", FROM_COMMITTED);
-    assert_fails("ax1 rx[]", "internal", FROM_ATOMIC);
-    assert_fails("ax1 | ax2 | ax3 | rx[1,2] | rx[1,3]", "incompatible-order", FROM_COMMITTED);
+    assert_fails("ax1 | rx[7]", "unwritten-read", FROM_UNCOMMITTED);
+    assert_fails("rx[1] ax1", "future-read", FROM_UNCOMMITTED);
+    assert_fails("ax1 rx[]", "internal", FROM_COMMITTED);
+    assert_fails("ax1 ax2 > ax3 > rx[2,1,3]", "reordered-appends", FROM_UNCOMMITTED);
+    assert_fails("ax1 ax2 | rx[2]", "reordered-appends G-single", FROM_UNCOMMITTED);
+    /* A reader sees the writer of every element, and not only that of the last. */
+    assert_fails("ax1 ay1 | ay2 | rx[] ry[1,2]", "G-single", FROM_ATOMIC);
+    assert_fails("ax1 ay1 | rx[] ay2 ry[1,2]", "G-single", FROM_ATOMIC);
+    assert_fails("ax1 | ax2 | ax3 | rx[1,2] | rx[1,3]", "incompatible-order", FROM_UNCOMMITTED);
 }
 
 static void registers_have_the_same_anomalies(void **state)
@@ -63,9 +68,14 @@ static void registers_have_the_same_anomalies(void **state)
     assert_fails("! wx1 | rx1", "G1a", FROM_COMMITTED);
     assert_fails("wx1 wx2 | rx1", "G1b", FROM_COMMITTED);
     assert_fails("wx1 ry1 | wy1 rx1", "G1c", FROM_COMMITTED);
-    assert_fails("wx1 | rx7", "unwritten-read", FROM_COMMITTED);
-    assert_fails("wy1 | ry1 rx1 wx1", "future-read", FROM_COMMITTED);
+    assert_fails("wx1 | rx7", "unwritten-read", FROM_UNCOMMITTED);
+    assert_fails("wy1 | ry1 rx1 wx1", "future-read", FROM_UNCOMMITTED);
     assert_fails("wx2 | rx rx2", "internal", FROM_ATOMIC);
+    assert_fails("wx1 | wx2 rx1 rx2", "internal", FROM_COMMITTED);
+    assert_fails("wx1 wx2 rx1", "internal", FROM_COMMITTED);
+    /* An unknown outcome keeps its reads once its write has been observed. */
+    assert_fails("wx1 | ?rx1 wx2 | rx1 wx3 | rx2", "lost-update", FROM_SNAPSHOT);
+    assert_fails("!wx1 | ?rx1 wy1 | ?ry1 wz1 | rz1", "G1a", FROM_COMMITTED);
     assert_fails("wx1 wy1 | rx1 ry", "G-single", FROM_ATOMIC);
     assert_fails("wx1 | rx1 wy1 | ry1 rx", "G-single", "causal " FROM_PREFIX);
     assert_fails("wx1 | wy1 | rx1 ry | rx ry1", "G-nonadjacent", FROM_PREFIX); /* a long fork */
@@ -142,7 +152,43 @@ static void registers_may_start_with_a_value(void **state)
     }
 }
 
-static void the_cycle_is_told_in_words(void **state)
+static void an_open_compare_and_set_keeps_its_expected_value(void **state)
+{
+    (void)state;
+    struct history_operation operations[] = {{.key = "x",
+                                              .function = HISTORY_CAS,
+                                              .expected = HISTORY_NIL,
+                                              .value = 1,
+                                              .invoke_ns = 1,
+                                              .return_ns = HISTORY_NEVER,
+                                              .outcome = HISTORY_UNKNOWN},
+                                             {.key = "x",
+                                              .function = HISTORY_CAS,
+                                              .expected = HISTORY_NIL,
+                                              .value = 2,
+                                              .process = 1,
+                                              .invoke_ns = 2,
+                                              .return_ns = 3,
+                                              .outcome = HISTORY_OK},
+                                             {.key = "x",
+                                              .function = HISTORY_READ,
+                                              .process = 2,
+                                              .invoke_ns = 4,
+                                              .return_ns = 5,
+                                              .outcome = HISTORY_OK}};
+    for (int value = 1; value <= 2; value++) {
+        struct txn_history history;
+        struct txn_result result;
+        operations[2].value = value;
+        txn_from_registers(&(struct history){.operations = operations, .count = 3}, &history);
+        txn_check(&history, TXN_STRICT_SERIALIZABLE, NULL, &result);
+        assert_int_equal(result.verdict, value == 1 ? CHECK_FAIL : CHECK_PASS);
+        txn_result_free(&result);
+        txn_history_free(&history);
+    }
+}
+
+static void the_cycle_is_explained_in_words(void **state)
 {
     (void)state;
     struct txn_history history = txns_of("ax1 ay1 | ax2 ry[] | rx[1,2]");
@@ -150,12 +196,12 @@ static void the_cycle_is_told_in_words(void **state)
     struct text text = {0};
     txn_check(&history, TXN_SERIALIZABLE, NULL, &result);
     txn_explain(&history, &result, &text);
-    assert_string_equal(text_get(&text),
-                        "  T1 (process 10, event 1): append 1 to x; append 1 to y\n"
-                        "  T2 (process 11, event 1): append 2 to x; read y: []\n"
-                        "  G-single: T1 before T2, because T2 appended 2 to x after T1's 1; but T2 "
-                        "before T1, because "
-                        "T2 read y without the 1 that T1 appended.\n");
+    assert_string_equal(
+        text_get(&text),
+        "  T1 (process 10, event 1): append 1 to x; append 1 to y\n"
+        "  T2 (process 11, event 1): append 2 to x; read y: []\n"
+        "  G-single: T1 precedes T2 because T2 appended 2 to x after T1's 1; but T2 "
+        "precedes T1 because T2 read y without the 1 that T1 appended.\n");
     text_free(&text);
     txn_result_free(&result);
     txn_history_free(&history);
@@ -170,7 +216,8 @@ int main(void)
         cmocka_unit_test(what_was_over_must_be_seen_only_by_strong_models),
         cmocka_unit_test(what_tests_nothing_is_unknown),
         cmocka_unit_test(registers_may_start_with_a_value),
-        cmocka_unit_test(the_cycle_is_told_in_words),
+        cmocka_unit_test(an_open_compare_and_set_keeps_its_expected_value),
+        cmocka_unit_test(the_cycle_is_explained_in_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -105,8 +105,8 @@ static void each_anomaly_is_found_among_many_transactions(void **state)
         {"! aA1 | rA[1]", TXN_G1A, TXN_READ_COMMITTED},
         {"aA1 aA2 | rA[1]", TXN_G1B, TXN_READ_COMMITTED},
         {"aA1 rB[1] | aA2 aB1 | rA[1,2]", TXN_G1C, TXN_READ_COMMITTED},
-        {"aA1 | rA[5]", TXN_UNWRITTEN, TXN_READ_COMMITTED},
-        {"aA1 | aA2 | rA[1] | rA[2]", TXN_INCOMPATIBLE_ORDER, TXN_READ_COMMITTED},
+        {"aA1 | rA[5]", TXN_UNWRITTEN, TXN_READ_UNCOMMITTED},
+        {"aA1 | aA2 | rA[1] | rA[2]", TXN_INCOMPATIBLE_ORDER, TXN_READ_UNCOMMITTED},
         {"aA1 aB1 | rA[1] rB[]", TXN_G_SINGLE, TXN_READ_ATOMIC},
         {"aA1 | rA[1] aB1 | rB[1] rA[]", TXN_G_SINGLE, TXN_CAUSAL},
         {"aA1 | aB1 | rA[1] rB[] | rA[] rB[1]", TXN_G_NONADJACENT, TXN_PREFIX},
@@ -167,7 +167,7 @@ static void bounds_hold(void **state)
     (void)state;
     atomic_bool stop = true;
     const struct txn_limits limits[] = {{.memory_bytes = 10000}, {.stop = &stop}};
-    static const char *const reasons[] = {"it needs more than", "the time is over"};
+    static const char *const reasons[] = {"ran out of memory", "ran out of time"};
     for (int i = 0; i < 4; i++) {
         struct txn_history history = make(99, i % 2 == 1);
         struct txn_result result;
