@@ -27,7 +27,7 @@ static double y_of(const struct chart *chart, double value)
     return BOTTOM - (BOTTOM - TOP) * (share < 0 ? 0 : share > 1 ? 1 : share);
 }
 
-/* A line goes on over one bucket without a value; more of them part it. */
+/* A line bridges one empty bucket. A longer gap breaks it. */
 static void append_line(const struct chart *chart, const struct series_line *line)
 {
     struct text *out = chart->page->out;
@@ -40,9 +40,9 @@ static void append_line(const struct chart *chart, const struct series_line *lin
         double x = ((double)i + 0.5) * STRETCH / BUCKETS;
         if (isnan(line->values[i]))
             continue;
-        bool parted = last == BUCKETS || i > last + 2;
-        text_append(out, "%c%.0f %.1f%s", parted ? 'M' : 'L', x, y_of(chart, line->values[i]),
-                    parted ? "h2" : ""); /* one alone is seen, too */
+        bool gap = last == BUCKETS || i > last + 2;
+        text_append(out, "%c%.0f %.1f%s", gap ? 'M' : 'L', x, y_of(chart, line->values[i]),
+                    gap ? "h2" : ""); /* makes a single point visible */
         last = i;
     }
     text_append(out, "\"/>\n");
@@ -153,21 +153,21 @@ static void draw(const struct chart *chart)
 
 static void append_legend(const struct page *page)
 {
-    bool parted = false, faulty = false;
+    bool partitioned = false, faulty = false;
     for (size_t i = 0; i < page->span_count; i++) {
-        parted |= page->spans[i].partitioned;
+        partitioned |= page->spans[i].partitioned;
         faulty |= page->spans[i].faulty;
     }
     const char *names[SERIES_SIDES] = {
-        parted ? "all; while parted, the majority's side" : "all nodes", "the minority's side"};
+        partitioned ? "all nodes (the majority during a partition)" : "all nodes", "the minority"};
     text_append(page->out, "<p class=\"legend\">");
-    for (int s = 0; s < (parted ? SERIES_SIDES : SERIES_MINORITY); s++)
+    for (int s = 0; s < (partitioned ? SERIES_SIDES : SERIES_MINORITY); s++)
         text_append(page->out,
                     "<span><svg width=\"26\" height=\"10\"><path class=\"%s\" d=\"M0 5h22\" "
                     "stroke=\"%s\" stroke-width=\"3\"/></svg>%s</span> &#160; ",
                     looks[s].name, looks[s].colour, names[s]);
     if (faulty)
-        page_append_key(page, PAGE_BAND, "band", "a fault is in force");
+        page_append_key(page, PAGE_BAND, "band", "a fault is active");
     text_append(page->out, "</p>\n");
 }
 
@@ -175,7 +175,7 @@ void page_append_charts(const struct page *page)
 {
     if (page->count == 0)
         return;
-    text_append(page->out, "<section><h2>The load</h2>\n");
+    text_append(page->out, "<section><h2>Throughput and latency</h2>\n");
     append_legend(page);
     page_append_strip(page);
     const json_t *experiment = json_object_get(page->journal, "experiment");

@@ -1,4 +1,4 @@
-/* Two runs side by side: what was expected of both, and how the load went. */
+/* Compares two runs: their verdicts, throughput and latency. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -135,12 +135,12 @@ static void append_number(struct text *out, const char *name, int digits, const 
 
 static void append_phases(struct text *out, const struct figures *a, const struct figures *b)
 {
-    static const char *const names[PHASES] = {"answered each second before the faults",
-                                              "answered each second during the faults",
-                                              "answered each second after the faults"};
+    static const char *const names[PHASES] = {"completed per second before the faults",
+                                              "completed per second during the faults",
+                                              "completed per second after the faults"};
     for (size_t i = 0; i < PHASES; i++)
         append_number(out, names[i], 3, "", a->rate[i], b->rate[i]);
-    append_number(out, "half as much as before was answered again after", 2, " s", a->recovery,
+    append_number(out, "time to recover half of the earlier throughput", 2, " s", a->recovery,
                   b->recovery);
 }
 
@@ -186,15 +186,15 @@ int page_compare(const struct page_run runs[2], struct text *out, struct error *
                    page_string(pages[1].verdict, "verdict"));
         append_expectations(&pages[0], &pages[1], out);
         append_number(out, "requests", 12, "", (double)pages[0].count, (double)pages[1].count);
-        append_number(out, "answered", 12, "", (double)a.count[PAGE_OK], (double)b.count[PAGE_OK]);
+        append_number(out, "completed", 12, "", (double)a.count[PAGE_OK], (double)b.count[PAGE_OK]);
         append_number(out, "refused or failed", 12, "", (double)a.count[PAGE_REFUSED],
                       (double)b.count[PAGE_REFUSED]);
-        append_number(out, "unknown", 12, "", (double)a.count[PAGE_UNKNOWN],
+        append_number(out, "unknown outcome", 12, "", (double)a.count[PAGE_UNKNOWN],
                       (double)b.count[PAGE_UNKNOWN]);
         append_phases(out, &a, &b);
-        append_number(out, "half were answered within", 3, " ms", a.median_ms, b.median_ms);
-        append_number(out, "99 of 100 were answered within", 3, " ms", a.slow_ms, b.slow_ms);
-        append_number(out, "longest time without any answer", 3, " s", a.silent, b.silent);
+        append_number(out, "median latency", 3, " ms", a.median_ms, b.median_ms);
+        append_number(out, "p99 latency", 3, " ms", a.slow_ms, b.slow_ms);
+        append_number(out, "longest time without a completed request", 3, " s", a.silent, b.silent);
     }
     page_free(&pages[0]);
     page_free(&pages[1]);

@@ -238,8 +238,8 @@ static void on_end(struct reader *reader, json_t *line, json_int_t process, doub
 static const char *find_flaw(const json_t *line)
 {
     json_int_t client = client_of(line);
-    return !json_is_object(line)                 ? "no JSON object"
-           : client < 0 || client >= CLIENTS_MAX ? "there is no such client"
+    return !json_is_object(line)                 ? "the line is not a JSON object"
+           : client < 0 || client >= CLIENTS_MAX ? "the client number is out of range"
                                                  : NULL;
 }
 
@@ -344,7 +344,7 @@ int page_read(struct page *page, const char *history, size_t length, struct erro
                             .origin = page_seconds(page->journal, "history_origin_ns")};
     page->verdict = json_object_get(page->journal, "verdict");
     if (!json_is_object(page->verdict))
-        return error_set_at(error, -EINVAL, "journal.json", "it has no verdict");
+        return error_set_at(error, -EINVAL, "journal.json", "the verdict is missing");
     int code = read_history(&reader, history, length, error);
     free(reader.open);
     read_spans(page);

@@ -38,7 +38,7 @@ static struct event *collect_events(const struct page *page, size_t *count)
         struct event *event = add_event(&events, count, page_seconds(item, "began_ns"));
         text_append(&event->what, "%s%s%s%s", became, page_string(item, "evidence")[0] ? ": " : "",
                     page_string(item, "evidence"),
-                    strcmp(proof, "unproved") == 0 ? " (NO EFFECT was seen)" : "");
+                    strcmp(proof, "unproved") == 0 ? " (NO EFFECT was observed)" : "");
     }
     json_array_foreach(json_object_get(page->journal, "roles"), i, item)
     {

@@ -11,7 +11,7 @@ enum { HEIGHT_MAX = 500, NAME_HEIGHT = 12, ASKERS_MAX = 20 };
 #define BAR_MIN 1e-4 /* of a hundred: one of no length has no outline */
 
 static const char *const colours[PAGE_OUTCOMES] = {"#7fb2d6", "#858585", "#e69f00"};
-const char *const page_outcome_names[PAGE_OUTCOMES] = {"answered", "refused", "nobody knows"};
+const char *const page_outcome_names[PAGE_OUTCOMES] = {"completed", "refused", "unknown outcome"};
 
 static const char *verb_of(const char *function)
 {
@@ -112,7 +112,7 @@ static void append_legend(const struct page *page, bool evidence)
         page_append_key(page, colours[i], "",
                         i == PAGE_REFUSED ? "refused or failed" : page_outcome_names[i]);
     if (evidence)
-        page_append_key(page, PAGE_EVIDENCE, "bad", "an example of what failed");
+        page_append_key(page, PAGE_EVIDENCE, "bad", "part of a counterexample");
     text_append(page->out, "</p>\n");
 }
 
@@ -129,7 +129,7 @@ static bool find_asked(const struct page *page, const char **asked)
     return true;
 }
 
-/* "c0 asks n1, c1 asks n2": why one row is refused and the next is not. */
+/* Lists each client's node ("c0 uses n1"), which explains why only some rows have refusals. */
 static void append_asked(const struct page *page)
 {
     const char *asked[ASKERS_MAX] = {0}, *before = "<p class=\"legend\">";
@@ -138,7 +138,7 @@ static void append_asked(const struct page *page)
     for (uint32_t client = 0; client < page->clients; client++) {
         if (!asked[client])
             continue;
-        text_append(page->out, "%sc%u&#160;asks&#160;", before, client);
+        text_append(page->out, "%sc%u&#160;uses&#160;", before, client);
         page_append_text(page->out, asked[client]);
         before = ", ";
     }
@@ -209,7 +209,7 @@ void page_append_lanes(const struct page *page)
     double row = (double)HEIGHT_MAX / page->clients;
     row = row > ROW_MAX ? ROW_MAX : row;
     double bottom = row * page->clients + 4;
-    text_append(page->out, "<section><h2>What each client did</h2>\n");
+    text_append(page->out, "<section><h2>Operations by client</h2>\n");
     append_legend(page, page->proof != NULL);
     append_asked(page);
     page_begin_picture(page, "time", "The operations of each client over time", bottom + 20,

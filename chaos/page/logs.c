@@ -1,4 +1,4 @@
-/* What the nodes said, with the time of each line where that was noted. */
+/* Node logs, with the time of each line where that was noted. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -136,7 +136,7 @@ static void append_part(struct writer *writer, const struct page_part *part)
     size_t at, end;
     trim(part, &at, &end);
     if (part->begin + at > writer->offset) {
-        text_append(writer->page->out, "%s%*s[%llu bytes are left out here]\n",
+        text_append(writer->page->out, "%s%*s[%llu bytes omitted]\n",
                     isnan(writer->at) ? "" : "</span>", json_array_size(writer->marks) ? STAMP : 0,
                     "", (unsigned long long)(part->begin + at - writer->offset));
         writer->at = NAN;
@@ -168,11 +168,10 @@ void page_append_logs(const struct page *page, const struct page_log *logs, size
 {
     if (count == 0)
         return;
-    text_append(page->out, "<section><h2>What the nodes said</h2>\n");
+    text_append(page->out, "<section><h2>Node logs</h2>\n");
     if (json_array_size(logs[0].marks))
-        text_append(page->out,
-                    "<p class=\"legend\">Before each line: when it was there, as seen from "
-                    "outside. The load began at 0 s.</p>\n");
+        text_append(page->out, "<p class=\"legend\">Each line shows the time at which Sever first "
+                               "saw it. The workload started at 0 s.</p>\n");
     for (size_t i = 0; i < count; i++)
         append_log(page, &logs[i]);
     text_append(page->out, "</section>\n");

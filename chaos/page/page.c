@@ -28,7 +28,7 @@ static size_t count_verdict(const struct page *page, const char *verdict, const 
     return count;
 }
 
-/* "2 of 3 expectations did not hold. First: linearizable: no order." */
+/* "2 of 3 expectations failed. First: linearizable: no order." */
 static void append_judged(const struct page *page, const char *verdict, const char *what)
 {
     const json_t *first = NULL;
@@ -68,7 +68,7 @@ static void append_lesson(const struct page *page)
     text_append(page->out, "</b><br>");
     page_append_text(page->out, page_string(lesson, "answer"));
     if (strcmp(page_string(page->verdict, "verdict"), "fail") == 0)
-        text_append(page->out, "<br>This run is meant to fail: that is the lesson.");
+        text_append(page->out, "<br>This lesson is meant to fail.");
     text_append(page->out, "</p>\n");
 }
 
@@ -88,15 +88,15 @@ static void append_verdict(const struct page *page)
                 : unknown ? "Unknown"
                           : "Could not run");
     if (pass)
-        text_append(page->out, "all that was expected held.");
+        text_append(page->out, "all expectations passed.");
     if (fail || unknown)
-        append_judged(page, verdict, fail ? "did not hold" : "could not be judged");
+        append_judged(page, verdict, fail ? "failed" : "could not be checked");
     append_obstacle(page, &obstacle);
     if (fail && obstacle.length)
-        text_append(page->out, " And the run did not go as planned: ");
+        text_append(page->out, " The run also had an error: ");
     page_append_text(page->out, text_get(&obstacle));
     if (json_is_true(json_object_get(page->verdict, "simulated")))
-        text_append(page->out, " It was simulated.");
+        text_append(page->out, " This run was simulated.");
     text_free(&obstacle);
     text_append(page->out, "</p>\n");
 }
@@ -104,7 +104,7 @@ static void append_verdict(const struct page *page)
 /* Broken into lines between words only: "--seed" is one. */
 static void append_command(const struct page *page, const char *command)
 {
-    text_append(page->out, "<p>Again: <code>");
+    text_append(page->out, "<p>To reproduce: <code>");
     while (*command) {
         size_t length = strcspn(command, " ");
         text_append(page->out, "<span>");
@@ -117,14 +117,15 @@ static void append_command(const struct page *page, const char *command)
 
 static void append_expectations(const struct page *page)
 {
-    static const char *const marks[][2] = {
-        {"pass", "&#10003;&#160;held"}, {"fail", "&#10007;&#160;failed"}, {"unknown", "? unknown"}};
+    static const char *const marks[][2] = {{"pass", "&#10003;&#160;passed"},
+                                           {"fail", "&#10007;&#160;failed"},
+                                           {"unknown", "? unknown"}};
     const json_t *expectation;
     size_t i;
     text_append(page->out, "<table>\n");
     json_array_foreach(json_object_get(page->verdict, "expectations"), i, expectation)
     {
-        const char *verdict = page_string(expectation, "verdict"), *mark = "not judged";
+        const char *verdict = page_string(expectation, "verdict"), *mark = "not checked";
         for (size_t k = 0; k < sizeof(marks) / sizeof(marks[0]); k++)
             mark = strcmp(marks[k][0], verdict) == 0 ? marks[k][1] : mark;
         text_append(page->out, "<tr><td>%s</td><td><b>", mark);
@@ -174,10 +175,10 @@ int page_write(const json_t *journal, const char *history, size_t length,
         append_lesson(&page);
         append_expectations(&page);
         if (too_long)
-            text_append(
-                out,
-                "<p>Operations and charts are left out: history.jsonl is larger than %d MiB.</p>\n",
-                PAGE_HISTORY_MAX_BYTES >> 20);
+            text_append(out,
+                        "<p>Operations and charts are omitted because history.jsonl is larger than "
+                        "%d MiB.</p>\n",
+                        PAGE_HISTORY_MAX_BYTES >> 20);
         page_append_proof(&page);
         page_append_charts(&page);
         page_append_lanes(&page);

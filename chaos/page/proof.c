@@ -27,9 +27,9 @@ static void append_legend(const struct page *zoomed)
                   span->begin < zoomed->begin + zoomed->duration;
     }
     text_append(zoomed->out, "<p class=\"legend\">");
-    page_append_key(zoomed, PAGE_EVIDENCE, "bad", "from the request to its end");
+    page_append_key(zoomed, PAGE_EVIDENCE, "bad", "duration of the operation");
     if (faulty)
-        page_append_key(zoomed, PAGE_BAND, "band", "a fault is in force");
+        page_append_key(zoomed, PAGE_BAND, "band", "a fault is active");
     text_append(zoomed->out, "</p>\n");
 }
 
@@ -43,8 +43,9 @@ static void append_operations(const struct page *page, const struct page_operati
         text_append(page->out, "<div class=\"operation\" data-at=\"%.3f\">", shown[i]->begin);
         page_append_label(shown[i], page->out);
         text_append(page->out, " <small>at %.3f s%s</small><br>", shown[i]->begin,
-                    page_is_minority(page, shown[i]) ? ", on the minority's side" : "");
-        page_begin_picture(&zoomed, "zoomed", "when", last ? BAR + AXIS : BAR, BAR);
+                    page_is_minority(page, shown[i]) ? ", on the minority side" : "");
+        page_begin_picture(&zoomed, "zoomed", "Time of the operation", last ? BAR + AXIS : BAR,
+                           BAR);
         page_append_bar(&zoomed, shown[i], 1, BAR - 2, true);
         if (last)
             page_append_axis(&zoomed, BAR);
@@ -91,9 +92,9 @@ void page_append_proof(const struct page *page)
     }
     if (count == 0 && !explanation[0])
         return;
-    text_append(page->out, "<section><h2>What shows it</h2>\n");
+    text_append(page->out, "<section><h2>Counterexample</h2>\n");
     if (count > 0 && !explained) {
-        text_append(page->out, "<p>These operations break <b>");
+        text_append(page->out, "<p>These operations violate <b>");
         page_append_text(page->out, page_string(page->proof, "expectation"));
         text_append(page->out, "</b>:</p>\n");
     }

@@ -59,7 +59,7 @@ static struct reason *find_reason(struct reason *reasons, size_t *count, const c
     }
     if (*count == REASONS_MAX)
         return &reasons[REASONS_MAX - 1];
-    reasons[*count] = (struct reason){.text = *count + 1 < REASONS_MAX ? text : "others"};
+    reasons[*count] = (struct reason){.text = *count + 1 < REASONS_MAX ? text : "other errors"};
     return &reasons[(*count)++];
 }
 
@@ -78,7 +78,8 @@ void page_append_reasons(const struct page *page)
         if (operation->outcome == PAGE_OK)
             continue;
         struct reason *reason = find_reason(
-            reasons, &count, operation->reason[0] ? operation->reason : "no answer to the end");
+            reasons, &count,
+            operation->reason[0] ? operation->reason : "no response by the end of the run");
         reason->count++;
         reason->minority += page_is_minority(page, operation);
     }
@@ -89,11 +90,11 @@ void page_append_reasons(const struct page *page)
         text_append(page->out, "<tr><td align=\"right\">%zu</td><td>", reasons[i].count);
         append_reason(page, &reasons[i]);
         if (reasons[i].minority)
-            text_append(page->out, " &#8212; %zu on the minority's side", reasons[i].minority);
+            text_append(page->out, " &#8212; %zu on the minority side", reasons[i].minority);
         text_append(page->out, "</td></tr>\n");
     }
     if (count > 0)
         text_append(page->out, "</table>\n");
     if (count > SHOWN_MAX)
-        text_append(page->out, "<p>And %zu more reasons.</p>\n", count - SHOWN_MAX);
+        text_append(page->out, "<p>%zu more errors are not shown.</p>\n", count - SHOWN_MAX);
 }

@@ -42,14 +42,14 @@ static double lowest_account(const struct page_operation *operation)
 }
 
 const struct series_kind series_kinds[] = {
-    {"The counter, as read", counted, {{"highest", 100}, {"lowest", 0}}, .optional = true},
-    {"Elements, as read", elements, {{"most", 100}, {"fewest", 0}}, .optional = true},
-    {"Sum of accounts", sum_of_accounts, {{"highest", 100}, {"lowest", 0}}, .optional = true},
-    {"The lowest account", lowest_account, {{"", 0}}, .optional = true},
-    {"Asked, with the retries, per second", any, .asked = true},
-    {"Answered, per second", .value = latency_ms},
-    {"Time to answer, ms", latency_ms, {{"median", 50}, {"p99", 99}}, .logarithmic = true},
-    {"Refused or without an answer, per second", .value = unanswered},
+    {"Counter value read", counted, {{"highest", 100}, {"lowest", 0}}, .optional = true},
+    {"Set size read", elements, {{"largest", 100}, {"smallest", 0}}, .optional = true},
+    {"Total balance", sum_of_accounts, {{"highest", 100}, {"lowest", 0}}, .optional = true},
+    {"Lowest balance", lowest_account, {{"", 0}}, .optional = true},
+    {"Requests per second, including retries", any, .asked = true},
+    {"Completed requests per second", .value = latency_ms},
+    {"Latency in ms", latency_ms, {{"median", 50}, {"p99", 99}}, .logarithmic = true},
+    {"Failed or unanswered requests per second", .value = unanswered},
 };
 const size_t series_kind_count = sizeof(series_kinds) / sizeof(series_kinds[0]);
 

@@ -1,12 +1,12 @@
 /* The numbers behind the charts: the run is cut into buckets of equal length, and a line has a
- * value for each. Where the nodes are parted, each side has lines of its own. */
+ * value for each. During a partition, each side has its own lines. */
 #ifndef SEVER_CHAOS_PAGE_SERIES_H
 #define SEVER_CHAOS_PAGE_SERIES_H
 
 #include "chaos/page/data.h"
 
 enum { SERIES_BUCKETS_MAX = 1000, SERIES_PERCENTILES = 2 };
-enum series_side { SERIES_ALL /* while parted: the majority */, SERIES_MINORITY, SERIES_SIDES };
+enum series_side { SERIES_ALL /* or the majority side */, SERIES_MINORITY, SERIES_SIDES };
 
 struct series_kind {
     const char *title;

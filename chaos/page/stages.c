@@ -288,15 +288,15 @@ static bool is_leading(const struct stage *stage, const char *name)
     return json_object_get(stage->leaders, name) != NULL;
 }
 
-/* "parted; without n1; n3 leads" */
+/* "partitioned; unavailable: n1; n3 leads" */
 static void append_caption(const struct page *page, const struct stage *stage)
 {
     struct text what = {0};
     if (stage->span->partitioned)
-        text_append(&what, page_has_minority(stage->span) ? "parted" : "a link is cut");
-    append_names(&what, "without ", stage, is_missing);
+        text_append(&what, page_has_minority(stage->span) ? "partitioned" : "a link is cut");
+    append_names(&what, "unavailable: ", stage, is_missing);
     if (!what.length && stage->span->faulty)
-        text_append(&what, "a fault");
+        text_append(&what, "a fault is active");
     size_t leaders = append_names(&what, "", stage, is_leading);
     text_append(&what, leaders == 0 ? "" : leaders == 1 ? " leads" : " lead");
     text_append(page->out, "<figcaption>%.2f to %.2f s<br><span>", stage->begin, stage->end);
@@ -330,10 +330,10 @@ void page_append_stages(const struct page *page)
     size_t count = collect_stages(page, stages);
     if (count > 0)
         text_append(page->out,
-                    "<p class=\"legend\">A line: they could reach each other; half a line: only "
-                    "the one that it touches could. A thick edge: it says that it leads. Orange: "
-                    "on the minority's side; grey: down or "
-                    "paused.</p>\n<div class=\"stages\">\n");
+                    "<p class=\"legend\">A line joins nodes that can reach each other. Half a line "
+                    "means that only the node that it touches can send. A thick border marks a "
+                    "node that claims to be the leader. Orange nodes are in the minority, and grey "
+                    "nodes are down or paused.</p>\n<div class=\"stages\">\n");
     for (size_t i = 0; i < count && i < STAGES_MAX; i++) {
         if (i == SHOWN_MAX)
             text_append(page->out,
@@ -345,7 +345,9 @@ void page_append_stages(const struct page *page)
     if (count > 0)
         text_append(page->out, "</div>%s\n", count > SHOWN_MAX ? "</details>" : "");
     if (count > STAGES_MAX)
-        text_append(page->out, "<p>These are the first %d; the table has all.</p>\n", STAGES_MAX);
+        text_append(page->out,
+                    "<p>Only the first %d states are drawn. The table lists all events.</p>\n",
+                    STAGES_MAX);
     for (size_t i = 0; i < count; i++)
         json_decref(stages[i].leaders);
 }

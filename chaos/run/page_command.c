@@ -13,13 +13,13 @@ enum { PAGE_BYTES_MAX = 16 << 20 };
 
 static void print_usage(FILE *out)
 {
-    fprintf(out,
-            "usage: sever page [--out FILE]\n\n"
-            "Opens the simulator in a browser: cut cables with the mouse, and see what the\n"
-            "servers do. It prints the path of the page, one HTML file that needs no network.\n"
-            "The browser is the program in BROWSER, else the desktop's, if there is one.\n\n"
-            "  --out FILE  writes the page to FILE instead, for any web space\n\n"
-            "exit: 0 done, 2 not\n");
+    fprintf(out, "usage: sever page [--out FILE]\n\n"
+                 "Opens the simulator in a browser, where you can partition a cluster with the\n"
+                 "mouse and watch the servers react. The page is a single HTML file that works\n"
+                 "offline, and its path is printed. Sever starts the browser named by $BROWSER,\n"
+                 "or else the desktop's default browser.\n\n"
+                 "  --out FILE  copy the page to FILE instead, for example to publish it\n\n"
+                 "exit status: 0 success, 2 error\n");
 }
 
 /* PREFIX/bin/sever has PREFIX/share/sever/page.html, installed or not. */
@@ -36,10 +36,9 @@ static int find_page(struct text *path, struct error *error)
     text_append(path, "%s/share/sever/page.html", self);
     if (access(text_get(path), R_OK) == 0)
         return 0;
-    return error_set_at(
-        error, -errno, text_get(path),
-        "%s; `make page` in Sever's sources builds it, and `make install` then installs it",
-        strerror(errno));
+    return error_set_at(error, -errno, text_get(path),
+                        "%s; run `make page` in Sever's source directory, and then `make install`",
+                        strerror(errno));
 }
 
 static int write_file(const char *path, const struct text *content, struct error *error)
@@ -48,7 +47,7 @@ static int write_file(const char *path, const struct text *content, struct error
     bool whole = file && fwrite(text_get(content), 1, content->length, file) == content->length;
     if (file && fclose(file) == 0 && whole)
         return 0;
-    return error_set_at(error, -EIO, path, "can't be written: %s", strerror(errno));
+    return error_set_at(error, -EIO, path, "cannot write the file: %s", strerror(errno));
 }
 
 static int copy_page(const char *from, const char *to, struct error *error)
@@ -61,7 +60,7 @@ static int copy_page(const char *from, const char *to, struct error *error)
     return code;
 }
 
-/* It is not waited for: a browser that did not run before stays until it is closed. */
+/* Does not wait, because a newly started browser runs until the user closes it. */
 void command_open_browser(char *path)
 {
     static char desktop[] = "xdg-open";
@@ -69,7 +68,7 @@ void command_open_browser(char *path)
     char *argv[] = {chosen && *chosen ? chosen : desktop, path, NULL};
     pid_t pid;
     if (argv[0] == desktop && !getenv("DISPLAY") && !getenv("WAYLAND_DISPLAY")) {
-        command_print_line(stderr, "sever: no desktop here: open this file in a browser");
+        command_print_line(stderr, "sever: no desktop was found; open this file in a browser");
         return;
     }
     int code = posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ);

@@ -1,5 +1,4 @@
-/* `sever report` and `sever diff`: the page of a run, or two runs side by side, from what they have
- * left. */
+/* `sever report` rebuilds a run's HTML report, and `sever diff` compares two runs. */
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -16,10 +15,10 @@ enum { FILE_MAX = 1 << 30 };
 
 static void print_usage(FILE *out)
 {
-    fprintf(out, "usage: sever report FOLDER...\n\n"
-                 "Writes report.html again into the folder of a run, from its journal.json,\n"
-                 "history.jsonl and the logs of its nodes.\n"
-                 "exit: 0 written, 2 not\n");
+    fprintf(out, "usage: sever report RUN-DIR...\n\n"
+                 "Rebuilds report.html in each run directory from its journal.json,\n"
+                 "history.jsonl and node logs.\n\n"
+                 "exit status: 0 success, 2 error\n");
 }
 
 static int read_beneath(const char *folder, const char *name, char **content, size_t *length,
@@ -67,7 +66,7 @@ static int make_page(const char *path, struct error *error)
     struct run run = {0};
     int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0)
-        return error_set_at(error, -errno, path, "can't be opened: %s", strerror(errno));
+        return error_set_at(error, -errno, path, "cannot open the directory: %s", strerror(errno));
     int code = read_run(path, &run, error);
     if (code == 0)
         code = report_make_page(folder, path, run.journal, run.history ? run.history : "",
@@ -100,26 +99,26 @@ int report_command(int argc, char **argv)
 int diff_command(int argc, char **argv)
 {
     struct run runs[2] = {{0}};
-    struct page_run told[2] = {{0}};
+    struct page_run compared[2] = {{0}};
     struct text out = {0};
     struct error error = {0};
     if (argc != 3 || argv[1][0] == '-') {
         bool help = argc == 2 && strcmp(argv[1], "--help") == 0;
         fprintf(help ? stdout : stderr,
-                "usage: sever diff FOLDER FOLDER\n\n"
-                "Tells two runs side by side: verdicts, and how the load went. '*' is before\n"
-                "what differs.\n"
-                "exit: 0 told, 2 not\n");
+                "usage: sever diff RUN-DIR RUN-DIR\n\n"
+                "Compares the verdicts, throughput and latency of two runs. A '*' marks each\n"
+                "row that differs.\n\n"
+                "exit status: 0 success, 2 error\n");
         return help ? REPORT_PASS : REPORT_CANNOT_RUN;
     }
     int code = 0;
     for (size_t i = 0; i < 2 && code == 0; i++) {
         code = read_run(argv[i + 1], &runs[i], &error);
-        told[i] = (struct page_run){runs[i].journal, runs[i].history ? runs[i].history : "",
-                                    runs[i].length};
+        compared[i] = (struct page_run){runs[i].journal, runs[i].history ? runs[i].history : "",
+                                        runs[i].length};
     }
     if (code == 0)
-        code = page_compare(told, &out, &error);
+        code = page_compare(compared, &out, &error);
     if (code < 0)
         command_print_error(&error);
     for (const char *line = text_get(&out); *line; line += strcspn(line, "\n") + 1)

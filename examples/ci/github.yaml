@@ -24,7 +24,7 @@ jobs:
           trap 'echo "::$token::"' EXIT
           docker run --rm --user "$(id -u)" --volume "$PWD:/work" --workdir /work "$IMAGE" \
             sever run "$EXPERIMENT" --out results 2>&1
-      - name: Tell what it found
+      - name: Report the results
         if: always()
         run: |
           [ -f results/report.txt ] || exit 0 # the run did not start, and has printed why

@@ -1,6 +1,6 @@
 # The old picture: stale reads from a cache.
 #
-# The story: a user changes a profile picture, sees the new one, reloads, and sees the old one
+# A user changes a profile picture, sees the new one, reloads, and sees the old one
 # again. Nothing is broken. Each server has two caches in front of it, which take turns and keep a
 # value for 2 s.
 #

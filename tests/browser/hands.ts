@@ -22,7 +22,7 @@ export function server(name: string): string {
 }
 
 export function cable(a: string, b: string): string {
-  return `.cable[aria-label^="Cable ${a} to ${b}:"]`;
+  return `.cable[aria-label^="Link ${a} to ${b}:"]`;
 }
 
 export async function centre(page: Page, selector: string): Promise<Point> {

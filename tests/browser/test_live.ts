@@ -103,7 +103,7 @@ testSeverd('a cut by mouse stops real datagrams until it is healed', undefined, 
     await choose(page, cable('n1', 'n2'), delay);
     await sees(page, cable('n1', 'n2'), new RegExp(`^latency ${delay}$`));
   }
-  await choose(page, cable('n1', 'n2'), 'End them');
+  await choose(page, cable('n1', 'n2'), 'Remove faults');
   await sees(page, '#rules', 'No partition');
   await choose(page, cable('n2', 'n3'), '30%');
   await sees(page, cable('n2', 'n3'), 'loss 30% (no effect)');

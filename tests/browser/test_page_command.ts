@@ -26,7 +26,7 @@ test('--out writes a copy, or says why not', () => {
   const copy = join(folder, 'copy.html');
   assert.equal(page(['--out', copy], {BROWSER: 'echo'}).stdout, `${copy}\n`);
   assert.ok(readFileSync(copy).equals(readFileSync(built)));
-  assert.match(page(['--out', folder]).stderr, /can't be written: Is a directory/);
+  assert.match(page(['--out', folder]).stderr, /cannot write the file: Is a directory/);
   assert.equal(page(['--out']).status, 2);
 });
 

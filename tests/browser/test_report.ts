@@ -1,5 +1,5 @@
 // The page of a run, as its reader uses it. The run is simulated, so it is always the same: 12 s,
-// parted from 3 to 8 s, with a leader on each side.
+// partitioned from 3 to 8 s, with a leader on each side.
 import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
 import {readFileSync, writeFileSync} from 'node:fs';
@@ -43,14 +43,14 @@ test('topology, logs and charts follow the slider and the pointer', async () => 
   const page = await open(report);
   const told = page.locator('output'), links = page.locator('.moment .link');
   const values = page.locator('.values');
-  assert.match(await told.innerText(), /parted/); // it opens at the failure
+  assert.match(await told.innerText(), /partitioned/); // it opens at the failure
   await page.getByRole('slider').press('Home');
   assert.equal(await links.count(), 3);
   assert.doesNotMatch(await page.locator('.said').innerText(), /\d\.\d\d s /);
   assert.equal(await paint(page, 0.5), BAND);
 
   await page.mouse.click(...await point(page, 0.5));
-  assert.match(await told.innerText(), /^(5\.99|6\.0\d) s: parted/);
+  assert.match(await told.innerText(), /^(5\.99|6\.0\d) s: partitioned/);
   assert.equal(await links.count(), 1);
   assert.match(await page.locator('.said').innerText(), /3\.\d\d s /);
   assert.notEqual(await paint(page, 0.5), BAND); // the cursor
@@ -59,7 +59,7 @@ test('topology, logs and charts follow the slider and the pointer', async () => 
   await page.mouse.move(...await point(page, 0.13));
   assert.match((await values.allInnerTexts()).join('|'),
     /^(1\.5\d) s: [12]\d\d\|\1 s: median [\d.]+, p99 [\d.]+\|\1 s: 0$/);
-  assert.match(await told.innerText(), /parted/);
+  assert.match(await told.innerText(), /partitioned/);
 });
 
 test('all pictures zoom together, with their bands', async () => {

@@ -57,11 +57,11 @@ test('a leader that is cut off by mouse steps down, and the majority goes on', a
   const old = await leader(page);
   await drag(page, await across(page, old));
   await seesCuts(page, 2);
-  await sees(page, card(old), 'Still leads, with only 1 of 3');
+  await sees(page, card(old), 'Still leads, but reaches only 1 of 3');
   await goTo(page, 5);
-  await sees(page, card(old), /Is alone, and it takes 2 of 3.*was refused/);
+  await sees(page, card(old), /Is isolated. A quorum is 2 of 3.*was refused/);
   await sees(page, '#story', `${old} steps down`);
-  await sees(page, card(await leader(page)), /term 2.*knows it.*(read|wrote) \d/);
+  await sees(page, card(await leader(page)), /term 2.*Leads n\d.*(read|wrote) \d/);
   await sees(page, '.pill.pass');
 
   await drag(page, await outward(page, old, 0.5));
@@ -77,12 +77,12 @@ test('a leader that is cut off by mouse steps down, and the majority goes on', a
 test('a defect is caught, and a link and a terminal repeat the run', async () => {
   const page = await openScene('seed=5');
   await page.check('[value=half-quorum]');
-  await press(page, 'Yes, they tell one story');
+  await press(page, 'Yes, they stay consistent');
   await goTo(page, 2);
   await sees(page, '.pill.pass');
   await drag(page, await outward(page, await leader(page), 1.6));
   await goTo(page, 8);
-  await sees(page, '.pill.fail', 'Caught');
+  await sees(page, '.pill.fail', 'Responses contradict');
   await sees(page, '.evidence', /wrote \d+.*read \d+/);
   await sees(page, '.result', /contradict each other. You guessed: Yes/);
   assert.equal(await page.locator('.server.leader').count(), 2);
@@ -102,7 +102,7 @@ test('a defect that is planted in a running scene waits for the guess', async ()
   await sees(page, '#run', 'Run');
   await press(page, 'No, they contradict each other');
   await sees(page, '.result', 'You were right');
-  await sees(page, '#verdicts', 'Promise broken: “all clients');
+  await sees(page, '#verdicts', 'Failed: “the cluster behaves like a single server');
 });
 
 test('while all is well, the answers that are not marked as earlier agree', async () => {
@@ -120,7 +120,7 @@ test('while all is well, the answers that are not marked as earlier agree', asyn
 
 test('who refuses is given the true reason, and the dead make no majority', async () => {
   const page = await openScene('at=5000&steps=1000:cut:n2:n3');
-  await sees(page, card('n3'), /refuses.*Can’t hear the leader n2/);
+  await sees(page, card('n3'), /refuses.*Can’t hear n2, which still leads/);
   await follow(page,
     'at=5000&steps=1000:delay:n1:n2:500,1000:delay:n2:n3:500,1000:delay:n1:n3:500');
   await sees(page, card('n1'), 'Hears nobody in time');
@@ -132,10 +132,11 @@ test('who refuses is given the true reason, and the dead make no majority', asyn
 test('each entry of the menus takes effect, as in a terminal', async () => {
   const page = await openScene('');
   const entries = [
-    [cable('n1', 'n2'), '100 ms', '100ms slower'], [cable('n2', 'n3'), '30%', 'loses 30%'],
-    [cable('n1', 'n2'), 'End them', 'Over: n1–n2'], [server('n1'), '2 s behind', '2 s behind'],
-    [server('n3'), 'Cut it off', 'n3 can’t talk'], [cable('n1', 'n3'), 'Heal', 'Cut: n2–n3.'],
-    [cable('n1', 'n2'), 'n2 → n1', 'n2 can’t talk'], [server('n2'), 'Pause', 'n2 is paused'],
+    [cable('n1', 'n2'), '100 ms', '100ms latency'], [cable('n2', 'n3'), '30%', '30% loss'],
+    [cable('n1', 'n2'), 'Remove faults', 'removed from n1–n2'],
+    [server('n1'), '2 s behind', '2 s behind'], [server('n3'), 'Isolate', 'n3 can’t reach'],
+    [cable('n1', 'n3'), 'Heal', 'Links cut: n2–n3.'],
+    [cable('n1', 'n2'), 'n2 → n1', 'n2 can’t reach'], [server('n2'), 'Pause', 'n2 is paused'],
     [server('n1'), 'Kill', 'n1 is down'],
   ];
   for (const [i, [thing, label, told]] of entries.entries()) {
@@ -145,7 +146,7 @@ test('each entry of the menus takes effect, as in a terminal', async () => {
   }
   await goTo(page, 11);
   await press(page, 'Repair all');
-  await sees(page, '#story', /whole again.*n1 starts again. n2 goes on.*right again/);
+  await sees(page, '#story', /are healed.*n1 restarts. n2 resumes.*correct again/);
   await expectSameInTerminal(page);
 });
 
@@ -174,7 +175,7 @@ test('on a dark phone, one finger cuts both stores', async () => {
   await seesCuts(page, 4);
   await goTo(page, 9);
   await sees(page, '.stage:has(.pill.pass)', /^raftkv.*was refused/);
-  await sees(page, '.stage:has(.pill.fail)', /^apkv.*Goes on/);
+  await sees(page, '.stage:has(.pill.fail)', /^apkv.*Keeps serving/);
   assert.equal(await page.locator('.dot').count(), 0);
   assert.ok(await contrast(page, '.quiet', 'color') >= 4.5);
   assert.ok(await contrast(page, '.wire.broken', 'stroke') >= 3);
@@ -182,7 +183,7 @@ test('on a dark phone, one finger cuts both stores', async () => {
 
   await follow(page, 'nodes=9&at=4000&steps=' +
     '1000:cut:n1.n2.n3:n4.n5.n6.n7.n8.n9,1000:cut:n4.n5.n6:n7.n8.n9');
-  assert.equal(await page.locator('.card', {hasText: '2 others, and it takes 5'}).count(), 9);
+  assert.equal(await page.locator('.card', {hasText: '2 others. A quorum is 5'}).count(), 9);
   await expectFits(page);
 });
 
@@ -191,7 +192,7 @@ test('each lesson ends as its reason says, and another run gives another answer'
   await press(page, 'Start the lessons ›');
   await press(page, 'Only the larger side');
   await goTo(page, 12);
-  await press(page, '‹ Back into the cut'); // the answer stays
+  await press(page, '‹ Back to the partition'); // the answer stays
   await seesCuts(page, 2);
   await sees(page, '.result', 'You were right');
   for (const {name, seconds = 12, reasons} of LESSONS.slice(2)) {
@@ -202,21 +203,21 @@ test('each lesson ends as its reason says, and another run gives another answer'
   await follow(page, 'lesson=quorum&bugs=half-quorum&at=12000');
   await sees(page, '.result', 'Both sides.');
   await follow(page, 'lesson=quorum&steps=0:clock:n1:5&at=12000');
-  await sees(page, '.result', 'did not put that to the test');
+  await sees(page, '.result', 'did not test that');
 });
 
 test('the minority is seen to exit and to come back', async () => {
   const page = await openScene('lesson=shutdown&at=2100');
-  await sees(page, '#verdicts', 'Promise not tested yet: “the minority shuts itself down');
+  await sees(page, '#verdicts', 'Not tested yet: “the minority shuts itself down');
   await goTo(page, 4);
   for (const name of ['n4', 'n5']) await sees(page, card(name), /exited.*shut itself down/);
-  await sees(page, '#story', 'n4 has no majority and shuts itself down');
-  await sees(page, '#verdicts', 'Promise kept so far');
+  await sees(page, '#story', 'n4 has no quorum and shuts itself down');
+  await sees(page, '#verdicts', 'Holds so far');
   await goTo(page, 8);
   for (const name of ['n4', 'n5']) await sees(page, card(name), 'Follows');
-  await sees(page, '.pill.pass', 'Every promise was kept');
+  await sees(page, '.pill.pass', 'All expectations passed');
   await follow(page, 'lesson=shutdown&steps=2100:kill:n4&at=4000');
-  await sees(page, card('n4'), 'Only its disk is left');
+  await sees(page, card('n4'), 'Its disk keeps its data');
 });
 
 test('each example that can be simulated is a lesson, and plays as in a terminal', async () => {
@@ -237,7 +238,7 @@ test('a bad link is refused with its reason, and changes nothing', async () => {
   for (const [hash, reason] of [
     ['seed=1;true', 'seed must be'], ['bugs=$(true)', 'a bug must be'], ['command=sh', 'each key'],
     ['store=__proto__', 'store must be'], ['nodes=10', 'from 2 to 9'], ['seconds=301', 'to 300'],
-    ['steps=1:kill:n1%0AEND', 'step 1 is none'], ['steps=1:kill:n1%0A', 'step 1 is none'],
+    ['steps=1:kill:n1%0AEND', 'step 1 is not'], ['steps=1:kill:n1%0A', 'step 1 is not'],
     ['steps=2:kill:n1,1:kill:n2', 'time of step 2'], ['steps=1:kill:n7', 'n7'], ['at=%', 'at must'],
     ['steps=1:kill:n1,2:pause:n1', 'n1'], [`steps=${'1:clock:n1:1,'.repeat(201)}`, 'at most 200'],
     ['x'.repeat(10_001), 'longer than'],

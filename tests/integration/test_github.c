@@ -35,7 +35,7 @@ static void a_long_story_keeps_its_verdict(void **state)
 {
     (void)state;
     struct text told = {0};
-    expect_code(run_step("long", "Tell what",
+    expect_code(run_step("long", "Report",
                          "{ seq 300000; echo 'FAIL     a: 5 %0A'; } >results/report.txt", &told),
                 0, &told);
     assert_string_equal(text_get(&told), "::error::FAIL     a: 5 %250A\n");
@@ -52,9 +52,9 @@ static void nothing_is_added_to_a_pass_or_to_no_run(void **state)
 {
     (void)state;
     struct text told = {0};
-    expect_code(run_step("pass", "Tell what", "echo 'PASS     a' >results/report.txt", &told), 0,
+    expect_code(run_step("pass", "Report", "echo 'PASS     a' >results/report.txt", &told), 0,
                 &told);
-    expect_code(run_step("none", "Tell what", ":", &told), 0, &told);
+    expect_code(run_step("none", "Report", ":", &told), 0, &told);
     assert_string_equal(text_get(&told), "");
     text_free(&told);
 }

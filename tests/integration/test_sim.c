@@ -90,7 +90,7 @@ static void a_search_finds_what_then_comes_again(void **state)
     expect_the_same("found", "again", "history.jsonl");
     expect_the_same("found", "again", "n1/log");
     char *page = read_file("again", "report.html");
-    assert_non_null(strstr(page, "What the nodes said"));
+    assert_non_null(strstr(page, "Node logs"));
     free(page);
     json_decref(verdict);
     text_free(&output);

@@ -17,11 +17,11 @@ function cutAndMend(view: View, source: Source, links: Link[], cut: string, mend
 
 export function serverMenu(view: View, source: Source, name: string): Choices[] {
   return [
-    {title: 'Its cables',
-      buttons: cutAndMend(view, source, linksOf(view, name), 'Cut it off', 'Bring it back')},
+    {title: 'Network',
+      buttons: cutAndMend(view, source, linksOf(view, name), 'Isolate', 'Reconnect')},
     ...source.serverChoices(name),
-    {title: 'Its clock', buttons: [-3_600_000, -2000, 0, 2000, 3_600_000].map(
-      (ms) => [ms ? offset(ms) : 'On time', () => source.setClock(name, ms)])},
+    {title: 'Clock skew', buttons: [-3_600_000, -2000, 0, 2000, 3_600_000].map(
+      (ms) => [ms ? offset(ms) : 'None', () => source.setClock(name, ms)])},
   ];
 }
 
@@ -29,14 +29,14 @@ export function cableMenu(view: View, source: Source, cable: Cable): Choices[] {
   const links = bothWays(cable);
   const faulty = view.faults.some((fault) => touches(fault.links, cable));
   return [
-    {title: 'Both ways', buttons: cutAndMend(view, source, links, 'Cut', 'Heal')},
-    {title: 'Cut one way', buttons: without(links, view.cuts).map(
+    {title: 'Both directions', buttons: cutAndMend(view, source, links, 'Cut', 'Heal')},
+    {title: 'Cut one direction', buttons: without(links, view.cuts).map(
       (link) => [link.join(' → '), () => source.cut([link])])},
-    {title: 'Slow it by', buttons: [20, 100, 500].map(
+    {title: 'Add latency', buttons: [20, 100, 500].map(
       (ms) => [span(ms), () => source.slow(cable, ms)])},
-    {title: 'Lose packets', buttons: [5, 30, 70].map(
+    {title: 'Add packet loss', buttons: [5, 30, 70].map(
       (percent) => [`${percent}%`, () => source.lose(cable, percent)])},
-    {title: 'Its faults', buttons: faulty ? [['End them', () => source.clear(cable)]] : []},
+    {title: 'Active faults', buttons: faulty ? [['Remove faults', () => source.clear(cable)]] : []},
     ...source.cableChoices(cable),
   ];
 }

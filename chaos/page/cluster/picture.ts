@@ -69,7 +69,7 @@ export class Picture<S extends Server> {
     });
     this.element.classList.toggle('many', view.servers.length > 4);
     update(this.layers.cables, view.cables, (cables) => cables.map((cable) =>
-      opener(`Cable ${cable.join(' – ')}`, () => cableMenu(this.view, this.source, cable))));
+      opener(`Link ${cable.join(' – ')}`, () => cableMenu(this.view, this.source, cable))));
     view.servers.forEach((server, i) => this.fillCard(this.cards[i], server));
     this.draw();
   }
@@ -145,11 +145,11 @@ export class Picture<S extends Server> {
     const cut = links.map((link) => has(this.view.cuts, link));
     const notes = this.view.faults.filter((fault) => touches(fault.links, cable))
       .map((fault) => fault.label);
-    const state = cut.includes(true) ? 'cut' : notes.length > 0 ? 'faulty' : 'whole';
+    const state = cut.includes(true) ? 'cut' : notes.length > 0 ? 'faulty' : 'healthy';
     if (cut[0] !== cut[1]) notes.push(`${links[cut.indexOf(true)].join(' → ')} cut`);
     setAttributes(element, {
       'class': `cable ${state} ${touches(this.marked, cable) ? 'marked' : ''}`,
-      'aria-label': `Cable ${cable.join(' to ')}: ${[state, ...notes].join(', ')}`,
+      'aria-label': `Link ${cable.join(' to ')}: ${[state, ...notes].join(', ')}`,
     });
     const [a, b] = cable.map((end) => this.view.servers.findIndex(({name}) => name === end));
     const crossesCentre = this.places.size > 2 && Math.abs(a - b) * 2 === this.places.size;

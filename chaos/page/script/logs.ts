@@ -12,7 +12,7 @@ function linesAt(pieces: HTMLElement[], at: number): string {
 
 export class Logs {
   readonly element = html('div', {class: 'said'},
-    html('p', {class: 'legend'}, "The nodes' logs at the slider's moment"));
+    html('p', {class: 'legend'}, 'Node logs at the selected time'));
   private readonly nodes = all('.log')
     .map((log) => ({name: log.dataset.node, pieces: all('span[data-at]', log), lines: html('pre')}))
     .filter((node) => node.pieces.length > 0);

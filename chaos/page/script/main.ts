@@ -16,7 +16,7 @@ function zoomButtons(view: View): HTMLElement {
   };
   return html('p', {class: 'zoom legend'},
     button('Zoom in', 1 / 2), button('Zoom out', 2), button('Whole run', Infinity),
-    'Drag across a chart to zoom. Click into one, or move the slider, to see that moment.');
+    'Drag across a chart to zoom. Click a chart or move the slider to select a time.');
 }
 
 /** The last operation that shows a failure, or else the middle of the first fault. */

@@ -12,7 +12,7 @@ export class Moment {
   private readonly topology = html('div');
   private readonly told = html('output');
   private readonly slider = html('input', {
-    type: 'range', 'aria-label': 'Moment of the run, in seconds',
+    type: 'range', 'aria-label': 'Time in the run, in seconds',
   });
   readonly element = html('div', {class: 'moment'}, this.topology,
     html('label', {}, this.slider, this.told));
@@ -32,6 +32,6 @@ export class Moment {
     this.topology.replaceChildren(stage ? one('svg', stage).cloneNode(true) : '');
     const state = stage?.querySelector('figcaption span')?.textContent;
     this.told.textContent = `${at.toFixed(2)} s` + (state ? `: ${state}` : '') +
-      (event ? `. Last: ${event.cells[1].textContent?.split(': ')[0]}` : '');
+      (event ? `. Last event: ${event.cells[1].textContent?.split(': ')[0]}` : '');
   }
 }

@@ -1,5 +1,5 @@
-// A scene as the part of an address behind "#". Anybody may have written it, so each value is a
-// bounded number or one of a list, and steps are held to the patterns of moves.ts.
+// Encodes a scene in the URL fragment. A link is untrusted, so each value is a bounded number or
+// comes from a list, and steps must match the patterns in moves.ts.
 import {FREE_PLAY, LESSONS} from './lessons';
 import type {Move} from './moves';
 import {type Scene, sceneOf, secondsMax, STORES} from './scene';
@@ -42,7 +42,7 @@ function parseMoves(texts: string[], endMs: number): Move[] {
   });
 }
 
-/** Throws what is wrong, without repeating the address's own words. */
+/** Throws an error that explains the problem without quoting the untrusted link. */
 export function parseAddress(hash: string, knownBugs: string[]): {scene: Scene; at?: number} {
   if (hash.length > LENGTH_MAX) throw new Error(`it is longer than ${LENGTH_MAX} characters`);
   const given = new URLSearchParams(hash.slice(1));

@@ -1,4 +1,4 @@
-// What clients asked and were told, in words.
+// Describes the requests and responses of clients in words.
 import {count} from 'chaos/page/cluster/units';
 import type {Run} from '../wasm/engine';
 import type {Operation} from '../wasm/types';
@@ -30,8 +30,8 @@ export function fateOf({outcome, reason}: Operation): Fate {
 
 function bankDeed(parts: NonNullable<Operation['parts']>): string {
   if (parts.some(([f]) => f !== 'r')) return 'moved money';
-  if (parts.length <= 2) return 'had too little'; // a transfer that ended with its reads
-  return `counted ${parts.reduce((sum, [, , balance]) => sum + Number(balance), 0)}`;
+  if (parts.length <= 2) return 'found too little money'; // a transfer that ended with its reads
+  return `read a total of ${parts.reduce((sum, [, , balance]) => sum + Number(balance), 0)}`;
 }
 
 function deed(run: Run, {f, value, parts}: Operation): string {
@@ -46,23 +46,23 @@ function deed(run: Run, {f, value, parts}: Operation): string {
 export function describeOperation(run: Run, operation: Operation): string {
   const {f, value, outcome} = operation;
   if (fateOf(operation) === 'refused') return 'was refused';
-  if (outcome === 'mismatch') return 'was told no';
+  if (outcome === 'mismatch') return 'found another value';
   if (outcome === 'ok') return deed(run, operation);
-  return f === 'write' ? `may have written ${value}` : 'got no answer';
+  return f === 'write' ? `may have written ${value}` : 'got no response';
 }
 
 export function tally(operations: Operation[]): string {
   const [ok, refused, unknown] = ['ok', 'refused', 'unknown'].map(
     (fate) => operations.filter((operation) => fateOf(operation) === fate).length);
-  return `${ok} answered, ${refused} refused${unknown ? `, ${unknown} unanswered` : ''}`;
+  return `${ok} served, ${refused} refused${unknown ? `, ${unknown} unknown` : ''}`;
 }
 
 function toldOne(run: Run, recent: Operation[], all: Operation[], at: number): Told {
   const last = recent.filter(({began, ended}) => ended <= at || at - began > WAIT_MS).at(-1);
   if (!last) return {fate: 'open', words: 'Client is idle'};
-  if (last.ended > at) return {fate: 'open', words: 'Client waits'};
+  if (last.ended > at) return {fate: 'open', words: 'Client is waiting'};
   if (last.outcome === 'unknown')
-    return {fate: 'unknown', words: 'Client is in doubt', reason: last.reason};
+    return {fate: 'unknown', words: 'Outcome is unknown', reason: last.reason};
   const hasNumber = last.outcome === 'ok' && run.experiment.workload.kind === 'register';
   // Beside a newer write, an answer that was right in its time would look like a wrong one.
   const past = hasNumber && all.some(({f, outcome, ended}) =>
@@ -75,7 +75,7 @@ function toldMany(clients: number, recent: Operation[], at: number): Told {
   const over = recent.filter(({ended}) => ended <= at);
   const served = over.filter((operation) => fateOf(operation) === 'ok').length;
   return {fate: served * 2 >= over.length ? 'ok' : 'refused', waiting: recent.length - over.length,
-    words: `${clients} clients: ${served} of ${over.length} requests answered in the last second`};
+    words: `${clients} clients: ${served} of ${over.length} requests served in the last second`};
 }
 
 /** For each server; undefined for one without clients. */

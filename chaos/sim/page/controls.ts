@@ -52,7 +52,7 @@ export function showControls(player: Player): void {
 export function showStory(player: Player, [{moments}]: Stage[]): void {
   const told = moments.filter(({at, sentences}) => at <= player.now && sentences.length > 0);
   update(one('#story'), told.slice(-STORY_LINES).reverse(), (lines) => lines.length === 0
-    ? [html('li', {}, 'Nothing yet.')]
+    ? [html('li', {}, 'Nothing has happened yet.')]
     : lines.map(({at, sentences}) => html('li', {},
       button(at < 0 ? 'start' : seconds(at), () => player.seek(at), {title: 'Go to this moment'}),
       sentences.join(' '))));

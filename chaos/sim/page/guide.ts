@@ -31,24 +31,24 @@ function onward(lesson: Lesson): Child {
 function backToSplit(player: Player, [{moments}]: Stage[]): Child[] {
   const split = moments.find(({sides}) => sides.length > 1);
   const healed = split && moments.find(({at, sides}) => at > split.at && sides.length === 1);
-  return healed ? [guideButton('‹ Back into the cut', () => {
+  return healed ? [guideButton('‹ Back to the partition', () => {
     player.seek(Math.floor(healed.at) - 1);
     one('#stages').scrollIntoView({block: 'nearest'});
   })] : [];
 }
 
 function invitation(isSplit = false): Child {
-  if (isSplit) return html('p', {}, 'Click a cable to heal it, or plant a defect below.');
-  return html('p', {}, html('b', {}, 'Draw across the cables to cut them,'),
-    ' or drag a server away. Click a server or a cable for more.');
+  if (isSplit) return html('p', {}, 'Click a cut link to heal it, or turn on a bug below.');
+  return html('p', {}, html('b', {}, 'Draw across the network links to cut them,'),
+    ' or drag a server away. Click a server or a link for more faults.');
 }
 
 /** What free play says once the servers are split. */
 function aboutSplit(system: string): Child {
   return html('p', {}, system === 'apkv'
-    ? 'apkv answers on every side. Watch the numbers in the circles drift apart.'
-    : `raftkv goes on only where more than half of all servers are together: a majority. The others
-      can’t know whether their copy is still right, so they refuse.`);
+    ? 'apkv responds on every side of a partition. Watch the numbers in the circles diverge.'
+    : `raftkv keeps serving only on a side with more than half of all servers (a quorum). The other
+      servers can’t know whether their copy is up to date, so they refuse requests.`);
 }
 
 function ask(player: Player): Child[] {
@@ -69,7 +69,7 @@ function explain({guess, scene: {lesson, moves, bugs}}: Player, outcome?: number
   const question = html('p', {class: 'question'}, lesson.question);
   if (outcome === undefined) {
     return [question, html('p', {class: 'result'},
-      'This run did not put that to the test. “Start over” plays it without your steps.')];
+      'This run did not test that. “Start over” runs the lesson without your steps.')];
   }
   // A reason speaks of the lesson's own steps and servers.
   const asWritten = moves.length === 0 && bugs.join() === (lesson.bugs ?? []).join();
@@ -78,7 +78,7 @@ function explain({guess, scene: {lesson, moves, bugs}}: Player, outcome?: number
     : guess === outcome ? ' You were right.' : ` You guessed: ${lesson.choices[guess]}.`;
   return [question,
     html('p', {class: 'result'}, html('b', {}, `${lesson.choices[outcome]}.`), praise),
-    html('p', {}, reason ?? 'That is how it went with these steps and settings.')];
+    html('p', {}, reason ?? 'This is the result with your steps and settings.')];
 }
 
 export function showGuide(player: Player, stages: Stage[]): void {
@@ -100,7 +100,7 @@ export function showGuide(player: Player, stages: Stage[]): void {
     html('h2', {}, lesson.title),
     ...split.map(aboutSplit),
     ...over || split.length > 0 ? [] : [html('p', {}, free && asks
-      ? 'These servers now have a defect. Think of a cut that leaves their leader alone.'
+      ? 'These servers now have a bug. Imagine a partition that isolates their leader.'
       : lesson.story)],
     ...over ? explain(player, outcome) : asks ? ask(player) : [invitation(split.length > 0)],
     ...takenOver ? [html('p', {class: 'quiet'}, 'Your steps replace the planned ones.')] : [],

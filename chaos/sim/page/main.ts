@@ -81,7 +81,7 @@ function follow(hash: string): void {
     notify();
   } catch (error) {
     if (player.runs.length === 0) openAddress('');
-    notify(`This link can’t be played: ${(error as Error).message}.`);
+    notify(`This URL can’t be opened: ${(error as Error).message}.`);
   }
 }
 
@@ -98,4 +98,4 @@ async function start(): Promise<void> {
   follow(location.hash);
 }
 
-start().catch((error) => notify(`The simulator does not start in this browser: ${error}`));
+start().catch((error) => notify(`The simulator failed to start in this browser: ${error}`));

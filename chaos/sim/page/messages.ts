@@ -13,17 +13,17 @@ import {cutsOf} from './view';
 const LOST_AT = 0.42;
 
 const KINDS: Record<string, [Dot['look'], string] | undefined> = {
-  'heartbeat': ['routine', 'still there?'],
+  'heartbeat': ['routine', 'heartbeat'],
   'append': ['data', 'store this'],
   'append-yes': ['routine', 'ok'],
-  'append-no': ['routine', 'does not fit my log'],
+  'append-no': ['routine', 'my log differs'],
   'propose': ['data', 'please write this'],
   'propose-yes': ['routine', 'accepted'],
-  'propose-no': ['routine', 'I can’t'],
+  'propose-no': ['routine', 'rejected'],
   'read-yes': ['routine', 'you may'],
   'connect': ['routine', 'anybody there?'],
   'read': ['routine', 'may I read?'],
-  'gossip': ['data', 'news'],
+  'gossip': ['data', 'my updates'],
   'pre-vote': ['vote', 'could I win?'],
   'pre-vote-yes': ['vote', 'you could'],
   'pre-vote-no': ['vote', 'no'],

@@ -30,5 +30,5 @@ export function stepOf({at, words}: Move, index: number): Step {
     const match = new RegExp(`^${pattern}$`).exec(words);
     if (match) return {at: `${at}ms`, ...step(match.slice(1), `step${index + 1}`)};
   }
-  throw new Error(`step ${index + 1} is none that this page knows`);
+  throw new Error(`step ${index + 1} is not a valid step`);
 }

@@ -53,7 +53,7 @@ export class Player {
       notify();
       return true;
     } catch (error) {
-      notify(`That can't be played: ${(error as Error).message}.`);
+      notify(`That can’t be simulated: ${(error as Error).message}.`);
       return false;
     }
   }
@@ -67,7 +67,7 @@ export class Player {
   act(...texts: string[]): void {
     const {scene, moveTime: at} = this;
     if (at >= secondsMax(scene.lesson) * 1000)
-      return notify('This run is as long as it can be. Go back in time, or start over.');
+      return notify('This run has reached its maximum length. Go back in time, or start over.');
     const moves = [...scene.moves.filter((move) => move.at <= at),
       ...texts.map((words) => ({at, words}))];
     const wanted = Math.max(scene.seconds, Math.ceil(at / 1000) + AFTER_MOVE_S);

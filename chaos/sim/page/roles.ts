@@ -1,4 +1,4 @@
-// Who leads, who knows it, who refuses and why, in words.
+// Describes each server's role in words, including why it refuses requests.
 import {has} from 'chaos/page/cluster/links';
 import {count, list} from 'chaos/page/cluster/units';
 import type {Link, Server} from 'chaos/page/cluster/view';
@@ -25,19 +25,19 @@ function leader(cluster: Cluster, self: number): Role {
   const heard = nodes.filter((_, i) => canHear(cluster, self, i)).length;
   const role = (words: string): Role =>
     ({look: 'leader', badge: `leader, term ${nodes[self].term}`, words});
-  if (nodes.length === 1) return role('The only server. Each dot is a client that waits.');
-  if (rivals.length > 0) return role(`Leads, unaware that ${rivals[0]} leads too.`);
-  if (heard * 2 <= nodes.length) return role(`Still leads, with only ${heard} of ${nodes.length}.`);
-  if (followers.length === 0) return role('Leads. Nobody knows it yet.');
-  return role(`Leads. ${followers.length > 2 ? `${followers.length} others` : list(followers)} ${
-    followers.length === 1 ? 'knows' : 'know'} it.`);
+  if (nodes.length === 1) return role('This is the only server. Each dot is a waiting client.');
+  if (rivals.length > 0) return role(`Doesn’t know that ${rivals[0]} also leads.`);
+  if (heard * 2 <= nodes.length)
+    return role(`Still leads, but reaches only ${heard} of ${nodes.length}.`);
+  if (followers.length === 0) return role('Has no followers yet.');
+  return role(`Leads ${followers.length > 2 ? `${followers.length} followers` : list(followers)}.`);
 }
 
 function follower(cluster: Cluster, self: number, chief: number): Role {
   const name = cluster.names[chief];
   const words = !canHear(cluster, self, chief) ? `Waits for ${name}, which has gone silent.`
-    : cluster.nodes[chief].role !== 'leader' ? `Still takes ${name} for the leader.`
-      : `Follows ${name}, and copies its log.`;
+    : cluster.nodes[chief].role !== 'leader' ? `Still thinks ${name} is the leader.`
+      : `Follows ${name} and copies its log.`;
   return {look: 'plain', badge: 'follower', words};
 }
 
@@ -49,7 +49,7 @@ function outsider(cluster: Cluster, self: number): Role | undefined {
   const loyal = nodes.some(({leader}, i) =>
     leader === chief && canHear(cluster, self, i) && canHear(cluster, i, chief));
   return loyal ? {look: 'refusing', badge: 'refuses',
-    words: `Can’t hear the leader ${names[chief]}, whom others still follow.`} : undefined;
+    words: `Can’t hear ${names[chief]}, which still leads the others.`} : undefined;
 }
 
 function leaderless(cluster: Cluster, self: number): Role {
@@ -58,27 +58,28 @@ function leaderless(cluster: Cluster, self: number): Role {
   if (!serves && hears < needs) {
     const late = nodes.filter((_, i) => canHear(cluster, self, i)).length >= needs;
     const why = hears > 1 ? `Hears only ${count(hears - 1, 'other')}${late ? ' in time' : ''}`
-      : late ? 'Hears nobody in time' : 'Is alone';
+      : late ? 'Hears nobody in time' : 'Is isolated';
     return {look: 'refusing', badge: 'refuses',
-      words: `${why}, and it takes ${needs} of ${nodes.length} to decide.`};
+      words: `${why}. A quorum is ${needs} of ${nodes.length}.`};
   }
   if (role !== 'follower')
-    return {look: 'asking', badge: 'candidate', words: `Wants to lead, and needs ${needs} votes.`};
+    return {look: 'asking', badge: 'candidate', words: `Needs ${needs} votes to be leader.`};
   const voted = vote === null || vote === self ? '' : ` Voted for ${names[vote]} in term ${term}.`;
-  return {look: 'plain', badge: 'waits', words: `Knows no leader.${voted}`};
+  return {look: 'plain', badge: 'waits', words: `Has no leader.${voted}`};
 }
 
 function replica(cluster: Cluster, self: number): Role {
   const silent = cluster.names.filter((_, i) => !canHear(cluster, self, i));
-  return {look: 'plain', badge: 'answers', words: silent.length > 0
-    ? `Goes on, but can’t hear ${list(silent)}.` : 'Answers first, then tells the others.'};
+  return {look: 'plain', badge: 'serves', words: silent.length > 0
+    ? `Keeps serving without ${list(silent)}.` : 'Responds first, and replicates later.'};
 }
 
 export function describeRole(cluster: Cluster, self: number): Role {
   const node = cluster.nodes[self];
-  if (node.state === 'down') return {look: 'down', badge: 'down', words: 'Only its disk is left.'};
+  if (node.state === 'down')
+    return {look: 'down', badge: 'down', words: 'Its disk keeps its data.'};
   if (node.state === 'paused')
-    return {look: 'paused', badge: 'paused', words: 'Frozen. Its messages wait for it.'};
+    return {look: 'paused', badge: 'paused', words: 'Is frozen. Its messages are queued.'};
   if (node.role === 'replica') return replica(cluster, self);
   if (node.role === 'leader') return leader(cluster, self);
   if (node.leader !== null) return follower(cluster, self, node.leader);

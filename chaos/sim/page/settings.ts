@@ -6,7 +6,7 @@ import type {Player} from './player';
 import type {Scene} from './scene';
 
 const DEFECTS: Record<string, string | undefined> = {
-  'half-quorum': 'Plant a defect: take n/2 for a majority, so that 1 of 3 is enough',
+  'half-quorum': 'Turn on a bug: the quorum is n/2, so 1 of 3 counts as a majority',
   'vote-not-persisted': 'A restarted server forgets its vote',
   'term-not-persisted': 'A restarted server forgets its term',
   'vote-cleared': 'A server can vote twice in one term',
@@ -16,14 +16,14 @@ const DEFECTS: Record<string, string | undefined> = {
   'no-up-to-date-check': 'A server with an outdated log can be elected',
   'no-prev-term-check': 'A follower appends to a log that differs',
   'no-truncate': 'A follower keeps entries that conflict',
-  'truncate-always': 'A follower drops entries that were right',
+  'truncate-always': 'A follower drops matching entries',
   'commit-beyond-match': 'A follower commits entries that it has not compared',
   'match-optimistic': 'A leader overestimates what followers have',
   'no-step-down': 'A leader ignores a newer election',
-  'local-reads': 'Reads are answered without asking a majority',
-  'early-read-index': 'A new leader answers reads before it has caught up',
-  'no-check-quorum': 'A leader stays on without a majority',
-  'no-pre-vote': 'A server that comes back unseats the leader',
+  'local-reads': 'Reads are served without checking for a quorum',
+  'early-read-index': 'A new leader serves reads before it has caught up',
+  'no-check-quorum': 'A leader does not step down without a quorum',
+  'no-pre-vote': 'A server that rejoins forces an election',
 };
 
 function field(id: string): HTMLInputElement {

@@ -22,7 +22,7 @@ export function copyOnClick(element: HTMLElement, text: () => string): HTMLEleme
       element.textContent = 'Copied';
       setTimeout(() => element.textContent = label, COPIED_MS);
     } catch {
-      notify('The browser does not let this page copy. Select the text or the address yourself.');
+      notify('The browser blocked the clipboard. Select the text or the URL and copy it yourself.');
     }
   };
   return element;
@@ -32,14 +32,14 @@ function drawCommands(run: Run): Child[] {
   const commands = terminal(run.experiment, run.args);
   const simulated = `${commands.file}\n${commands.sim}\n`;
   return [
-    html('p', {}, `This plays the same run of ${run.summary.system}, with the same history:`),
+    html('p', {}, `These commands reproduce this run of ${run.summary.system} exactly:`),
     html('pre', {}, simulated),
     html('div', {class: 'row'}, copyOnClick(html('button', {}, 'Copy'), () => simulated),
       button('Save this page’s history', () => save('history.jsonl', new Blob([run.history()])))),
-    html('p', {}, 'And this on real processes, where timing and the elected leader may differ:'),
+    html('p', {}, 'This command uses real processes, so the timing and the leader may differ:'),
     html('pre', {}, commands.run),
-    html('p', {class: 'quiet'}, `Both are stricter than this page: a run does not pass when one of
-      its faults touched nothing.`),
+    html('p', {class: 'quiet'}, `Both are stricter than this page: a run does not pass if one of
+      its faults had no effect.`),
   ];
 }
 

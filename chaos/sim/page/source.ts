@@ -57,7 +57,7 @@ export function simulatorSource(player: Player): Source {
     clear: (cable) => player.act(...clearMoves(cable, 'latency', 'loss')),
     setClock: (name, ms) => player.act(`clock:${name}:${ms}`),
     serverChoices: (name) => [{
-      title: 'Its process',
+      title: 'Process',
       buttons: VERBS[state().nodes[player.runs[0].summary.nodes.indexOf(name)].state]
         .map((verb) => [verb, () => player.act(`${verb.toLowerCase()}:${name}`)]),
     }],

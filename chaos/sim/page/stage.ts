@@ -19,7 +19,7 @@ import {type SimulatedServer, viewOf} from './view';
 const CROSSING_MS = 700;
 /** Up to this speed there is time to read what messages say. */
 const READABLE_SPEED = 0.02;
-const MOTTOS = {raftkv: 'refuses when in doubt', apkv: 'always answers'};
+const MOTTOS = {raftkv: 'needs a quorum', apkv: 'always responds'};
 
 export class Stage {
   readonly element: HTMLElement;
@@ -67,7 +67,7 @@ export class Stage {
     this.operations = run.operations(begin, end);
     this.moments = momentsOf(run);
     this.title.replaceChildren(`${system} `,
-      html('span', {}, run.args.includes('--bug') ? 'with a planted defect' : MOTTOS[system]));
+      html('span', {}, run.args.includes('--bug') ? 'with a bug' : MOTTOS[system]));
   }
 
   private judge(): void {

@@ -26,25 +26,25 @@ function settledState(run: Run, at: number, was: State): State {
 }
 
 function describeCuts(names: string[], cuts: Link[]): string {
-  if (cuts.length === 0) return 'All cables are whole again.';
+  if (cuts.length === 0) return 'All links are healed.';
   const groups = sides(names, cuts).sort((a, b) => a.length - b.length);
-  if (groups.length > 2) return `The servers are split into ${groups.length} groups.`;
-  if (groups.length === 2) return `${list(groups[0])} can’t talk to ${list(groups[1])}.`;
+  if (groups.length > 2) return `The network is partitioned into ${groups.length} groups.`;
+  if (groups.length === 2) return `Partition: ${list(groups[0])} can’t reach ${list(groups[1])}.`;
   const cables = pairs(names).filter((cable) => touches(cuts, cable));
-  return `Cut: ${list(cables.map((cable) => cable.join('–')))}.`;
+  return `Links cut: ${list(cables.map((cable) => cable.join('–')))}.`;
 }
 
 function describeNode(was: NodeState, is: NodeState, started: boolean): string | undefined {
   if (was.state !== is.state) {
     if (is.state !== 'running') return `is ${is.state}`;
-    return was.state === 'paused' ? 'goes on' : started ? 'starts again' : undefined;
+    return was.state === 'paused' ? 'resumes' : started ? 'restarts' : undefined;
   }
   if (was.role !== 'leader' && is.role === 'leader') return `is elected leader (term ${is.term})`;
   if (was.role === 'leader' && is.role !== 'leader')
-    return is.term > was.term ? 'hears of a newer election, and steps down'
-      : 'steps down: it no longer hears a majority';
+    return is.term > was.term ? 'learns of a newer term and steps down'
+      : 'steps down because it has lost its quorum';
   if (started && was.serves !== is.serves)
-    return is.serves ? 'is part of a majority again' : 'finds no majority, and refuses clients';
+    return is.serves ? 'has a quorum again' : 'has no quorum and refuses requests';
   return undefined;
 }
 
@@ -52,21 +52,21 @@ function differences(run: Run, was: State, is: State, at: number): string[] {
   const names = run.summary.nodes;
   const onlyIn = (state: State, other: State) => faultsOf(run, state).filter(
     ({name, type}) => type !== 'cut' && !other.faults.some((fault) => fault.name === name))
-    .map(({links, label}) => `${links[0].join('–')} ${label}.`);
+    .map(({links, label}) => `${links[0].join('–')}: ${label}.`);
   const cuts = cutsOf(run, is);
   const isStep = run.summary.steps.some((step) => step.at === at); // a drift is told only then
   return [
     ...cutsOf(run, was).join() === cuts.join() ? [] : [describeCuts(names, cuts)],
-    ...onlyIn(was, is).map((words) => `Over: ${words}`),
-    ...onlyIn(is, was).map((words) => `Cable ${words}`),
+    ...onlyIn(was, is).map((words) => `Fault removed from ${words}`),
+    ...onlyIn(is, was).map((words) => `Fault added to ${words}`),
     ...is.nodes.flatMap((node, i) => {
       const exits = was.nodes[i].state !== 'down' && hasExited(run, is, i, at);
-      const words = exits ? 'has no majority and shuts itself down'
+      const words = exits ? 'has no quorum and shuts itself down'
         : describeNode(was.nodes[i], node, at >= 0);
       return words ? [`${names[i]} ${words}.`] : [];
     }),
     ...is.nodes.flatMap(({clock}, i) => !isStep || Math.abs(clock - was.nodes[i].clock) < 1 ? []
-      : [`The clock of ${names[i]} is ${clock ? offset(clock) : 'right again'}.`]),
+      : [`The clock of ${names[i]} is ${clock ? offset(clock) : 'correct again'}.`]),
   ];
 }
 

@@ -13,25 +13,26 @@ const FEW = 4;
 const BAR_MIN_PERCENT = 3;
 
 const PLAIN: [RegExp, string][] = [
-  [/^linearizable$/, 'all clients are told one story'],
-  [/^availability of (?:writes of )?(\w+) during faults (.*)/, 'the $1 answers $2 during the cut'],
-  [/^availability after faults (.*)/, '$1 are answered afterwards'],
-  [/^minority stops/, 'the minority stops'],
+  [/^linearizable$/, 'the cluster behaves like a single server (linearizable)'],
+  [/^availability of (?:writes of )?(\w+) during faults (.*)/,
+    'the $1 serves $2 of requests during the partition'],
+  [/^availability after faults (.*)/, '$1 of requests are served afterwards'],
+  [/^minority stops/, 'the minority stops serving'],
   [/^minority shuts down/, 'the minority shuts itself down'],
-  [/^recovers/, 'all serve again'],
+  [/^recovers/, 'the cluster recovers'],
 ];
 
 export function headline(findings: Finding[], over: boolean): [Verdict, string] {
   const those = (verdict: Verdict) => findings.filter((finding) => finding.verdict === verdict);
-  const isStory = ({expectation}: Finding) => expectation === 'linearizable';
-  if (those('fail').some(isStory)) return ['fail', '✕ Caught: answers contradict each other'];
+  const isLinearizable = ({expectation}: Finding) => expectation === 'linearizable';
+  if (those('fail').some(isLinearizable)) return ['fail', '✕ Responses contradict each other'];
   if (those('fail').some(({expectation}) => /^availability.*at least/.test(expectation)))
-    return ['fail', '✕ Too many clients were not served'];
-  if (those('fail').length > 0) return ['fail', '✕ A promise was broken'];
+    return ['fail', '✕ Too many requests failed'];
+  if (those('fail').length > 0) return ['fail', '✕ An expectation failed'];
   if (over) return those('pass').length === findings.length
-    ? ['pass', '✓ Every promise was kept'] : ['unknown', '? Not all was put to the test'];
-  if (those('pass').some(isStory)) return ['pass', '✓ No wrong answer so far'];
-  if (those('pass').length > 0) return ['pass', '✓ Nothing broken so far'];
+    ? ['pass', '✓ All expectations passed'] : ['unknown', '? Some expectations were not tested'];
+  if (those('pass').some(isLinearizable)) return ['pass', '✓ Consistent so far'];
+  if (those('pass').length > 0) return ['pass', '✓ No failure so far'];
   return ['open', 'No verdict yet'];
 }
 
@@ -51,18 +52,18 @@ function drawEvidence(run: Run, evidence: Operation[]): HTMLElement {
 
 function drawFinding(run: Run, finding: Finding, withEvidence: boolean, over: boolean): Child {
   const {expectation, verdict, summary, evidence, why} = finding;
-  const promise = PLAIN.reduce((text, [from, to]) => text.replace(from, to), expectation);
-  const word = {pass: over ? 'kept' : 'kept so far', fail: 'broken', open: 'not tested yet',
-    unknown: over ? 'not decided' : 'not tested yet'}[verdict];
+  const plain = PLAIN.reduce((text, [from, to]) => text.replace(from, to), expectation);
+  const word = {pass: over ? 'Passed' : 'Holds so far', fail: 'Failed', open: 'Not tested yet',
+    unknown: over ? 'Unknown' : 'Not tested yet'}[verdict];
   return html('div', {title: `${expectation}: ${summary}`},
-    html('p', {}, html('b', {class: verdict}, `${SIGNS[verdict]} Promise ${word}:`),
-      ` “${promise}”`),
+    html('p', {}, html('b', {class: verdict}, `${SIGNS[verdict]} ${word}:`),
+      ` “${plain}”`),
     ...withEvidence ? [drawEvidence(run, evidence)] : [],
-    ...verdict === 'fail' || word === 'not decided'
+    ...verdict === 'fail' || word === 'Unknown'
       ? [html('p', {class: 'quiet'}, why || summary)] : []);
 }
 
-/** Before the end, further promises are named only when broken: they would spoil the guess. */
+/** Before the end, later expectations are shown only if they fail, so as not to spoil the guess. */
 export function drawFindings(run: Run, findings: Finding[], over: boolean): Child[] {
   const shown = findings.find(({verdict, evidence, why}) =>
     verdict === 'fail' && evidence.length > 0 && (why !== '' || evidence.length <= FEW));

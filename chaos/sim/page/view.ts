@@ -21,13 +21,13 @@ export interface NamedFault {
   label: string;
 }
 
-const EXITED = {badge: 'exited', words: 'It lost the majority and shut itself down.'};
+const EXITED = {badge: 'exited', words: 'It lost its quorum and shut itself down.'};
 
 export function faultsOf({summary: {nodes}, experiment}: Run, state: State): NamedFault[] {
   return state.faults.map(({name, type, links, step}) => {
     const {delay, loss} = experiment.timeline?.[step] as Record<string, {by: string} | undefined>;
     return {name, type, links: links.map(([from, to]) => [nodes[from], nodes[to]]),
-      label: delay ? `${delay.by} slower` : loss ? `loses ${loss.by}` : type};
+      label: delay ? `${delay.by} latency` : loss ? `${loss.by} loss` : type};
   });
 }
 

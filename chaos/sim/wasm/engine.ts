@@ -45,7 +45,7 @@ function readJson<T>(wasm: Exports, text: Pointer): T {
 }
 
 function writeText(wasm: Exports, text: string): Pointer {
-  if (/\p{Cc}/u.test(text)) throw new Error('a text of the experiment has a control character');
+  if (/\p{Cc}/u.test(text)) throw new Error('the experiment contains a control character');
   const bytes = new TextEncoder().encode(text);
   const pointer = wasm.allocate(bytes.length);
   new Uint8Array(wasm.memory.buffer).set(bytes, pointer);

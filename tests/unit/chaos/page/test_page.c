@@ -17,7 +17,7 @@ static json_t *make_journal(void)
         "{s:{s:s, s:f, s:[s, s]}, s:i, s:s, s:[{s:s, s:f, s:s, s:s}], s:[{s:f, s:s, s:s, s:s}]}",
         "experiment", "name", "a " NASTY, "duration_ns", 3e9, "nodes", "n1", "n2",
         "history_origin_ns", 1000, "explanation", "  picture\n  why: n2 read <old>.\n", "timeline",
-        "became", "isolate n2", "began_ns", 1e9, "proof", "proved", "evidence", "dropped 3 units",
+        "became", "isolate n2", "began_ns", 1e9, "proof", "proved", "evidence", "dropped 3 packets",
         "roles", "time_ns", 5e8, "node", "n1", "role", "leader", "term", "7");
     json_t *verdict = json_pack("{s:s, s:s, s:[{s:s, s:s, s:s}, {s:s, s:s, s:s, s:[i], s:b}]}",
                                 "verdict", "fail", "again", "sever run 'a b.yaml'", "expectations",
@@ -77,16 +77,16 @@ static void the_page_tells_what_was_wrong(void **state)
     struct text page = {0};
     struct error error = {0};
     assert_int_equal(write_page(journal, history, &page, &error), 0);
-    expect(&page, "<b>Fail</b>: 1 of 2 expectations did not hold: linearizable: no order.");
+    expect(&page, "<b>Fail</b>: 1 of 2 expectations failed: linearizable: no order.");
     expect(&page, "<p>n2 read &lt;old&gt;.</p>"); /* the reason */
-    expect(
-        &page,
-        "c1 read k1: nothing on n2 <small>at 1.500 s, on the minority's side"); /* what shows it */
+    expect(&page,
+           "c1 read k1: nothing on n2 <small>at 1.500 s, on the minority side"); /* what shows it */
     expect(&page, "c1 cas k1: [5,6] (refused: &lt;b&gt;no) on n2, 1.700 to 1.800 s");
-    expect(&page, "1.00 to 2.00 s<br><span>parted; n1 leads</span>");
-    expect(&page, "isolate n2: dropped 3 units");
-    expect(&page, "1</td><td>&lt;b&gt;no &#8212; 1 on the minority's side</td>");
-    expect(&page, "1</td><td>no answer to the end &#8212; 1 on the minority's side</td>");
+    expect(&page, "1.00 to 2.00 s<br><span>partitioned; n1 leads</span>");
+    expect(&page, "isolate n2: dropped 3 packets");
+    expect(&page, "1</td><td>&lt;b&gt;no &#8212; 1 on the minority side</td>");
+    expect(&page,
+           "1</td><td>no response by the end of the run &#8212; 1 on the minority side</td>");
     expect(&page, "n1 is leader in term 7");
     expect(&page,
            "<code><span>sever</span> <span>run</span> <span>'a</span> <span>b.yaml'</span></code>");
@@ -98,7 +98,7 @@ static void the_page_tells_what_was_wrong(void **state)
 /* Whether the legend beneath the operations that show the failure has these words. */
 static bool is_in_proof(const struct text *page, const char *what)
 {
-    const char *proof = strstr(text_get(page), "What shows it"), *at = strstr(proof, what);
+    const char *proof = strstr(text_get(page), "Counterexample"), *at = strstr(proof, what);
     return at && at < strstr(proof, "</section>");
 }
 
@@ -114,13 +114,13 @@ static void bars_and_rows_are_explained(void **state)
     struct text page = {0};
     struct error error = {0};
     assert_int_equal(write_page(journal, history, &page, &error), 0);
-    expect(&page, ">c0&#160;asks&#160;n1, c1&#160;asks&#160;n2.</p>");
-    assert_true(is_in_proof(&page, "a fault is in force"));
+    expect(&page, ">c0&#160;uses&#160;n1, c1&#160;uses&#160;n2.</p>");
+    assert_true(is_in_proof(&page, "a fault is active"));
     text_clear(&page);
     assert_int_equal(write_page(journal, moving, &page, &error), 0); /* before the fault */
-    assert_null(strstr(text_get(&page), "&#160;asks"));
-    assert_true(is_in_proof(&page, "from the request to its end"));
-    assert_false(is_in_proof(&page, "a fault is in force"));
+    assert_null(strstr(text_get(&page), "&#160;uses"));
+    assert_true(is_in_proof(&page, "duration of the operation"));
+    assert_false(is_in_proof(&page, "a fault is active"));
     text_free(&page);
     json_decref(journal);
 }
@@ -353,8 +353,8 @@ static void nothing_is_cut_within_a_letter(void **state)
                                       {200, 200 + strlen(third), third}};
     struct text page = {0};
     write_log(NULL, parts, 3, &page);
-    expect(&page, "<pre>so \n[108 bytes are left out here]\nwhole \xe2\x82\xac\n"
-                  "[80 bytes are left out here]\n\xe2\x82\xac!\n</pre>");
+    expect(&page, "<pre>so \n[108 bytes omitted]\nwhole \xe2\x82\xac\n"
+                  "[80 bytes omitted]\n\xe2\x82\xac!\n</pre>");
     text_free(&page);
 }
 
@@ -394,13 +394,13 @@ static void a_fault_without_effect_is_told_first(void **state)
     json_t *journal = json_pack(
         "{s:{s:s}, s:[{s:s, s:s}, {s:s, s:s, s:s}], s:{s:s, s:n, s:[{s:s, s:s}]}}", "experiment",
         "name", "dry", "timeline", "step", "kill: n1", "proof", "proved", "step", "loss: 5%",
-        "proof", "unproved", "evidence", "touched 0 units", "verdict", "verdict", "cannot run",
+        "proof", "unproved", "evidence", "touched 0 packets", "verdict", "verdict", "cannot run",
         "obstacle", "expectations", "expectation", "linearizable", "verdict", "pass");
     struct text page = {0};
     struct error error = {0};
     assert_non_null(journal);
     assert_int_equal(write_page(journal, "", &page, &error), 0);
-    expect(&page, "<b>Could not run</b>: 'loss: 5%' had no effect: touched 0 units</p>");
+    expect(&page, "<b>Could not run</b>: 'loss: 5%' had no effect: touched 0 packets</p>");
     text_free(&page);
     json_decref(journal);
 }
@@ -436,11 +436,11 @@ static void two_runs_side_by_side(void **state)
     expect(&told,
            "* requests                                                       4          0\n");
     expect(&told,
-           "* answered                                                       2          0\n");
+           "* completed                                                      2          0\n");
     expect(&told,
            "* refused or failed                                              1          0\n");
     expect(&told,
-           "* 99 of 100 were answered within                                 100 ms     0 ms\n");
+           "* p99 latency                                                    100 ms     0 ms\n");
     text_free(&told);
     json_decref(journal);
 }
@@ -463,13 +463,13 @@ static void recovery_is_told(void **state)
                                      {journal, text_get(&recovered), recovered.length}};
     assert_int_equal(page_compare(runs, &told, &error), 0);
     expect(&told,
-           "  answered each second before the faults                         2          2\n");
+           "  completed per second before the faults                         2          2\n");
     expect(&told,
-           "  answered each second during the faults                         0          0\n");
+           "  completed per second during the faults                         0          0\n");
     expect(&told,
-           "* answered each second after the faults                          0          1\n");
+           "* completed per second after the faults                          0          1\n");
     expect(&told,
-           "* half as much as before was answered again after                never      0.5 s\n");
+           "* time to recover half of the earlier throughput                 never      0.5 s\n");
     text_free(&recovered);
     text_free(&told);
     json_decref(journal);
@@ -487,10 +487,10 @@ static void what_reads_found_has_a_chart(void **state)
     struct text page = {0};
     struct error error = {0};
     assert_int_equal(write_page(journal, history, &page, &error), 0);
-    assert_null(strstr(text_get(&page), "Sum of accounts"));
+    assert_null(strstr(text_get(&page), "Total balance"));
     assert_int_equal(write_page(journal, bank, &page, &error), 0);
     expect(&page, "c0 reads k1 -5, k2 100 (sum 95)");
-    expect(&page, "Sum of accounts");
+    expect(&page, "Total balance");
     expect(&page, "\"values\":\",95,,");
     expect(&page, "\"values\":\",-5,,");
     text_free(&page);
@@ -506,7 +506,7 @@ static void a_history_that_is_left_out_is_said_to_be(void **state)
     char *huge = memory_allocate_zeroed(PAGE_HISTORY_MAX_BYTES + 1, 1);
     assert_int_equal(page_write(journal, huge, PAGE_HISTORY_MAX_BYTES + 1, NULL, 0, &page, &error),
                      0);
-    expect(&page, "left out: history.jsonl is larger than 48 MiB");
+    expect(&page, "omitted because history.jsonl is larger than 48 MiB");
     free(huge);
     text_free(&page);
     json_decref(journal);
