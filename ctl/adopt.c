@@ -47,15 +47,16 @@ static void format_adopted(struct text *text, json_t *answer, bool colour)
     for (size_t i = 0; json_is_string(json_array_get(notes, i)); i++)
         text_append(text, "%s\n", json_string_value(json_array_get(notes, i)));
     if (json_array_size(nodes) == 0) {
-        text_append(text, "nothing is adopted: severctl adopt CONTAINER...\n");
+        text_append(text, "no adopted nodes: add some with severctl adopt CONTAINER...\n");
         return;
     }
-    table_begin(&table, (const char *const[]){"NODE", "STATE", "IS", ">LOST", "DEVICES", NULL});
+    table_begin(&table, (const char *const[]){"NODE", "STATE", "TARGET", ">LOST", "DEVICES", NULL});
     for (size_t i = 0; i < json_array_size(nodes); i++)
         add_row(&table, json_array_get(nodes, i));
     table_end(&table, colour, text);
-    text_append(text, "by %s; beyond them are the nodes host, peers and world\n",
-                format_string(answer, "way"));
+    text_append(
+        text, "intercepted by %s; all other addresses belong to the nodes host, peers and world\n",
+        format_string(answer, "way"));
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         json_t *node = json_array_get(nodes, i);
         if (format_string(node, "problem")[0])
@@ -63,8 +64,9 @@ static void format_adopted(struct text *text, json_t *answer, bool colour)
                         format_string(node, "problem"));
     }
     if (format_number(answer, "lapses")) {
-        format_count(text, format_number(answer, "lapses"), "lapse");
-        text_append(text, ", in which packets may have passed unjudged: see severd's log\n");
+        format_count(text, format_number(answer, "lapses"), "fail-open interval");
+        text_append(
+            text, ", in which packets may have bypassed partitions and faults: see severd's log\n");
     }
 }
 
@@ -72,7 +74,7 @@ static bool tell_progress(void *context)
 {
     uint64_t *tell_ns = context;
     if (monotonic_now_ns() >= *tell_ns) {
-        fputs("severctl: waiting for the container engine and the kernel\n", stderr);
+        fputs("severctl: waiting for the container runtime and the kernel\n", stderr);
         *tell_ns = UINT64_MAX;
     }
     return true;
@@ -114,7 +116,7 @@ int run_release(struct session *session, const struct arguments *arguments)
     char path[SESSION_PATH_MAX], done[SESSION_PATH_MAX];
     wire_client_set_timeout(session->client, CHANGE_TIMEOUT_NS);
     if (arguments->word_count == 1)
-        return session_remove(session, ADOPTED, "all", "nothing is adopted any more");
+        return session_remove(session, ADOPTED, "all", "all adopted nodes released");
     int code = SESSION_DONE;
     for (size_t i = 1; i < arguments->word_count && !code; i++) {
         const char *word = arguments->words[i];

@@ -12,61 +12,68 @@
 #define AT(field) offsetof(struct arguments, field)
 
 const struct option_shape option_shapes[] = {
-    {OPTION_JSON, "--json", NULL, 0, "print what severd answered, as JSON"},
-    {OPTION_URL, "--url", "URL", AT(url),
-     "where severd is: http://host:port, unix:path [SEVER_URL]"},
-    {OPTION_HELP, "--help", NULL, 0, "this text"},
-    {OPTION_VERSION, "--version", NULL, 0, "the version"},
-    {OPTION_NAME, "--name", "NAME", AT(name), "what to call it (otherwise cut-1, latency-1, ...)"},
-    {OPTION_FOR, "--for", "DURATION", AT(span), "severd takes it back after this time"},
+    {OPTION_JSON, "--json", NULL, 0, "print severd's response as JSON"},
+    {OPTION_URL, "--url", "URL", AT(url), "severd's http://host:port or unix:path [SEVER_URL]"},
+    {OPTION_HELP, "--help", NULL, 0, "print this help"},
+    {OPTION_VERSION, "--version", NULL, 0, "print the version"},
+    {OPTION_NAME, "--name", "NAME", AT(name), "set the name (default: cut-1, latency-1, ...)"},
+    {OPTION_FOR, "--for", "DURATION", AT(span), "remove it automatically after this time"},
     {OPTION_ADDRESS, "--address", "ADDRESS", AT(addresses),
-     "an address the node dials from (up to 4 times)"},
-    {OPTION_CLIENT, "--client", NULL, 0, "a client of the cluster, not a member"},
+     "add a source address of the node (up to 4)"},
+    {OPTION_CLIENT, "--client", NULL, 0, "make the node a client, not a cluster member"},
     {OPTION_FROM, "--from", "NODE", AT(from),
-     "who dials the route (else known by the peer's address)"},
-    {OPTION_TO, "--to", "NODE", AT(to), "the node behind the upstream address"},
-    {OPTION_UDP, "--udp", NULL, 0, "a route for UDP, not TCP"},
-    {OPTION_SPREAD, "--spread", NULL, 0, "every worker listens, for many connections"},
+     "name the connecting node (default: by source address)"},
+    {OPTION_TO, "--to", "NODE", AT(to), "name the node at the upstream address"},
+    {OPTION_UDP, "--udp", NULL, 0, "proxy UDP instead of TCP"},
+    {OPTION_SPREAD, "--spread", NULL, 0, "spread the connections over all worker threads"},
     {OPTION_CLOSE_UNREACHED, "--close-unreached", NULL, 0,
-     "who can't reach the upstream gets FIN, not RST"},
+     "send FIN, not RST, if the upstream is unreachable"},
     {OPTION_JITTER, "--jitter", "DURATION", AT(jitter), "vary the time randomly by this much"},
     {OPTION_DISTRIBUTION, "--distribution", "D", AT(distribution),
-     "uniform, normal, pareto or paretonormal"},
-    {OPTION_TABLE, "--table", "FILE", AT(table), "jitter as in this file, one of netem's (.dist)"},
+     "draw jitter as uniform, normal, pareto or paretonormal"},
+    {OPTION_TABLE, "--table", "FILE", AT(table),
+     "draw jitter from a netem distribution file (.dist)"},
     {OPTION_CORRELATION, "--correlation", "PERCENT", AT(correlation),
-     "how much a draw is like the one before"},
-    {OPTION_REORDER, "--reorder", NULL, 0, "datagrams may overtake each other"},
-    {OPTION_BURST, "--burst", "SIZE", AT(burst), "what may pass at once, such as 64KiB"},
-    {OPTION_QUEUE, "--queue", "SIZE", AT(queue), "datagrams beyond are dropped: 64KiB, 100packets"},
-    {OPTION_SHARED, "--shared", NULL, 0, "all connections of the route share it"},
+     "repeat the previous random value this often"},
+    {OPTION_REORDER, "--reorder", NULL, 0, "let jitter reorder datagrams and packets"},
+    {OPTION_BURST, "--burst", "SIZE", AT(burst), "let this much pass at once, such as 64KiB"},
+    {OPTION_QUEUE, "--queue", "SIZE", AT(queue), "limit the queue, such as 64KiB or 100packets"},
+    {OPTION_SHARED, "--shared", NULL, 0, "share the rate among the route's connections"},
     {OPTION_TOXICITY, "--toxicity", "PERCENT", AT(toxicity),
-     "only so many of the connections have it"},
-    {OPTION_FIRST, "--first", "N", AT(first), "only the next N connections have it"},
-    {OPTION_AFTER, "--after", "DURATION", AT(after), "a connection has it from this age on"},
+     "affect only this fraction of the connections"},
+    {OPTION_FIRST, "--first", "N", AT(first), "affect only the next N connections"},
+    {OPTION_AFTER, "--after", "DURATION", AT(after),
+     "affect a connection only once it is this old"},
     {OPTION_MATCH, "--match", "FILTER", AT(match),
-     "only datagrams and packets such as 'udp port 53'"},
-    {OPTION_ROUTE, "--route", "NAME", AT(route), "on this route, in place of a link"},
+     "affect only matching packets, such as 'udp port 53'"},
+    {OPTION_ROUTE, "--route", "NAME", AT(route), "put the fault on this route instead of a link"},
     {OPTION_DIRECTION, "--direction", "D", AT(direction),
-     "with --route: both, upstream or downstream"},
-    {OPTION_CLIENTS, "--clients", "NAMES", AT(clients), "and these clients, such as c1,c2"},
-    {OPTION_SUBNET, "--subnet", "NETWORKS", AT(subnet), "such as 10.77.0.0/24,fd77::/64"},
-    {OPTION_SUBNET6, "--subnet6", "NETWORK", AT(subnet6), "such as fd77::/64; none: IPv4 only"},
-    {OPTION_MTU, "--mtu", "BYTES", AT(mtu), "of the nodes' devices (1500)"},
+     "choose both, upstream or downstream (with --route)"},
+    {OPTION_CLIENTS, "--clients", "NAMES", AT(clients),
+     "also create these client nodes, such as c1,c2"},
+    {OPTION_SUBNET, "--subnet", "NETWORKS", AT(subnet),
+     "set the subnets, such as 10.77.0.0/24,fd77::/64"},
+    {OPTION_SUBNET6, "--subnet6", "NETWORK", AT(subnet6),
+     "set the IPv6 subnet, or none for IPv4 only"},
+    {OPTION_MTU, "--mtu", "BYTES", AT(mtu), "set the MTU of the nodes' interfaces (default: 1500)"},
     {OPTION_PRIVATE, "--private", "PATHS", AT(private_folders),
-     "each node has its own, such as /run,/dev/shm"},
-    {OPTION_LISTEN, "--listen", "ADDRESS", AT(listen), "where the host listens (127.0.0.1:0)"},
-    {OPTION_HOST, "--host", NULL, 0, "this host is a node too, gateway (needs root)"},
+     "give each node its own directories, such as /run"},
+    {OPTION_LISTEN, "--listen", "ADDRESS", AT(listen),
+     "listen on this host address (default: 127.0.0.1:0)"},
+    {OPTION_HOST, "--host", NULL, 0, "add this host as the node gateway (needs root)"},
     {OPTION_HOST_PORT, "--host-port", "PORTS", AT(host_ports),
-     "of this host's loopback, such as 5432,6379"},
-    {OPTION_OUT, "--out", NULL, 0, "from the nodes to a service of this host"},
-    {OPTION_WRITE, "--write", "FILE", AT(write), "or -w FILE: a pcapng file; - is standard output"},
-    {OPTION_COUNT, "--count", "N", AT(count), "end after so many packets"},
-    {OPTION_DURATION, "--duration", "DURATION", AT(duration), "end after this time"},
-    {OPTION_SNAPLEN, "--snaplen", "BYTES", AT(snaplen), "of each packet, from 14 (all of it)"},
-    {OPTION_FORCE, "--force", NULL, 0, "whatever version is in force"},
-    {OPTION_ANYWAY, "--anyway", NULL, 0, "run what can't be shifted too, with true time"},
+     "forward these loopback ports to the host, such as 5432"},
+    {OPTION_OUT, "--out", NULL, 0, "forward from the nodes to a service on this host"},
+    {OPTION_WRITE, "--write", "FILE", AT(write),
+     "write a pcapng file (also -w); - is standard output"},
+    {OPTION_COUNT, "--count", "N", AT(count), "stop after N packets"},
+    {OPTION_DURATION, "--duration", "DURATION", AT(duration), "stop after this time"},
+    {OPTION_SNAPLEN, "--snaplen", "BYTES", AT(snaplen),
+     "keep this much of each packet, at least 14 bytes"},
+    {OPTION_FORCE, "--force", NULL, 0, "ignore the version number in the file"},
+    {OPTION_ANYWAY, "--anyway", NULL, 0, "run the program even if its clock can't be shifted"},
     {OPTION_PRIVILEGED, "--privileged", NULL, 0,
-     "it keeps capabilities that reach beyond the node"},
+     "keep capabilities that affect more than the node"},
 };
 const size_t option_count = sizeof(option_shapes) / sizeof(option_shapes[0]);
 
@@ -96,7 +103,7 @@ static int check_text(char **argv, size_t index, struct error *error)
 {
     if (ruleset_text_is_printable(argv[index], strlen(argv[index])))
         return 0;
-    return error_set(error, -EINVAL, "word %zu is not a text in UTF-8 without control characters",
+    return error_set(error, -EINVAL, "argument %zu must be UTF-8 text without control characters",
                      index + 1);
 }
 
@@ -147,8 +154,7 @@ static int parse_option(char **argv, size_t count, size_t *index, struct argumen
     const struct option_shape *shape =
         find_option(word, equals ? (size_t)(equals - word) : strlen(word));
     if (!shape)
-        return error_set(error, -EINVAL, "there is no option %s%s", word,
-                         synonyms_option_advice(word));
+        return error_set(error, -EINVAL, "unknown option %s%s", word, synonyms_option_advice(word));
     if (!shape->value && equals)
         return error_set(error, -EINVAL, "%s takes no value", shape->name);
     if (arguments->given & shape->bit && shape->value && shape->bit != OPTION_ADDRESS)
@@ -164,7 +170,7 @@ static int parse_option(char **argv, size_t count, size_t *index, struct argumen
             return result;
     }
     if (!value)
-        return error_set(error, -EINVAL, "%s wants a value: %s %s", shape->name, shape->name,
+        return error_set(error, -EINVAL, "%s needs a value: write %s %s", shape->name, shape->name,
                          shape->value);
     const char **slot = slot_of(arguments, shape);
     if (!slot)
@@ -192,7 +198,8 @@ int arguments_parse(char **argv, size_t count, struct arguments *arguments, stru
             if (result)
                 return result;
         } else if (arguments->word_count == ARGUMENTS_WORDS_MAX) {
-            return error_set(error, -EINVAL, "more than %d words", ARGUMENTS_WORDS_MAX);
+            return error_set(error, -EINVAL, "there are more than %d arguments",
+                             ARGUMENTS_WORDS_MAX);
         } else {
             arguments->words[arguments->word_count++] = argv[i];
         }
@@ -244,7 +251,8 @@ int arguments_check_options(const struct arguments *arguments, uint64_t allowed,
 {
     for (size_t i = 0; i < option_count; i++)
         if (arguments->given & option_shapes[i].bit & ~allowed)
-            return error_set(error, -EINVAL, "%s takes no %s: see severctl %s --help", command,
+            return error_set(error, -EINVAL,
+                             "%s does not take the option %s: see severctl %s --help", command,
                              option_shapes[i].name, command);
     return 0;
 }

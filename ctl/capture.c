@@ -253,9 +253,10 @@ static void blame_word(struct error *error, const char *word)
 {
     char why[ERROR_MESSAGE_MAX];
     snprintf(why, sizeof(why), "%s", error->message);
-    error_set_at(error, error->code, error->place,
-                 "'%.64s' is no node of the lab (severctl lab status), and as a filter: %s", word,
-                 why);
+    error_set_at(
+        error, error->code, error->place,
+        "'%.64s' is not a node of the lab (see severctl lab status), and the filter is invalid: %s",
+        word, why);
 }
 
 static int stream(struct run *run, const char *path, const char *unknown)
@@ -290,10 +291,11 @@ static int read_options(struct run *run, const struct arguments *arguments)
     run->until_ns = arguments->duration ? monotonic_now_ns() + duration_ns : 0;
     run->path = path;
     if (path && session->json)
-        return session_usage(session, "--json is for lines; -w writes pcapng");
+        return session_usage(session, "--json and -w can't be combined, because -w writes pcapng");
     if (path && strcmp(path, "-") == 0 && isatty(STDOUT_FILENO))
-        return session_usage(session, "a capture is not for a terminal: write -w FILE, or leave -w "
-                                      "out for lines");
+        return session_usage(
+            session,
+            "pcapng can't be written to a terminal: use -w FILE, or omit -w to print text");
     return SESSION_DONE;
 }
 

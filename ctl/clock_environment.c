@@ -30,8 +30,8 @@ int clock_environment_find(struct session *session, const char *node, json_t **f
     }
     json_decref(answer);
     if (!*found) {
-        error_set(&session->error, -ENOENT, "there is no node '%s'; there is %s", node,
-                  names.length ? text_get(&names) : "none at all");
+        error_set(&session->error, -ENOENT, "there is no node '%s' (nodes: %s)", node,
+                  names.length ? text_get(&names) : "none");
         code = SESSION_REFUSED;
     }
     text_free(&names);
@@ -43,14 +43,13 @@ static int find_library(struct session *session, char *library, size_t size)
 {
     clock_program_find_library(library, size);
     if (!library[0])
-        return session_refuse(session, "there is no clock library beside severctl: put "
-                                       "libsever-clock.so into ../lib or ../lib/sever from there");
+        return session_refuse(session, "the clock library was not found: put libsever-clock.so "
+                                       "into ../lib or ../lib/sever, relative to severctl");
     if (strpbrk(library, " :"))
-        return session_refuse(
-            session,
-            "the clock library's path ('%.200s') has a blank or a colon, which ends a path in "
-            "LD_PRELOAD: install Sever elsewhere",
-            library);
+        return session_refuse(session,
+                              "the clock library's path ('%.200s') contains a space or a colon, "
+                              "which LD_PRELOAD treats as a separator: install Sever elsewhere",
+                              library);
     return SESSION_DONE;
 }
 

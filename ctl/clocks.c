@@ -72,7 +72,7 @@ int run_clock(struct session *session, const struct arguments *arguments)
 int run_exec(struct session *session, const struct arguments *arguments)
 {
     if (!arguments->rest || !arguments->rest[0])
-        return session_usage(session, "write severctl exec NODE -- COMMAND...");
+        return session_usage(session, "usage: severctl exec NODE -- COMMAND...");
     const char *program = arguments->rest[0];
     struct clock_launch launch;
     int code = clock_environment_set(session, arguments->words[1], program,

@@ -83,37 +83,39 @@ static void append_options(struct text *text, uint64_t options)
     }
 }
 
-/* A paragraph in lines of HELP_WIDTH, broken at blanks. Its bytes are counted: it has no more of
- * them than characters, but for a sign or two. */
-static void append_wrapped(struct text *text, const char *paragraph)
+/* Wraps each line of the text at spaces to HELP_WIDTH. Counting bytes is close enough, because the
+ * text is almost all ASCII. */
+static void append_wrapped(struct text *text, const char *rest)
 {
-    while (*paragraph) {
-        size_t length = strlen(paragraph);
+    while (*rest) {
+        size_t length = strcspn(rest, "\n");
         if (length > HELP_WIDTH) {
             length = HELP_WIDTH;
-            while (paragraph[length] != ' ')
+            while (rest[length] != ' ')
                 length--;
         }
-        text_append(text, "%.*s\n", (int)length, paragraph);
-        paragraph += length;
-        paragraph += *paragraph == ' ';
+        text_append(text, "%.*s\n", (int)length, rest);
+        rest += length;
+        rest += *rest != '\0';
     }
 }
 
 void command_format_overview(struct text *text)
 {
-    text_append(text, "usage: severctl COMMAND [ARGUMENTS] [OPTIONS]\n\n"
-                      "Looks at and changes what severd does to a cluster.\n\nCommands:\n");
+    text_append(
+        text, "usage: severctl COMMAND [ARGUMENTS] [OPTIONS]\n\n"
+              "Injects network partitions, latency, packet loss and clock skew through severd.\n\n"
+              "Commands:\n");
     const struct command *command;
     for (size_t i = 0; (command = command_at(i)); i++)
         text_append(text, "  %-11s %s\n", command->name, command->summary);
-    text_append(text, "\nOptions of every command:\n");
+    text_append(text, "\nOptions for every command:\n");
     append_options(text, OPTION_COMMON);
-    text_append(text,
-                "\nExit codes: 0 done, 1 refused, 2 the command line or a file is not right,\n"
-                "3 severd not reachable, 4 done but standard output can't be written,\n"
-                "5 severd lacks something that it needs (doctor).\n"
-                "severctl help COMMAND says more, with an example.\n");
+    text_append(text, "\n"
+                      "Exit codes: 0 success, 1 request refused, 2 invalid command line or file,\n"
+                      "3 severd is unreachable, 4 success but standard output can't be written,\n"
+                      "5 a requirement of severd is missing (doctor).\n"
+                      "Run severctl help COMMAND for details and an example.\n");
 }
 
 void command_format_help(struct text *text, const struct command *command)
@@ -124,7 +126,7 @@ void command_format_help(struct text *text, const struct command *command)
     struct text details = {0};
     text_append(&details, "%s", command->details);
     if (command->run == run_fault)
-        text_append(&details, " %s", fault_link_words);
+        text_append(&details, "\n\n%s", fault_link_words);
     append_wrapped(text, text_get(&details));
     text_free(&details);
     text_append(text, "\nOptions:\n");
@@ -151,7 +153,8 @@ static int connect_session(struct session *session, const char *option)
     const char *environment = getenv("SEVER_URL");
     const char *url = environment && environment[0] ? environment : WIRE_DEFAULT_URL;
     if (option && !option[0])
-        return session_usage(session, "--url is empty: say where severd is, or leave it out");
+        return session_usage(session,
+                             "--url is empty: give the address of severd, or omit the option");
     if (option)
         url = option;
     struct text absolute = {0};
@@ -178,7 +181,7 @@ static int run_command(struct session *session, const struct command *command,
         return SESSION_USAGE;
     if (given < command->minimum || given > command->maximum ||
         (arguments->rest && command->run != run_exec && command->run != run_lab))
-        return session_usage(session, "write: severctl %s%s%s, such as %s", command->name,
+        return session_usage(session, "usage: severctl %s%s%s (example: %s)", command->name,
                              command->arguments[0] ? " " : "", command->arguments,
                              command->example);
     if (!all_text(arguments))
@@ -207,7 +210,7 @@ static int run_without_server(struct session *session, const struct arguments *a
         command_format_overview(&session->out);
         return SESSION_DONE;
     }
-    return session_usage(session, "which command? severctl --help lists them");
+    return session_usage(session, "a command is required (severctl --help lists them)");
 }
 
 static int refuse_command(struct session *session, const char *name)
@@ -246,7 +249,7 @@ static int choose(struct session *session, struct arguments *arguments)
     bool help = arguments->given & OPTION_HELP;
     if (command && !command->run && !help) { /* severctl help [COMMAND] */
         if (arguments->word_count > 2)
-            return session_usage(session, "write: severctl help [COMMAND]");
+            return session_usage(session, "usage: severctl help [COMMAND]");
         help = true;
         name = arguments->word_count == 2 ? arguments->words[1] : NULL;
         command = name ? command_find(name) : NULL;

@@ -46,7 +46,8 @@ int run_doctor(struct session *session, const struct arguments *arguments)
     json_decref(answer);
     code = session_write(session);
     if (code == SESSION_DONE && lacking.length) {
-        error_set(&session->error, -ENOSYS, "severd lacks what it needs: %s", text_get(&lacking));
+        error_set(&session->error, -ENOSYS, "requirements of severd are missing: %s",
+                  text_get(&lacking));
         code = SESSION_LACKING;
     }
     text_free(&lacking);

@@ -16,10 +16,10 @@
 #include "proxy/base/units.h"
 
 const char fault_link_words[] =
-    "LINK is two nodes (n1 n2: both ways), 'n1->n2' (one way; quoted, for the shell) or "
-    "'n1<->n2'. An end may be '*': any node. --route NAME in place of LINK puts the fault on a "
-    "route. severctl faults lists it and takes it back. KEY=VALUE words set what has no place of "
-    "its own, and so do KEY VALUE behind the rest: match 'udp port 53'.";
+    "LINK is n1 n2 or 'n1<->n2' for both directions, or 'n1->n2' for one. Quote the arrows for the "
+    "shell. An end may be '*', which means any node. Use --route NAME instead of LINK to put the "
+    "fault on a route. Set other parameters with KEY=VALUE, or with KEY VALUE after the required "
+    "values, as in match 'udp port 53'. Use severctl faults to list and remove faults.";
 
 /* Options that are another way to write KEY=VALUE. */
 static const struct {
@@ -91,7 +91,8 @@ static int put(struct reading *reading, const struct ruleset_parameter *paramete
         return error_set(reading->error, -EINVAL, "%s was given twice", parameter->key);
     /* What a shell makes of a variable without a value would have the fault meet all. */
     if (strcmp(parameter->key, "match") == 0 && text[0] == '\0' && !reading->is_change)
-        return error_set(reading->error, -EINVAL, "is empty: leave it out, for all that crosses");
+        return error_set(reading->error, -EINVAL,
+                         "the filter is empty: omit it to affect all traffic");
     json_t *value = parameter_parse(parameter, text, reading->error);
     if (!value)
         return -EINVAL;
@@ -128,7 +129,8 @@ static int put_named(struct reading *reading, const char *name, size_t length, c
     if (!parameter) {
         struct text list = {0};
         ruleset_parameter_list(reading->type, &list);
-        error_set(reading->error, -EINVAL, "a %s has no '%.*s'; it has %s",
+        error_set(reading->error, -EINVAL,
+                  "a %s fault has no parameter '%.*s'; its parameters are %s",
                   ruleset_fault_type_name(reading->type), (int)length, name, text_get(&list));
         text_free(&list);
         return -EINVAL;
@@ -200,7 +202,7 @@ static int read_pair(struct reading *reading, const struct ruleset_parameter *pa
     bool flag = parameter->kind == RULESET_PARAMETER_FLAG;
     *used = flag ? 1 : 2;
     if (!flag && count < 2)
-        return error_set(reading->error, -EINVAL, "%s wants a value: write %s=VALUE", words[0],
+        return error_set(reading->error, -EINVAL, "%s needs a value: write %s=VALUE", words[0],
                          words[0]);
     return put_named(reading, words[0], strlen(words[0]), words[0], flag ? "true" : words[1]);
 }
@@ -229,7 +231,7 @@ static int read_word(struct reading *reading, const char *word)
                          "correlation",
                          word, word);
     if (reading->next == reading->value_count)
-        return error_set(reading->error, -EINVAL, "'%.64s' is one word too many: write %s", word,
+        return error_set(reading->error, -EINVAL, "unexpected argument '%.64s': write %s", word,
                          reading->usage);
     return put_value(reading, &reading->values[reading->next++], word);
 }
@@ -280,7 +282,7 @@ static int complete(struct reading *reading)
         if (json_object_get(reading->body, value->key))
             continue;
         if (reading->next < reading->required)
-            return error_set(reading->error, -EINVAL, "write: %s", reading->usage);
+            return error_set(reading->error, -EINVAL, "usage: %s", reading->usage);
         int code = value->otherwise ? put_value(reading, value, value->otherwise) : 0;
         if (code)
             return code;
@@ -294,16 +296,17 @@ static int check_jitter(struct reading *reading, const struct arguments *argumen
     json_t *body = reading->body;
     bool table = arguments->table || json_object_get(body, "table");
     if (arguments->table && reading->type != RULESET_LATENCY)
-        return error_set(reading->error, -EINVAL, "--table goes with a delay");
+        return error_set(reading->error, -EINVAL, "--table applies only to a delay");
     if (reading->type != RULESET_LATENCY)
         return 0;
     if (arguments->table && json_object_get(body, "distribution"))
-        return error_set(reading->error, -EINVAL, "either --table or --distribution, not both");
+        return error_set(reading->error, -EINVAL, "--table and --distribution can't be combined");
     if (table && !json_object_get(body, "distribution"))
         json_object_set_new(body, "distribution", json_string("table"));
     if (json_object_get(body, "distribution") &&
         json_integer_value(json_object_get(body, "jitter_ns")) == 0)
-        return error_set(reading->error, -EINVAL, "%s is that of the jitter: write DELAY±JITTER",
+        return error_set(reading->error, -EINVAL,
+                         "%s needs a jitter: write DELAY±JITTER, or add --jitter",
                          arguments->table ? "--table" : "--distribution");
     if (arguments->table)
         reading->file = arguments->table;
@@ -373,8 +376,8 @@ int fault_words_read_changes(enum ruleset_fault_type type, const char *const wor
         else if (strchr(words[i], '='))
             code = read_word(&reading, words[i]);
         else
-            code = error_set(error, -EINVAL, "'%.64s' is no KEY=VALUE: write %s", words[i],
-                             reading.usage);
+            code = error_set(error, -EINVAL, "'%.64s' does not have the form KEY=VALUE: write %s",
+                             words[i], reading.usage);
     }
     if (!code)
         code = read_options(&reading, arguments);
@@ -382,6 +385,6 @@ int fault_words_read_changes(enum ruleset_fault_type type, const char *const wor
         !json_object_get(body, "distribution"))
         json_object_set_new(body, "distribution", json_string("table"));
     if (!code && json_object_size(body) == 0)
-        code = error_set(error, -EINVAL, "nothing to change: write %s", reading.usage);
+        code = error_set(error, -EINVAL, "no parameter was given: write %s", reading.usage);
     return code;
 }

@@ -89,8 +89,8 @@ int run_fault(struct session *session, const struct arguments *arguments)
     const struct command *command = command_find(arguments->words[0]);
     enum ruleset_fault_type type;
     char usage[USAGE_MAX];
-    snprintf(usage, sizeof(usage), "severctl %s %s, such as %s", command->name, command->arguments,
-             command->example);
+    snprintf(usage, sizeof(usage), "severctl %s %s (example: %s)", command->name,
+             command->arguments, command->example);
     (void)fault_words_find(command->name, &type);
     return set_fault(session, arguments, type, 1, usage);
 }
@@ -100,7 +100,7 @@ static int add_fault(struct session *session, const struct arguments *arguments)
     static const char usage[] = "severctl faults add TYPE LINK [VALUE...] [KEY=VALUE...]";
     enum ruleset_fault_type type;
     if (arguments->word_count < 3)
-        return session_usage(session, "write: %s", usage);
+        return session_usage(session, "usage: %s", usage);
     if (!fault_words_find(arguments->words[2], &type)) {
         (void)ruleset_parse_fault_type(arguments->words[2], &type, &session->error);
         return SESSION_USAGE;
@@ -116,7 +116,7 @@ static int change_fault(struct session *session, const struct arguments *argumen
     struct text place = {0};
     int code = SESSION_USAGE;
     if (arguments->word_count < 3) {
-        session_usage(session, "write: severctl faults set NAME KEY=VALUE...");
+        session_usage(session, "usage: severctl faults set NAME KEY=VALUE...");
         goto done;
     }
     session_path(path, "faults", arguments->words[2]);
@@ -155,7 +155,7 @@ int run_faults(struct session *session, const struct arguments *arguments)
     if (strcmp(verb, "clear") == 0 && all)
         return session_remove(session, "/v1/faults", "faults", "all faults removed");
     if (strcmp(verb, "remove") != 0 || arguments->word_count != 3)
-        return session_usage(session, "write: severctl faults, faults add TYPE LINK ..., faults "
+        return session_usage(session, "usage: severctl faults, faults add TYPE LINK ..., faults "
                                       "set NAME KEY=VALUE..., faults remove NAME, or faults clear");
     return session_remove_named(session, "faults", "fault", arguments->words[2]);
 }

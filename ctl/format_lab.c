@@ -118,7 +118,7 @@ static void append_gateway(struct text *text, json_t *lab)
     json_array_foreach(json_object_get(lab, "ports"), index, port)
     {
         if (leads_out(port))
-            text_append(&lines, "%s leads out to %s\n", format_string(port, "listen"),
+            text_append(&lines, "%s forwards to %s\n", format_string(port, "listen"),
                         format_string(port, "out"));
     }
     if (text_get(&lines)[0])

@@ -43,7 +43,7 @@ static void append_cut_summary(struct text *text, json_t *status)
         text_append(text, " cut\n");
     }
     if (cut) {
-        text_append(text, "a cut is     ");
+        text_append(text, "cut method   ");
         if (json_object_get(cut, "lab"))
             text_append(text, "the lab: %s; ", format_string(cut, "lab"));
         if (json_object_get(cut, "adopted"))
@@ -72,7 +72,7 @@ static void append_ending(struct text *text, json_t *ending)
             text_append(text, ", and %zu more", count - index);
             break;
         }
-        text_append(text, "%s%s in ", index ? ", " : "ending       ", format_string(thing, "name"));
+        text_append(text, "%s%s in ", index ? ", " : "expires      ", format_string(thing, "name"));
         append_left(text, thing);
     }
     if (count)
@@ -87,7 +87,7 @@ static void append_lateness(struct text *text, json_t *lateness)
     char buffer[UNITS_TEXT_MAX];
     if (format_number(lateness, "count") == 0)
         return;
-    text_append(text, "timers late ");
+    text_append(text, "timer lag   ");
     for (size_t i = 0; i < 3; i++)
         text_append(
             text, " %s %s", points[i].name,
@@ -169,7 +169,7 @@ static bool links_are_empty(struct text *text, json_t *links)
 {
     if (json_array_size(links) > 0)
         return false;
-    text_append(text, "no links: a link joins two nodes (severctl nodes)\n");
+    text_append(text, "no links: add at least two nodes with severctl nodes add NAME\n");
     return true;
 }
 
@@ -181,7 +181,7 @@ void format_links(struct text *text, json_t *answer, bool colour)
         return;
     struct table table;
     table_begin(&table,
-                (const char *const[]){"LINK", "STATE", "PARTITIONS", "FAULTS", ">CONNS", ">UNITS",
+                (const char *const[]){"LINK", "STATE", "PARTITIONS", "FAULTS", ">CONNS", ">PACKETS",
                                       ">BYTES", ">DROPPED", ">HELD", ">REFUSED", NULL});
     json_array_foreach(links, index, link)
     {
@@ -276,7 +276,7 @@ void format_faults(struct text *text, json_t *answer, bool colour)
         return;
     }
     struct table table;
-    table_begin(&table, (const char *const[]){"FAULT", "TYPE", "WHERE", "PARAMETERS", ">TOUCHED",
+    table_begin(&table, (const char *const[]){"FAULT", "TYPE", "WHERE", "PARAMETERS", ">AFFECTED",
                                               "SET BY", "SET AT", "APPLIES TO", NULL});
     json_array_foreach(faults, index, fault)
     {
@@ -308,8 +308,8 @@ void format_clock_processes(struct text *text, json_t *answer, bool colour)
         json_array_foreach(json_object_get(clock, "processes"), k, process)
         {
             if (count++ == 0)
-                table_begin(&table, (const char *const[]){"NODE", ">PID", "PROGRAM", "SHIFTED BY",
-                                                          "WAITS BY", "WHY NOT", NULL});
+                table_begin(&table, (const char *const[]){"NODE", ">PID", "PROGRAM", "READS VIA",
+                                                          "WAITS VIA", "PROBLEM", NULL});
             table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "node"));
             table_add(&table, TABLE_PLAIN, "%d", (int)format_number(process, "pid"));
             table_add(&table, TABLE_PLAIN, "%s", format_string(process, "name"));
@@ -324,7 +324,7 @@ void format_clock_processes(struct text *text, json_t *answer, bool colour)
     table_end(&table, colour, text);
     text_append(
         text,
-        "Never shifted: monotonic clocks, the times of files and sockets, raw system calls.\n");
+        "Monotonic clocks, file and socket timestamps, and raw system calls are never shifted.\n");
 }
 
 /* To the microsecond. */
@@ -343,7 +343,7 @@ void format_clocks(struct text *text, json_t *answer, bool colour)
     json_t *clocks = json_object_get(answer, "clocks"), *clock;
     size_t index;
     if (json_array_size(clocks) == 0) {
-        text_append(text, "no clocks: each node has one (severctl nodes)\n");
+        text_append(text, "no clocks: add a node with severctl nodes add NAME\n");
         return;
     }
     struct table table;
@@ -397,7 +397,7 @@ void format_doctor(struct text *text, json_t *answer, bool colour)
     json_t *checks = json_object_get(answer, "checks"), *check;
     size_t index, advised = 0;
     struct table table;
-    table_begin(&table, (const char *const[]){"CHECK", "STATE", "FOUND", "WHAT FOLLOWS", NULL});
+    table_begin(&table, (const char *const[]){"CHECK", "STATE", "FOUND", "EFFECT", NULL});
     json_array_foreach(checks, index, check) add_check(&table, check);
     table_end(&table, colour, text);
     json_array_foreach(checks, index, check)

@@ -42,7 +42,7 @@ static int add_member(struct session *session, struct wire_lab_wanted *wanted, c
         return session_usage(session, "a lab has at most %d nodes", WIRE_LAB_NODES_MAX);
     struct wire_lab_member *member = &wanted->nodes[wanted->node_count++];
     if (length == 0 || length >= sizeof(member->name))
-        return session_usage(session, "'%.*s' is no name of a node", (int)length, name);
+        return session_usage(session, "'%.*s' is not a valid node name", (int)length, name);
     memcpy(member->name, name, length);
     member->name[length] = '\0';
     member->kind = kind;
@@ -89,7 +89,7 @@ static int set_subnet(struct session *session, const char *text, size_t length,
                       char place[WIRE_LAB_ADDRESS_MAX])
 {
     if (length >= WIRE_LAB_ADDRESS_MAX)
-        return session_usage(session, "'%s' is no subnet: write such as 10.77.0.0/24", text);
+        return session_usage(session, "'%s' is not a subnet: write one such as 10.77.0.0/24", text);
     memcpy(place, text, length);
     place[length] = '\0';
     return SESSION_DONE;
@@ -132,7 +132,7 @@ static int set_mtu(struct session *session, struct wire_lab_wanted *wanted, cons
 static int set_private(struct session *session, struct wire_lab_wanted *wanted, const char *list)
 {
     if (strlen(list) >= sizeof(wanted->private_folders))
-        return session_usage(session, "--private: write fewer folders");
+        return session_usage(session, "--private: the list of directories is too long");
     for (size_t i = 0; i <= strlen(list); i++)
         wanted->private_folders[i] = list[i] == ',' ? '\n' : list[i];
     return SESSION_DONE;
@@ -145,7 +145,8 @@ static int read_wanted(struct session *session, const struct arguments *argument
     size_t count = arguments->word_count - 2;
     wire_lab_wanted_init(wanted);
     if (count == 0)
-        return session_usage(session, "how many nodes? write: severctl lab up 3, or lab up n1 n2");
+        return session_usage(session, "lab up needs a number of nodes or their names: write "
+                                      "severctl lab up 3, or lab up n1 n2");
     int code = SESSION_DONE;
     if (count == 1 && isdigit((unsigned char)words[0][0]))
         code = add_numbered(session, wanted, words[0]);
@@ -159,7 +160,8 @@ static int read_wanted(struct session *session, const struct arguments *argument
     if (!code)
         code = set_subnets(session, wanted, arguments->subnet);
     if (!code && arguments->subnet6 && !wanted->subnet6_optional)
-        return session_usage(session, "--subnet names an IPv6 network, and --subnet6 another one");
+        return session_usage(session,
+                             "--subnet and --subnet6 both name an IPv6 network: keep one of them");
     if (!code && arguments->subnet6)
         code = set_subnet6(session, wanted, arguments->subnet6);
     if (!code && arguments->mtu)
@@ -204,12 +206,12 @@ static void print_up(struct session *session, json_t *lab, bool ipv6_wanted)
     append_nodes(&session->out, nodes);
     session_end_line(session);
     if (ipv6_wanted && json_is_null(json_object_get(lab, "subnet6")))
-        text_append(&session->out, "IPv4 only: severd's machine has no IPv6, or it is switched "
-                                   "off\n");
+        text_append(&session->out, "the lab uses IPv4 only, because IPv6 is unavailable or "
+                                   "disabled on severd's machine\n");
     text_append(&session->out,
-                "run something in a node   severctl lab exec %s -- ping %s\n"
-                "cut a cable, and heal it  severctl cut %s %s; severctl heal\n"
-                "end it                    severctl lab down\n",
+                "run a program in a node   severctl lab exec %s -- ping %s\n"
+                "cut a link, and heal it   severctl cut %s %s; severctl heal\n"
+                "stop the lab              severctl lab down\n",
                 first, second, first, second);
 }
 
@@ -218,12 +220,13 @@ static int lab_up(struct session *session, const struct arguments *arguments)
     json_t *lab = NULL;
     struct wire_lab_wanted *wanted = calloc(1, sizeof(*wanted));
     if (!wanted)
-        return session_usage(session, "no memory");
+        return session_usage(session, "out of memory");
     int code = read_wanted(session, arguments, wanted);
     if (!code) {
         json_t *body = wire_encode_lab_wanted(wanted);
         if (wanted->node_count >= UNHURRIED_FROM && isatty(STDERR_FILENO))
-            fprintf(stderr, "making a lab of %zu nodes: some seconds\n", wanted->node_count);
+            fprintf(stderr, "creating a lab of %zu nodes, which takes a few seconds\n",
+                    wanted->node_count);
         code = session_request(session, "PUT", "/v1/lab", body, &lab);
         json_decref(body);
     }
@@ -233,8 +236,8 @@ static int lab_up(struct session *session, const struct arguments *arguments)
         char why[ERROR_MESSAGE_MAX];
         snprintf(why, sizeof(why), "%s", session->error.message);
         error_set(&session->error, session->error.code,
-                  "%s. A lab lives in severd: start one in another terminal with severd, or here "
-                  "with severd &",
+                  "%s. A lab needs a running severd: run severd in another terminal, or severd & "
+                  "in this one",
                   why);
     }
     if (code)
@@ -286,7 +289,7 @@ static int lab_add(struct session *session, const struct arguments *arguments)
     struct wire_lab_member member = {0};
     json_t *node = NULL;
     if (!read_member(arguments, &member))
-        return session_usage(session, "write: severctl lab add NODE [--client], or lab add --host");
+        return session_usage(session, "usage: severctl lab add NODE [--client], or lab add --host");
     int code = member.host ? find_host(session, &node) : SESSION_DONE;
     json_t *body = wire_encode_lab_member(&member);
     if (!code && !node)
@@ -298,7 +301,7 @@ static int lab_add(struct session *session, const struct arguments *arguments)
         session_print_json(session, node);
     } else {
         json_t *address = json_array_get(json_object_get(node, "addresses"), 0);
-        text_append(&session->out, "node %s is in the lab, a %s at %s", member.name,
+        text_append(&session->out, "node %s added to the lab as a %s at %s", member.name,
                     format_string(node, "kind"),
                     json_is_string(address) ? json_string_value(address) : "no address");
         session_end_line(session);
@@ -312,23 +315,23 @@ static int lab_remove(struct session *session, const struct arguments *arguments
 {
     char path[SESSION_PATH_MAX], done[SESSION_PATH_MAX];
     if (arguments->word_count != 3)
-        return session_usage(session, "write: severctl lab remove NODE");
+        return session_usage(session, "usage: severctl lab remove NODE");
     const char *name = arguments->words[2];
-    snprintf(done, sizeof(done), "node %s is out of the lab, and what ran in it has ended", name);
+    snprintf(done, sizeof(done), "node %s removed from the lab, and its processes killed", name);
     return session_remove(session, session_path(path, "lab/nodes", name), name, done);
 }
 
 static int lab_down(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count != 2)
-        return session_usage(session, "write: severctl lab down");
+        return session_usage(session, "usage: severctl lab down");
     return session_remove(session, "/v1/lab", "lab", "lab down");
 }
 
 static int remove_port(struct session *session, const char *listen)
 {
     char path[SESSION_PATH_MAX], done[SESSION_PATH_MAX];
-    snprintf(done, sizeof(done), "%s leads nowhere any more", listen);
+    snprintf(done, sizeof(done), "port forwarding from %s removed", listen);
     return session_remove(session, session_path(path, "lab/ports", listen), listen, done);
 }
 
@@ -343,9 +346,9 @@ static int add_port(struct session *session, const struct wire_lab_port *port)
     if (session->json)
         session_print_json(session, made);
     else if (port->out[0])
-        text_append(&session->out, "%s leads out to %s\n", listen, format_string(made, "out"));
+        text_append(&session->out, "%s forwards to %s\n", listen, format_string(made, "out"));
     else
-        text_append(&session->out, "%s leads to %s port %u\n", listen, port->node, port->port);
+        text_append(&session->out, "%s forwards to %s port %u\n", listen, port->node, port->port);
     code = session_write(session); /* the address stays the first word of all that is printed */
     if (!session->json)
         pass_warning(made);
@@ -361,7 +364,7 @@ static int lab_port_out(struct session *session, const struct arguments *argumen
     if (arguments->word_count != (service[0] ? 4 : 3) || arguments->listen ||
         strlen(service) >= sizeof(port.out) ||
         units_parse_integer(arguments->words[2], 1, UINT16_MAX, "port", &number, NULL))
-        return session_usage(session, "write: severctl lab port --out PORT [ADDRESS], such as "
+        return session_usage(session, "usage: severctl lab port --out PORT [ADDRESS], such as "
                                       "--out 5432, or --out 80 127.0.0.1:8080");
     port.port = (uint16_t)number;
     snprintf(port.listen, sizeof(port.listen), "%s:%u", WIRE_LAB_GATEWAY, port.port);
@@ -379,8 +382,8 @@ static int lab_port(struct session *session, const struct arguments *arguments)
     if (arguments->given & OPTION_OUT)
         return lab_port_out(session, arguments);
     if (arguments->word_count != 4)
-        return session_usage(session, "write: severctl lab port NODE PORT [--listen ADDRESS], "
-                                      "lab port --out PORT [ADDRESS], or lab port remove ADDRESS");
+        return session_usage(session, "usage: severctl lab port NODE PORT [--listen ADDRESS], lab "
+                                      "port --out PORT [ADDRESS], or lab port remove ADDRESS");
     const char *node = arguments->words[2], *text = arguments->words[3];
     if (strcmp(node, "remove") == 0 && strchr(text, ':'))
         return remove_port(session, text);
@@ -396,14 +399,14 @@ static int lab_port(struct session *session, const struct arguments *arguments)
 static int lab_status(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count > 2)
-        return session_usage(session, "write: severctl lab status");
+        return session_usage(session, "usage: severctl lab status");
     return session_list(session, "/v1/lab", format_lab);
 }
 
 static int lab_connections(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count > 2)
-        return session_usage(session, "write: severctl lab connections");
+        return session_usage(session, "usage: severctl lab connections");
     return session_list(session, "/v1/lab/connections", format_lab_connections);
 }
 
@@ -438,14 +441,14 @@ int run_lab(struct session *session, const struct arguments *arguments)
                                     &session->error))
             return SESSION_USAGE;
         if (arguments->rest && verbs[i].run != lab_exec)
-            return session_usage(session, "lab %s runs no command: only lab exec does", verb);
+            return session_usage(
+                session, "lab %s does not take a command after --: only lab exec does", verb);
         if (verbs[i].changes)
             wire_client_set_timeout(session->client, CHANGE_TIMEOUT_NS);
         return verbs[i].run(session, arguments);
     }
-    return session_usage(
-        session,
-        "'lab %s' is nothing: write lab up, add, remove, restart, exec, port, status, "
-        "connections or down",
-        verb);
+    return session_usage(session,
+                         "unknown command 'lab %s': write lab up, add, remove, restart, exec, "
+                         "port, status, connections or down",
+                         verb);
 }

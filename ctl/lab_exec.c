@@ -64,8 +64,11 @@ static int refuse_ended(struct session *session, const struct wire_lab *lab, con
     for (size_t i = 0; i < lab->node_count; i++)
         if (lab->nodes[i].running)
             return session_refuse(
-                session, "node %s has ended: severctl lab remove %s, and add it again", name, name);
-    return session_refuse(session, "no node of the lab runs any more: severctl lab down, and up");
+                session, "node %s has stopped: run severctl lab remove %s, and add it again", name,
+                name);
+    return session_refuse(
+        session,
+        "all nodes of the lab have stopped: run severctl lab down, and then severctl lab up");
 }
 
 static int find_node(struct session *session, const char *name, struct program *program)
@@ -102,7 +105,8 @@ static int enter(pid_t node, struct error *error)
     if (!result)
         result = lab_entry_enter(node, error);
     if (!result && (!directory || chdir(directory)) && chdir("/"))
-        result = error_set(error, -errno, "there is no / in the node: %s", strerror(errno));
+        result = error_set(error, -errno, "can't change to the directory / in the node: %s",
+                           strerror(errno));
     free(directory);
     return result;
 }
@@ -130,8 +134,8 @@ static _Noreturn void become(const struct program *program, const sigset_t *mask
         execvp(argv[0], argv);
     int code = result ? -result : errno;
     fprintf(stderr, "severctl: can't run %s%s: %s%s\n", argv[0],
-            result ? " without what a node must not have" : "", strerror(code),
-            code == EPERM && !program->privileged ? " (does it need capabilities? --privileged)"
+            result ? " with a node's restricted privileges" : "", strerror(code),
+            code == EPERM && !program->privileged ? " (if it needs capabilities, add --privileged)"
                                                   : "");
     _exit(code == ENOENT ? EXEC_NOT_FOUND : EXEC_NOT_EXECUTABLE);
 }
@@ -218,7 +222,7 @@ int lab_exec(struct session *session, const struct arguments *arguments)
                               .privileged = arguments->given & OPTION_PRIVILEGED,
                               .severctl = kernel_open_process(getpid())};
     if (arguments->word_count != 3 || !arguments->rest || !arguments->rest[0])
-        return session_usage(session, "write: severctl lab exec NODE -- COMMAND...");
+        return session_usage(session, "usage: severctl lab exec NODE -- COMMAND...");
     const char *node = arguments->words[2];
     int code = lab_loopback_parse(session, arguments->host_ports, &program.loopback);
     if (!code)

@@ -31,9 +31,10 @@ static int add_port(struct session *session, const char *text, size_t length,
     int64_t port = 0;
     snprintf(word, sizeof(word), "%.*s", (int)length, text);
     if (length >= sizeof(word) || units_parse_integer(word, 1, UINT16_MAX, "port", &port, NULL))
-        return session_usage(session,
-                             "--host-port: '%.*s' is no port: write 1 to 65535, such as 5432,6379",
-                             (int)length, text);
+        return session_usage(
+            session,
+            "--host-port: '%.*s' is not a port: write numbers from 1 to 65535, such as 5432,6379",
+            (int)length, text);
     for (size_t i = 0; i < loopback->port_count; i++)
         if (loopback->ports[i] == port)
             return SESSION_DONE;
@@ -92,8 +93,8 @@ static int listen_on_both(uint16_t port, struct lab_loopback *loopback, struct e
             return 0;
     }
     return error_set(error, result, "--host-port %u: %s", port,
-                     result == -EADDRINUSE ? "a server in the node has that port, or another lab "
-                                             "exec: end it, or use another node"
+                     result == -EADDRINUSE ? "a server in the node or another lab exec uses that "
+                                             "port: stop it, or use another node"
                                            : strerror(-result));
 }
 
@@ -117,7 +118,7 @@ int lab_loopback_listen(struct session *session, pid_t node, struct lab_loopback
     if (errand == MAP_FAILED)
         return session_refuse(session, "--host-port: %s", strerror(errno));
     errand->loopback = *loopback;
-    error_set(&errand->error, -ECHILD, "--host-port: no process could be run in the node");
+    error_set(&errand->error, -ECHILD, "--host-port: can't start a process in the node");
     pid_t helper = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, NULL, NULL, NULL, NULL);
     if (helper == 0)
         help(node, errand);

@@ -58,7 +58,7 @@ int run_lab_restart(struct session *session, const struct arguments *arguments)
     char node[SESSION_PATH_MAX], path[SESSION_PATH_MAX + sizeof("/restart")];
     struct wire_process process = {.state = WIRE_PROCESS_RESTARTING};
     if (arguments->word_count != 3)
-        return session_usage(session, "name one node: severctl lab restart NODE");
+        return session_usage(session, "usage: severctl lab restart NODE");
     const char *name = arguments->words[2];
     snprintf(path, sizeof(path), "%s/restart", session_path(node, "lab/nodes", name));
     json_t *body = json_object();

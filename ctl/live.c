@@ -182,14 +182,14 @@ static void append_links(struct text *text, const struct live_view *view, size_t
     struct live_row *rows = memory_allocate_zeroed(count + 1, sizeof(*rows));
     struct table table;
     if (count == 0)
-        text_append(text, "no links: a link joins two nodes (severctl nodes)\n");
+        text_append(text, "no links: add at least two nodes with severctl nodes add NAME\n");
     json_array_foreach(links, index, link) rows[index] = make_row(view, link, index);
     qsort(rows, count, sizeof(*rows), compare);
     shown = lines < 2 ? 0 : count < lines ? count : lines - 2; /* heading, and how many more */
     json_t *by_name = index_faults(view->faults);
     if (shown > 0) {
         table_begin(&table,
-                    (const char *const[]){"LINK", "STATE", ">UNITS/S", ">RATE", "DROPS/S", "DELAY",
+                    (const char *const[]){"LINK", "STATE", ">PKTS/S", ">RATE", "DROPS/S", "DELAY",
                                           ">CONNS", ">HELD", "PARTITIONS", "FAULTS", NULL});
         for (size_t i = 0; i < shown; i++)
             add_row(&table, &rows[i], by_name, view->interval_ns);

@@ -5,14 +5,14 @@
 
 static void describe_node(struct text *text, json_t *node)
 {
-    text_append(text, "node %s added, a %s", format_string(node, "name"),
+    text_append(text, "node %s added as a %s", format_string(node, "name"),
                 format_string(node, "kind"));
 }
 
 static int add_node(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count != 3)
-        return session_usage(session, "write: severctl nodes add NAME [--address A] [--client]");
+        return session_usage(session, "usage: severctl nodes add NAME [--address A] [--client]");
     json_t *addresses = json_array();
     for (size_t i = 0; i < arguments->address_count; i++)
         json_array_append_new(addresses, json_string(arguments->addresses[i]));
@@ -25,7 +25,7 @@ static int add_node(struct session *session, const struct arguments *arguments)
 static int remove_node(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count != 3)
-        return session_usage(session, "write: severctl nodes remove NAME");
+        return session_usage(session, "usage: severctl nodes remove NAME");
     return session_remove_named(session, "nodes", "node", arguments->words[2]);
 }
 
@@ -37,8 +37,8 @@ int run_nodes(struct session *session, const struct arguments *arguments)
     if (strcmp(verb, "remove") == 0)
         return remove_node(session, arguments);
     if (strcmp(verb, "list") != 0 || arguments->word_count > 2)
-        return session_usage(session,
-                             "'nodes %s' is nothing: write nodes, nodes add or nodes remove", verb);
+        return session_usage(
+            session, "unknown command 'nodes %s': write nodes, nodes add or nodes remove", verb);
     return session_list(session, "/v1/nodes", format_nodes);
 }
 

@@ -95,11 +95,12 @@ static int take_block(struct pcapng_reader *reader, const unsigned char *block, 
     bool is_packet = type == ENHANCED_PACKET;
     if (type == SECTION_HEADER &&
         (length < BLOCK_MIN + 4 || get_u32(block + 8) != BYTE_ORDER_MAGIC))
-        return error_set(error, -EPROTO, "severd's capture is of a machine of other byte order");
+        return error_set(error, -EPROTO,
+                         "severd's capture comes from a machine with a different byte order");
     if (type == INTERFACE_STATISTICS)
         read_statistics(reader, block, length);
     if (is_packet && !read_packet(block, length, &packet))
-        return error_set(error, -EPROTO, "severd's capture has a broken packet");
+        return error_set(error, -EPROTO, "severd's capture contains a malformed packet");
     reader->packets += is_packet;
     return reader->block(reader->context, block, length, is_packet ? &packet : NULL) ? 0 : 1;
 }
@@ -114,7 +115,7 @@ int pcapng_reader_take(struct pcapng_reader *reader, const char *bytes, size_t l
     while (!result && reader->pending.length - at >= BLOCK_MIN) {
         uint32_t size = get_u32(all + at + 4);
         if (size < BLOCK_MIN || size > BLOCK_MAX || size % 4)
-            return error_set(error, -EPROTO, "what severd sends is no capture");
+            return error_set(error, -EPROTO, "severd's response is not a pcapng capture");
         if (size > reader->pending.length - at)
             break;
         result = take_block(reader, all + at, size, error);

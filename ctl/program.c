@@ -82,8 +82,8 @@ static const char *judge_segments(const struct program *program)
 {
     struct clock_program kind = clock_program_inspect(program->fd);
     if (kind.is_static)
-        return "is linked statically: the clock library can't be loaded into it";
-    return kind.is_go ? "is a Go program: it does not ask libc for the time" : NULL;
+        return "is linked statically, so the clock library can't be loaded into it";
+    return kind.is_go ? "is a Go program, so it does not get the time from libc" : NULL;
 }
 
 /* NULL, or why the dynamic linker won't look at LD_PRELOAD. */
@@ -95,16 +95,16 @@ static const char *judge_rights(int fd)
     if ((status.st_mode & S_ISUID && status.st_uid != getuid()) ||
         ((status.st_mode & (S_ISGID | S_IXGRP)) == (S_ISGID | S_IXGRP) &&
          status.st_gid != getgid()))
-        return "runs as another user or group (set-ID): LD_PRELOAD is dropped";
+        return "runs as another user or group (set-ID), so LD_PRELOAD is ignored";
     if (getuid() != 0 && fgetxattr(fd, "security.capability", NULL, 0) > 0)
-        return "has file capabilities: LD_PRELOAD is dropped";
+        return "has file capabilities, so LD_PRELOAD is ignored";
     return NULL;
 }
 
 static const char *judge_elf(const struct program *program, const char *library, bool vdso)
 {
     if (!same_machine(program, library))
-        return "is built for another machine than the clock library";
+        return "is built for a different architecture than the clock library";
     const char *reason = vdso ? NULL : judge_segments(program);
     return reason ? reason : judge_rights(program->fd);
 }
@@ -132,7 +132,8 @@ static bool look_further(struct text *path, const char *library, bool vdso, cons
     *reason = NULL;
     if (!open_program(&program, text_get(path))) {
         if (errno == EACCES && access(text_get(path), X_OK) == 0)
-            *reason = "can't be read: whether the clock library can be loaded into it is not known";
+            *reason =
+                "can't be read, so it is unknown whether the clock library can be loaded into it";
         return false;
     }
     bool further = find_interpreter(&program, path);
@@ -154,7 +155,7 @@ int program_check_clock(const char *command, const char *library, bool vdso, str
     int code = 0;
     if (reason) {
         bool script = strcmp(text_get(&first), text_get(&path)) != 0;
-        code = error_set(error, -ENOEXEC, "%.120s%s%.120s%s%s; --anyway runs it with true time",
+        code = error_set(error, -ENOEXEC, "%.120s%s%.120s%s%s; --anyway runs it with the real time",
                          text_get(&first), script ? " is run by " : "",
                          script ? text_get(&path) : "", script ? ", which " : " ", reason);
     }

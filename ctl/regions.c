@@ -111,7 +111,7 @@ static void report(struct session *session, const char *path, const struct regio
         return;
     }
     if (regions) {
-        text_append(out, "%s is in force: ", path);
+        text_append(out, "%s applied: ", path);
         format_count(out, (int64_t)regions->count, "region");
         text_append(out, ", ");
         format_count(out, (int64_t)regions->node_count, "node");

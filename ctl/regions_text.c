@@ -89,13 +89,13 @@ static int add_node(struct reading *reading, struct word word)
 {
     struct regions *regions = reading->regions;
     if (!ruleset_text_is_node_name(word.bytes, word.length))
-        return refuse(reading, -EINVAL, "'%.*s' is no name of a node", shown(word), word.bytes);
+        return refuse(reading, -EINVAL, "'%.*s' is not a valid node name", shown(word), word.bytes);
     for (size_t i = 0; i < regions->node_count; i++)
         if (is(word, regions->nodes[i].name))
-            return refuse(reading, -EINVAL, "node '%s' is in a region already, on line %zu",
+            return refuse(reading, -EINVAL, "node '%s' is already in a region, on line %zu",
                           regions->nodes[i].name, regions->nodes[i].line);
     if (regions->node_count == RULESET_NODES_MAX)
-        return refuse(reading, -E2BIG, "more than %d nodes", RULESET_NODES_MAX);
+        return refuse(reading, -E2BIG, "the file has more than %d nodes", RULESET_NODES_MAX);
     struct regions_node *node = &regions->nodes[regions->node_count++];
     *node = (struct regions_node){.region = regions->count - 1, .line = reading->line};
     memcpy(node->name, word.bytes, word.length);
@@ -108,13 +108,13 @@ static int read_region(struct reading *reading)
     struct word name = next_word(reading);
     bool colon = strip_colon(&name);
     if (reading->column_count)
-        return refuse(reading, -EINVAL, "regions come before the delays");
+        return refuse(reading, -EINVAL, "the regions must come before the matrix of delays");
     if (!colon || !ruleset_text_is_node_name(name.bytes, name.length))
         return refuse(reading, -EINVAL, "write a region as: region NAME: n1 n2");
     if (is(name, "region") || find_region(regions, name) != SIZE_MAX)
         return refuse(reading, -EINVAL, "the name '%.*s' is taken", shown(name), name.bytes);
     if (regions->count == REGIONS_MAX)
-        return refuse(reading, -E2BIG, "more than %d regions", REGIONS_MAX);
+        return refuse(reading, -E2BIG, "the file has more than %d regions", REGIONS_MAX);
     memset(regions->names[regions->count], 0, RULESET_NAME_MAX);
     memcpy(regions->names[regions->count++], name.bytes, name.length);
     for (struct word word; (word = next_word(reading)).length > 0;) {
@@ -130,13 +130,13 @@ static int read_heading(struct reading *reading, unsigned ways)
     const struct regions *regions = reading->regions;
     bool seen[REGIONS_MAX] = {false};
     if (reading->column_count)
-        return refuse(reading, -EINVAL, "there is one matrix of delays");
+        return refuse(reading, -EINVAL, "the file may have only one matrix of delays");
     for (struct word word; (word = next_word(reading)).length > 0;) {
         size_t region = find_region(regions, word);
         if (region == SIZE_MAX)
             return refuse(reading, -EINVAL, "there is no region '%.*s'", shown(word), word.bytes);
         if (seen[region])
-            return refuse(reading, -EINVAL, "region '%s' has a column already",
+            return refuse(reading, -EINVAL, "region '%s' already has a column",
                           regions->names[region]);
         seen[region] = true;
         reading->columns[reading->column_count++] = region;
@@ -145,7 +145,9 @@ static int read_heading(struct reading *reading, unsigned ways)
         if (!seen[i])
             return refuse(reading, -EINVAL, "region '%s' has no column", regions->names[i]);
     reading->ways = ways;
-    return regions->count ? 0 : refuse(reading, -EINVAL, "regions come before the delays");
+    return regions->count
+               ? 0
+               : refuse(reading, -EINVAL, "the regions must come before the matrix of delays");
 }
 
 static int read_delay(struct reading *reading, struct word word, struct regions_delay *delay)
@@ -156,7 +158,7 @@ static int read_delay(struct reading *reading, struct word word, struct regions_
     if (is(word, "-"))
         return 0;
     if (word.length >= sizeof(text) || memchr(word.bytes, '\0', word.length))
-        return refuse(reading, -EINVAL, "'%.*s' is no delay", shown(word), word.bytes);
+        return refuse(reading, -EINVAL, "'%.*s' is not a delay", shown(word), word.bytes);
     memcpy(text, word.bytes, word.length);
     text[word.length] = '\0';
     if (units_parse_duration_spread(text, &delay->delay_ns, &delay->jitter_ns, &cause))
@@ -174,12 +176,13 @@ static int read_row(struct reading *reading, struct word name)
     (void)strip_colon(&name);
     size_t from = find_region(regions, name);
     if (!reading->column_count || from == SIZE_MAX)
-        return refuse(reading, -EINVAL,
-                      "'%.*s' is no region: write region NAME: NODES, then one-way: or round-trip: "
-                      "with the regions, then a row for each",
-                      shown(name), name.bytes);
+        return refuse(
+            reading, -EINVAL,
+            "'%.*s' is not a region: write the lines 'region NAME: NODES', then 'one-way:' or "
+            "'round-trip:' with the region names, then a row for each region",
+            shown(name), name.bytes);
     if (reading->has_row[from])
-        return refuse(reading, -EINVAL, "region '%s' has a row already", regions->names[from]);
+        return refuse(reading, -EINVAL, "region '%s' already has a row", regions->names[from]);
     reading->has_row[from] = true;
     for (size_t i = 0; i < reading->column_count; i++) {
         struct word word = next_word(reading);
@@ -192,9 +195,10 @@ static int read_row(struct reading *reading, struct word name)
             return code;
     }
     struct word more = next_word(reading);
-    return more.length
-               ? refuse(reading, -EINVAL, "'%.*s' is one delay too many", shown(more), more.bytes)
-               : 0;
+    return more.length ? refuse(reading, -EINVAL,
+                                "unexpected '%.*s': the row has more delays than there are regions",
+                                shown(more), more.bytes)
+                       : 0;
 }
 
 static int read_line(struct reading *reading)
@@ -217,7 +221,7 @@ int regions_parse(const char *text, size_t length, struct regions *regions, stru
     const char *end = text + length;
     regions->count = regions->node_count = 0;
     if (length > REGIONS_TEXT_BYTES_MAX)
-        return error_set(error, -E2BIG, "a file of regions is at most %d bytes",
+        return error_set(error, -E2BIG, "a regions file may have at most %d bytes",
                          REGIONS_TEXT_BYTES_MAX);
     for (const char *line = text; line < end;) {
         const char *newline = memchr(line, '\n', (size_t)(end - line));
@@ -233,8 +237,8 @@ int regions_parse(const char *text, size_t length, struct regions *regions, stru
     }
     if (!reading.column_count)
         return error_set(error, -EINVAL,
-                         "there are no delays: write one-way: or round-trip: with "
-                         "the regions, then a row for each");
+                         "the file has no delays: write 'one-way:' or 'round-trip:' with the "
+                         "region names, then a row for each region");
     for (size_t i = 0; i < regions->count; i++)
         if (!reading.has_row[i])
             return error_set(error, -EINVAL, "region '%s' has no row", regions->names[i]);

@@ -13,9 +13,8 @@ static void describe_route(struct text *text, json_t *route)
 static int add_route(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count != 5)
-        return session_usage(session, "write: severctl routes add NAME LISTEN UPSTREAM "
-                                      "[--from NODE] [--to NODE] [--udp] [--spread] "
-                                      "[--close-unreached]");
+        return session_usage(session, "usage: severctl routes add NAME LISTEN UPSTREAM [--from "
+                                      "NODE] [--to NODE] [--udp] [--spread] [--close-unreached]");
     json_t *body =
         json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s?, s:b, s:b}", "name", arguments->words[2],
                   "protocol", arguments->given & OPTION_UDP ? "udp" : "tcp", "listen",
@@ -36,7 +35,7 @@ static int enable_route(struct session *session, const struct arguments *argumen
 {
     char path[SESSION_PATH_MAX];
     if (arguments->word_count != 3)
-        return session_usage(session, "write: severctl routes %s NAME",
+        return session_usage(session, "usage: severctl routes %s NAME",
                              enabled ? "enable" : "disable");
     return session_change(session, "PATCH", session_path(path, "routes", arguments->words[2]),
                           json_pack("{s:b}", "enabled", enabled), describe_enabled);
@@ -45,7 +44,7 @@ static int enable_route(struct session *session, const struct arguments *argumen
 static int remove_route(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count != 3)
-        return session_usage(session, "write: severctl routes remove NAME");
+        return session_usage(session, "usage: severctl routes remove NAME");
     return session_remove_named(session, "routes", "route", arguments->words[2]);
 }
 
@@ -60,7 +59,8 @@ int run_routes(struct session *session, const struct arguments *arguments)
         return enable_route(session, arguments, strcmp(verb, "enable") == 0);
     if (strcmp(verb, "list") != 0 || arguments->word_count > 2)
         return session_usage(
-            session, "'routes %s' is nothing: write routes, routes add, remove, enable or disable",
+            session,
+            "unknown command 'routes %s': write routes, routes add, remove, enable or disable",
             verb);
     return session_list(session, "/v1/routes", format_routes);
 }

@@ -18,7 +18,7 @@ static void report(struct text *text, const char *path, json_t *ruleset)
 {
     static const char *const things[] = {"node", "route", "partition", "fault"};
     static const char *const keys[] = {"nodes", "routes", "partitions", "faults"};
-    text_append(text, "%s is in force: ", path);
+    text_append(text, "%s applied: ", path);
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         text_append(text, "%s", i ? ", " : "");
         format_count(text, (int64_t)json_array_size(json_object_get(ruleset, keys[i])), things[i]);

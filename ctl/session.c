@@ -76,7 +76,7 @@ int session_write(struct session *session)
         return SESSION_DONE;
     }
     error_set(&session->error, -errno, "%sstandard output can't be written: %s",
-              session->changed ? "the change is in force, but " : "", strerror(errno));
+              session->changed ? "the change was applied, but " : "", strerror(errno));
     text_clear(&session->out);
     return SESSION_UNWRITABLE;
 }

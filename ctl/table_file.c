@@ -25,7 +25,8 @@ static json_t *make_body(const char *path, const char *name, const struct rulese
     char chosen[RULESET_NAME_MAX];
     name_after(path, chosen);
     if (!ruleset_text_is_printable(name ? name : chosen, strlen(name ? name : chosen))) {
-        error_set_at(error, -EINVAL, path, "its name is no name for a table: give it another one");
+        error_set_at(error, -EINVAL, path,
+                     "the file name is not a valid table name: rename the file");
         return NULL;
     }
     json_t *list = json_array();
@@ -67,7 +68,7 @@ static void say_neither(const struct error *trace, const char *path, struct erro
     snprintf(distribution, sizeof(distribution), "%s", error->message);
     if (strcmp(trace->message, distribution) != 0)
         error_set_at(error, error->code, path,
-                     "neither a link trace (%.200s) nor a delay distribution (%.200s)",
+                     "the file is neither a link trace (%.200s) nor a delay distribution (%.200s)",
                      trace->message, distribution);
 }
 

@@ -53,8 +53,8 @@ int tables_upload(struct session *session, enum table_text_kind kind, const char
     }
     if (session->error.code == -EEXIST)
         error_set(&session->error, -EEXIST,
-                  "there is a table '%s' with other values: add this one by another name "
-                  "(severctl tables add NAME %s), then write table=NAME",
+                  "a table '%s' with different values already exists: add this one under another "
+                  "name (severctl tables add NAME %s), then write table=NAME",
                   name, file);
     json_decref(body);
     return code;
@@ -69,7 +69,7 @@ static void describe_table(struct text *text, json_t *table)
 static int add_table(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count != 4)
-        return session_usage(session, "write: severctl tables add NAME FILE");
+        return session_usage(session, "usage: severctl tables add NAME FILE");
     const char *name = arguments->words[2], *file = arguments->words[3];
     json_t *body = table_file_read_either(file, name, &session->error);
     if (!body)
@@ -85,7 +85,7 @@ int run_tables(struct session *session, const struct arguments *arguments)
     if (strcmp(verb, "list") == 0 && arguments->word_count <= 2)
         return session_list(session, "/v1/tables", format_tables);
     if (strcmp(verb, "remove") != 0 || arguments->word_count != 3)
-        return session_usage(session, "write: severctl tables, tables add NAME FILE, or tables "
-                                      "remove NAME");
+        return session_usage(session,
+                             "usage: severctl tables, tables add NAME FILE, or tables remove NAME");
     return session_remove_named(session, "tables", "table", arguments->words[2]);
 }

@@ -6,7 +6,7 @@
 
 #include "proxy/base/units.h"
 
-static const char link_hint[] = "write two nodes (n1 n2: both ways), 'n1->n2' or 'n1<->n2'";
+static const char link_hint[] = "write n1 n2 or 'n1<->n2' for both directions, or 'n1->n2' for one";
 
 int target_parse_link(const char *const words[], size_t count, struct target_link *link,
                       struct error *error)
@@ -14,13 +14,13 @@ int target_parse_link(const char *const words[], size_t count, struct target_lin
     char text[RULESET_LINK_TEXT_MAX];
     int length;
     if (count == 0 || count > 2)
-        return error_set(error, -EINVAL, "which link? %s", link_hint);
+        return error_set(error, -EINVAL, "a link is required: %s", link_hint);
     /* What the shell leaves of n1-> n2, and of n1 -> n2. */
     for (size_t i = 0; i < count; i++)
         if (words[i][0] && words[i][strlen(words[i]) - 1] == '-')
             return error_set(error, -EINVAL,
-                             "'%s%s%s' is half a link: quote it, as in 'n1->n2', or the shell "
-                             "takes the > for a file",
+                             "'%s%s%s' is an incomplete link: quote it, as in 'n1->n2', because "
+                             "the shell treats > as a redirection",
                              words[0], count == 2 ? " " : "", count == 2 ? words[1] : "");
     if (count == 2) {
         if (strstr(words[0], "->") || strstr(words[1], "->"))
@@ -29,7 +29,7 @@ int target_parse_link(const char *const words[], size_t count, struct target_lin
         length = snprintf(text, sizeof(text), "%s<->%s", words[0], words[1]);
     } else {
         if (!strstr(words[0], "->"))
-            return error_set(error, -EINVAL, "'%s' is no link: %s", words[0], link_hint);
+            return error_set(error, -EINVAL, "'%s' is not a link: %s", words[0], link_hint);
         length = snprintf(text, sizeof(text), "%s", words[0]);
     }
     if (length >= (int)sizeof(text))
@@ -77,7 +77,7 @@ int target_parse_groups(const char *const words[], size_t count, json_t **groups
     }
     json_decref(parsed);
     return error_set(error, -EINVAL, "%s: write n1,n2 / n3,n4,n5",
-                     empty ? "a group has no node in it" : "a split has two groups or more");
+                     empty ? "a group is empty" : "a split needs at least two groups");
 }
 
 void target_format_groups(json_t *groups, struct text *text)
@@ -96,7 +96,8 @@ int target_parse_fault(const struct arguments *arguments, const char *const word
                        json_t *body, char *described, size_t size, struct error *error)
 {
     if (arguments->direction && !arguments->route)
-        return error_set(error, -EINVAL, "--direction goes with --route; a link has its own");
+        return error_set(error, -EINVAL,
+                         "--direction needs --route; for one direction of a link, write 'n1->n2'");
     if (!arguments->route) {
         struct target_link link;
         int result = target_parse_link(words, count, &link, error);
@@ -107,7 +108,7 @@ int target_parse_fault(const struct arguments *arguments, const char *const word
         return 0;
     }
     if (count)
-        return error_set(error, -EINVAL, "either a link or --route, not both ('%s')", words[0]);
+        return error_set(error, -EINVAL, "a link ('%s') and --route can't be combined", words[0]);
     enum ruleset_direction direction = RULESET_BOTH;
     int result =
         arguments->direction ? ruleset_parse_direction(arguments->direction, &direction, error) : 0;

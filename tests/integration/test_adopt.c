@@ -411,7 +411,7 @@ static void all_is_whole_while_severd_stands_still(void **state)
     expect_whole_within_a_second();
     kill(severd.pid, SIGCONT);
     await(count_lapses() > lapses.seen);
-    expect_script("severctl adopt", 0, "packets may have passed unjudged");
+    expect_script("severctl adopt", 0, "packets may have bypassed");
     for (EACH_PATH(path))
         await(is_dropped(
             path->from, path->to,

@@ -382,9 +382,9 @@ static void what_is_no_node_is_said_to_be_none(void **state)
     assert_non_null(strstr(text_get(&output), "means the loopback address"));
     must(fixture, "lab up 2");
     assert_int_equal(ctl(fixture, &output, "capture n1 n99 --duration 1s"), 1);
-    assert_non_null(strstr(text_get(&output), "'n99' is no node of the lab"));
+    assert_non_null(strstr(text_get(&output), "'n99' is not a node of the lab"));
     assert_int_equal(ctl(fixture, &output, "capture n99 --duration 1s"), 1);
-    assert_non_null(strstr(text_get(&output), "'n99' is no node of the lab"));
+    assert_non_null(strstr(text_get(&output), "'n99' is not a node of the lab"));
     text_free(&output);
 }
 
@@ -395,7 +395,7 @@ static void without_severd_it_says_how_to_start_one(void **state)
     const char *environment[] = {"SEVER_URL=unix:/nowhere/severd", NULL};
     memcpy(fixture.environment, environment, sizeof(environment));
     assert_int_equal(ctl(&fixture, &output, "lab up 3"), 3);
-    assert_non_null(strstr(text_get(&output), "start one"));
+    assert_non_null(strstr(text_get(&output), "needs a running severd"));
     text_free(&output);
 }
 

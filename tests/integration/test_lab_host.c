@@ -117,7 +117,7 @@ static void a_port_leads_out_across_the_gateways_links(void **state)
     struct service service = open_service("127.0.0.1:0");
     struct child talker;
     must(fixture, "lab up 1");
-    expect(fixture, 0, "gateway:80 leads out", "lab port --out 80 127.0.0.1:%d", service.port);
+    expect(fixture, 0, "gateway:80 forwards", "lab port --out 80 127.0.0.1:%d", service.port);
     int fd = reach(fixture, &talker, "", "10.77.0.2", 80, &service);
     expect_end(&talker, 0, "");
     expect_close(fd, 0);
@@ -141,11 +141,11 @@ static void a_service_on_all_addresses_is_reached_and_ports_go_with_the_gateway(
     struct service service = open_service(geteuid() == 0 ? "0.0.0.0:0" : "127.0.0.1:0");
     struct child talker;
     must(fixture, "lab up 1");
-    expect(fixture, 0, "leads out", "lab port --out %d", service.port);
+    expect(fixture, 0, "forwards", "lab port --out %d", service.port);
     close(reach(fixture, &talker, "", "10.77.0.2", service.port, &service));
     expect_end(&talker, 0, "");
     must(fixture, "lab remove gateway");
-    expect(fixture, 0, "leads out", "lab port --out %d", service.port);
+    expect(fixture, 0, "forwards", "lab port --out %d", service.port);
     close(reach(fixture, &talker, "", "gateway", service.port, &service));
     expect_end(&talker, 0, "");
     close(service.listener);
@@ -189,7 +189,7 @@ static void a_node_is_not_severds_user_by_either_way(void **state)
     char port[6];
     listen_on_tcp(fixture, port);
     must(fixture, "lab up 1");
-    expect(fixture, 0, "leads out", "lab port --out %s", port);
+    expect(fixture, 0, "forwards", "lab port --out %s", port);
     expect(fixture, 0, refusal, "lab exec n1 -- %s ask gateway %s", fixture->self, port);
     expect(fixture, 0, refusal, "lab exec n1 --host-port %s -- %s ask 127.0.0.1 %s", port,
            fixture->self, port);
@@ -272,7 +272,7 @@ static void the_host_is_a_node_for_root_alone(void **state)
     close(service.listener);
     must(fixture, "lab remove gateway");
     must(fixture, "lab port n1 2379"); /* brings it in unasked */
-    expect(fixture, 0, "node gateway is in the lab, a client at 10.77.0.", "lab add --host");
+    expect(fixture, 0, "node gateway added to the lab as a client at 10.77.0.", "lab add --host");
 }
 
 static void of_two_labs_at_once_one_has_the_host_and_the_other_advice(void **state)

@@ -71,7 +71,7 @@ static void test_words_are_printable_texts(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("cut", "n\xff"), -EINVAL);
-    assert_string_equal(error.message, "word 2 is not a text in UTF-8 without control characters");
+    assert_string_equal(error.message, "argument 2 must be UTF-8 text without control characters");
     assert_int_equal(PARSE("cut", "--name", "\x1b[2J"), -EINVAL);
     assert_int_equal(PARSE("cut", "--name=\xc2"), -EINVAL);
     assert_int_equal(PARSE("exec", "n1", "--", "date", "+\n\xff"), 0); /* not ours */
@@ -99,9 +99,9 @@ static void test_what_is_refused(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("status", "--jsno"), -EINVAL);
-    assert_string_equal(error.message, "there is no option --jsno");
+    assert_string_equal(error.message, "unknown option --jsno");
     assert_int_equal(PARSE("status", "--url"), -EINVAL);
-    assert_string_equal(error.message, "--url wants a value: --url URL");
+    assert_string_equal(error.message, "--url needs a value: write --url URL");
     assert_int_equal(PARSE("status", "--json=yes"), -EINVAL);
     assert_string_equal(error.message, "--json takes no value");
     assert_int_equal(PARSE("cut", "--name", "a", "--name", "b"), -EINVAL);
@@ -127,7 +127,8 @@ static void test_options_of_other_commands(void **state)
                      0);
     assert_int_equal(
         arguments_check_options(&arguments, OPTION_NAME | OPTION_COMMON, "cut", &error), -EINVAL);
-    assert_string_equal(error.message, "cut takes no --udp: see severctl cut --help");
+    assert_string_equal(error.message,
+                        "cut does not take the option --udp: see severctl cut --help");
 }
 
 static void test_more_words_than_there_is_room_for(void **state)

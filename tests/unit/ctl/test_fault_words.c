@@ -90,7 +90,7 @@ static void values_have_their_places(void **state)
     expect("flap n1->n2 2s 500ms jitter=100ms",
            "{\"link\":\"n1->n2\",\"up_ns\":2000000000,\"down_ns\":500000000,\"jitter_ns\":"
            "100000000}");
-    expect_refused("flap n1->n2 2s", "", "write: severctl X");
+    expect_refused("flap n1->n2 2s", "", "usage: severctl X");
     expect("limit_data n1->n2 1MiB", "{\"link\":\"n1->n2\",\"bytes\":1048576}");
 }
 
@@ -106,7 +106,8 @@ static void names_may_stand_for_places(void **state)
            "65536}");
     expect_refused("rate n1->n2 1MB/s queue=packets", "queue", "queue_packets");
     expect_refused("rate n1->n2 1MB/s queue=1000001packets", "queue", "10^6 packets");
-    expect_refused("delay n1->n2 1ms queue=1packets", "", "a latency has no 'queue_packets'");
+    expect_refused("delay n1->n2 1ms queue=1packets", "",
+                   "a latency fault has no parameter 'queue_packets'");
     expect("rate n1->n2 bytes_per_s=1MB/s", "{\"link\":\"n1->n2\",\"bytes_per_s\":1000000}");
     expect("noop n1->n2 first=3 after=5s match=udp",
            "{\"link\":\"n1->n2\",\"first_connections\":3,\"after_ns\":5000000000,\"match\":"
@@ -152,10 +153,10 @@ static void a_key_and_its_value_may_be_two_words(void **state)
            "{\"link\":\"first<->after\",\"delay_ns\":5000000,\"reorder\":true,\"match\":\"udp\"}");
     expect("trace n1->n2 match after 5s", "{\"link\":\"n1->n2\",\"after_ns\":5000000000}");
     assert_string_equal(file, "match");
-    expect_refused("loss n1->n2 5% match", "", "match wants a value: write match=VALUE");
+    expect_refused("loss n1->n2 5% match", "", "match needs a value: write match=VALUE");
     expect_refused("loss n1->n2 5% match udp match=tcp", "match", "given twice");
-    expect_refused("loss n1->n2 5% match=", "match", "is empty: leave it out");
-    expect_refused("loss n1->n2 5% match ", "match", "is empty: leave it out");
+    expect_refused("loss n1->n2 5% match=", "match", "the filter is empty");
+    expect_refused("loss n1->n2 5% match ", "match", "the filter is empty");
     expect_refused("loss n1->n2 match udp", "", "'match'");
     expect_refused("slice n1->n2 1KiB shared", "", "'shared'");
     arguments = (struct arguments){.given = OPTION_ROUTE, .route = "r"};
@@ -173,9 +174,9 @@ static void a_loss_has_a_model(void **state)
     expect("loss n1->n2 every 10", "{\"link\":\"n1->n2\",\"model\":\"every\",\"every\":10}");
     expect("loss n1->n2 markov p13=1% p31=20%",
            "{\"link\":\"n1->n2\",\"model\":\"markov\",\"p13\":0.01,\"p31\":0.2}");
-    expect_refused("loss n1->n2 every", "", "write: severctl X");
-    expect_refused("loss n1->n2 markov 5%", "", "one word too many");
-    expect_refused("loss n1->n2 5% markov", "", "one word too many");
+    expect_refused("loss n1->n2 every", "", "usage: severctl X");
+    expect_refused("loss n1->n2 markov 5%", "", "unexpected argument");
+    expect_refused("loss n1->n2 5% markov", "", "unexpected argument");
 }
 
 static void files_are_left_to_the_caller(void **state)
@@ -189,9 +190,9 @@ static void files_are_left_to_the_caller(void **state)
     expect("delay n1->n2 8ms±2ms", "{\"link\":\"n1->n2\",\"delay_ns\":8000000,\"jitter_ns\":"
                                    "2000000,\"distribution\":\"table\"}");
     assert_string_equal(file, "x.dist");
-    expect_refused("delay n1->n2 8ms", "", "--table is that of the jitter");
-    expect_refused("delay n1->n2 8ms±1ms distribution=normal", "", "not both");
-    expect_refused("loss n1->n2 5%", "", "--table goes with a delay");
+    expect_refused("delay n1->n2 8ms", "", "--table needs a jitter");
+    expect_refused("delay n1->n2 8ms±1ms distribution=normal", "", "can't be combined");
+    expect_refused("loss n1->n2 5%", "", "--table applies only to a delay");
 }
 
 static void options_are_names(void **state)
@@ -202,22 +203,22 @@ static void options_are_names(void **state)
     expect("rate 10mbit", "{\"route\":\"r\",\"direction\":\"both\",\"bytes_per_s\":1250000,"
                           "\"shared\":true,\"toxicity\":0.5}");
     expect_refused("rate 10mbit toxicity=1%", "--toxicity", "given twice");
-    expect_refused("rate n1 n2 10mbit", "", "not both ('n1')");
+    expect_refused("rate n1 n2 10mbit", "", "a link ('n1') and --route");
     expect_refused("corrupt 1%", "",
-                   "a corrupt has no 'shared'; it has probability, correlation, "
-                   "repair, toxicity");
+                   "a corrupt fault has no parameter 'shared'; its parameters are probability, "
+                   "correlation, repair, toxicity");
 }
 
 static void what_is_refused(void **state)
 {
     (void)state;
-    expect_refused("corrupt n1", "", "'n1' is no link");
-    expect_refused("corrupt n1- 5%", "", "half a link");
-    expect_refused("corrupt n1 n2", "", "write: severctl X");
-    expect_refused("corrupt n1 n2 1% 2%", "", "'2%' is one word too many");
+    expect_refused("corrupt n1", "", "'n1' is not a link");
+    expect_refused("corrupt n1- 5%", "", "incomplete link");
+    expect_refused("corrupt n1 n2", "", "usage: severctl X");
+    expect_refused("corrupt n1 n2 1% 2%", "", "unexpected argument '2%'");
     expect_refused("corrupt n1 n2 often", "", "not a probability");
-    expect_refused("corrupt n1 n2 1% odd=5", "", "has no 'odd'");
-    expect_refused("corrupt n1 n2 1% =5", "", "has no ''");
+    expect_refused("corrupt n1 n2 1% odd=5", "", "has no parameter 'odd'");
+    expect_refused("corrupt n1 n2 1% =5", "", "has no parameter ''");
     expect_refused("corrupt n1 n2 1% correlation=often", "correlation", "not a probability");
     expect_refused("delay n1 n2 2h", "", "at most one hour");
     expect_refused("delay n1 n2 1ms reorder=yes", "reorder", "true or false");
@@ -296,9 +297,9 @@ static void changes_are_names_only(void **state)
     free(shown);
     json_object_clear(body);
     assert_int_equal(read_changes(NULL, 0, body), -EINVAL);
-    assert_non_null(strstr(error.message, "nothing to change"));
+    assert_non_null(strstr(error.message, "no parameter was given"));
     assert_int_equal(read_changes((const char *[]){"5ms"}, 1, body), -EINVAL);
-    assert_non_null(strstr(error.message, "is no KEY=VALUE"));
+    assert_non_null(strstr(error.message, "does not have the form KEY=VALUE"));
     json_decref(body);
 }
 

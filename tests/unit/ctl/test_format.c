@@ -173,7 +173,7 @@ static void test_empty_lists_are_sentences(void **state)
     (void)state;
     check_table(format_nodes, "{\"nodes\":[]}", "no nodes: add one with severctl nodes add NAME\n");
     check_table(format_links, "{\"links\":[]}",
-                "no links: a link joins two nodes (severctl nodes)\n");
+                "no links: add at least two nodes with severctl nodes add NAME\n");
     check_table(format_routes, "{}",
                 "no routes: add one with severctl routes add NAME LISTEN UPSTREAM\n");
     check_table(format_partitions, "{\"partitions\":[]}", "no partitions: every link is open\n");
@@ -181,7 +181,7 @@ static void test_empty_lists_are_sentences(void **state)
     check_table(format_tables, "{\"tables\":[]}",
                 "no tables: add one with severctl tables add NAME FILE\n");
     check_table(format_clocks, "{\"clocks\":[]}",
-                "no clocks: each node has one (severctl nodes)\n");
+                "no clocks: add a node with severctl nodes add NAME\n");
 }
 
 static void test_nodes_and_routes(void **state)
@@ -221,9 +221,10 @@ static void test_links(void **state)
     (void)state;
     check_table(
         format_links, links_now,
-        "LINK    STATE  PARTITIONS     FAULTS     CONNS  UNITS   BYTES  DROPPED  HELD  REFUSED\n"
-        "n1->n2  cut    cut-1,split-1                 4     12  3.3KiB        6   120        1\n"
-        "n2->n1  open                  latency-1      0      0       0        0     0        0\n");
+        "LINK    STATE  PARTITIONS     FAULTS     CONNS  PACKETS   BYTES  DROPPED  HELD  REFUSED\n"
+        "n1->n2  cut    cut-1,split-1                 4       12  3.3KiB        6   120        1\n"
+        "n2->n1  open                  latency-1      0        0       0        0     0        "
+        "0\n");
 }
 
 static void test_partitions_faults_and_clocks(void **state)
@@ -238,8 +239,8 @@ static void test_partitions_faults_and_clocks(void **state)
                 "{\"faults\":[{\"name\":\"loss-1\",\"type\":\"loss\",\"link\":\"n1<->n2\","
                 "\"probability\":0.05,\"set_by\":\"api\",\"set_at_ns\":0,\"touched\":7,"
                 "\"applied\":\"udp routes only\"}]}",
-                "FAULT   TYPE  WHERE    PARAMETERS  TOUCHED  SET BY  SET AT  APPLIES TO\n"
-                "loss-1  loss  n1<->n2  5%                7  api             udp routes only\n");
+                "FAULT   TYPE  WHERE    PARAMETERS  AFFECTED  SET BY  SET AT  APPLIES TO\n"
+                "loss-1  loss  n1<->n2  5%                 7  api             udp routes only\n");
     check_table(format_clocks,
                 "{\"clocks\":[{\"node\":\"n1\",\"offset_ns\":2000000,\"drift_ppb\":0,"
                 "\"page\":\"/run/n1.clock\"},{\"node\":\"n2\",\"offset_ns\":0,\"drift_ppb\":0,"
@@ -264,9 +265,9 @@ static void test_status(void **state)
     assert_string_equal(text_get(&text), "severd 0.1.0 at unix:/s, pid 1234, 2 workers, up 4m05s\n"
                                          "ruleset      12: 3 nodes, 3 routes, 1 fault\n"
                                          "partitions   split: 4 links cut\n"
-                                         "a cut is     TCP routes: stall: slow; UDP routes: drop\n"
+                                         "cut method   TCP routes: stall: slow; UDP routes: drop\n"
                                          "connections  6 open of 10; UDP sessions 0 open of 0\n"
-                                         "timers late  p50 60us p99 200us p99.9 400us (of 100)\n");
+                                         "timer lag    p50 60us p99 200us p99.9 400us (of 100)\n");
     json_object_set_new(status, "partitions", json_array());
     text_clear(&text);
     format_status(&text, status, "x");
@@ -286,18 +287,17 @@ static void test_doctor(void **state)
                 "\"means\":\"labs\",\"advice\":\"\"},"
                 "{\"name\":\"veth\",\"ok\":false,\"needed\":false,\"found\":\"refused\","
                 "\"means\":\"no labs\",\"advice\":\"load veth\"}]}",
-                "CHECK       STATE    FOUND              WHAT FOLLOWS\n"
+                "CHECK       STATE    FOUND              EFFECT\n"
                 "open files  MISSING  64: 0 connections  severd refuses\n"
                 "tun         ok       there              labs\n"
-                "veth        no       refused            no labs\n"
-                "\n"
+                "veth        no       refused            no labs\n\n"
                 "What to do:\n"
                 "  open files: ulimit -n 20000\n"
                 "  veth: load veth\n");
     check_table(format_doctor,
                 "{\"checks\":[{\"name\":\"tun\",\"ok\":true,\"found\":\"there\","
                 "\"means\":\"labs\"}]}",
-                "CHECK  STATE  FOUND  WHAT FOLLOWS\n"
+                "CHECK  STATE  FOUND  EFFECT\n"
                 "tun    ok     there  labs\n");
 }
 

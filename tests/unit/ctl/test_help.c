@@ -122,10 +122,11 @@ static void test_man_page_has_each_command_and_common_option(void **state)
 {
     (void)state;
     char *page = read_source("ctl/man/severctl.1");
-    char wanted[64];
+    char wanted[160];
     size_t commands = 0, options = 0;
     for (const struct command *command; (command = command_at(commands)); commands++) {
-        snprintf(wanted, sizeof(wanted), ".It Ic %s", command->name);
+        snprintf(wanted, sizeof(wanted), ".It Ic %s\n%c%s.", command->name,
+                 toupper((unsigned char)command->summary[0]), command->summary + 1);
         expect_word(page, wanted, "severctl.1");
     }
     for (size_t i = 0; i < option_count; i++) {

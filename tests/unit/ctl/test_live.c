@@ -93,13 +93,13 @@ static void the_busiest_links_come_first(void **state)
         "severd 1 at unix:/s, pid 7, 2 workers, up 4s\n"
         "ruleset      9: 3 nodes, 0 routes, 2 faults\n"
         "\n"
-        "LINK    STATE  UNITS/S      RATE  DROPS/S  DELAY          CONNS  HELD  PARTITIONS   "
+        "LINK    STATE  PKTS/S      RATE  DROPS/S  DELAY          CONNS  HELD  PARTITIONS   "
         "FAULTS\n"
-        "n3->n1  cut          0         0  cut 500                     0     0  split,cut-1\n"
-        "n1->n2  open       100  1.00Mbit  loss 20  5ms+80ms±20ms      1     0               "
+        "n3->n1  cut         0         0  cut 500                     0     0  split,cut-1\n"
+        "n1->n2  open      100  1.00Mbit  loss 20  5ms+80ms±20ms      1     0               "
         "slow,rain\n"
-        "n1->n3  cut          0         0                              0  2KiB  split\n"
-        "n2->n1  open         0         0                              0     0\n");
+        "n1->n3  cut         0         0                              0  2KiB  split\n"
+        "n2->n1  open        0         0                              0     0\n");
 }
 
 /* The first picture, and one after severd began anew. */
@@ -107,10 +107,10 @@ static void without_an_earlier_answer_there_are_no_rates(void **state)
 {
     (void)state;
     draw(NULL, 200, 12, false, 0);
-    assert_non_null(strstr(text_get(&drawn), "n1->n2  open         0  "));
+    assert_non_null(strstr(text_get(&drawn), "n1->n2  open        0  "));
     assert_null(strstr(text_get(&drawn), "cut 500"));
     draw("{\"links\":[{\"link\":\"n1->n2\",\"units\":900,\"bytes\":1}]}", 200, 12, false, 0);
-    assert_non_null(strstr(text_get(&drawn), "n1->n2  open         0  1.00Mbit"));
+    assert_non_null(strstr(text_get(&drawn), "n1->n2  open        0  1.00Mbit"));
 }
 
 /* A node has come in front of the others. */
@@ -120,7 +120,7 @@ static void a_link_is_found_wherever_it_was(void **state)
     draw("{\"links\":[{\"link\":\"n3->n1\",\"units\":7,\"bytes\":7,\"dropped\":{\"cut\":1005}},"
          "{\"link\":\"n1->n2\",\"units\":298,\"bytes\":251000,\"dropped\":{\"loss\":45}}]}",
          200, 12, false, 0);
-    assert_non_null(strstr(text_get(&drawn), "n1->n2  open         1  "));
+    assert_non_null(strstr(text_get(&drawn), "n1->n2  open        1  "));
     assert_non_null(strstr(text_get(&drawn), "cut 1 "));
 }
 

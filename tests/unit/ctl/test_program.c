@@ -182,11 +182,11 @@ static void test_another_machine_is_refused(void **state)
     read_itself(&content);
     header_of(&content)->e_machine ^= 1;
     expect_refused(fixture, make_file(fixture, "machine", content.data, content.length),
-                   "another machine");
+                   "a different architecture");
     header_of(&content)->e_machine ^= 1;
     header_of(&content)->e_ident[EI_CLASS] ^= ELFCLASS32 ^ ELFCLASS64;
     expect_refused(fixture, make_file(fixture, "class", content.data, content.length),
-                   "another machine");
+                   "a different architecture");
     text_free(&content);
 }
 
@@ -256,7 +256,7 @@ static void test_broken_files(void **state)
             expect_fine(fixture, path); /* for the shell */
         else
             expect_refused(fixture, path,
-                           length < sizeof(ElfW(Ehdr)) ? "another machine" : "statically");
+                           length < sizeof(ElfW(Ehdr)) ? "a different architecture" : "statically");
     }
     header_of(&content)->e_phnum = UINT16_MAX;
     header_of(&content)->e_phoff = (ElfW(Off))INT64_MAX;

@@ -92,32 +92,33 @@ static void what_is_wrong_has_its_line(void **state)
     char text[512];
     expect_refused("", "", "no delays");
     expect_refused(REGIONS, "", "no delays");
-    expect_refused("eu 1ms\n", "line 1", "'eu' is no region");
+    expect_refused("eu 1ms\n", "line 1", "'eu' is not a region");
     expect_refused("region eu n1\n", "line 1", "region NAME: n1 n2");
     expect_refused("region\n", "line 1", "region NAME: n1 n2");
     expect_refused("region region: n1\n", "line 1", "is taken");
     expect_refused(REGIONS "region eu: n4\n", "line 3", "'eu' is taken");
     expect_refused(REGIONS "\nregion ap: n4 n2\n", "line 4",
-                   "'n2' is in a region already, on line 1");
-    expect_refused("region eu: n/1\n", "line 1", "'n/1' is no name of a node");
+                   "'n2' is already in a region, on line 1");
+    expect_refused("region eu: n/1\n", "line 1", "'n/1' is not a valid node name");
     expect_refused("one-way: eu\n", "line 1", "no region 'eu'");
-    expect_refused("one-way:\n", "line 1", "regions come before");
+    expect_refused("one-way:\n", "line 1", "regions must come before");
     expect_refused(REGIONS "one-way: eu\n", "line 3", "'us' has no column");
-    expect_refused(REGIONS "one-way: eu us eu\n", "line 3", "'eu' has a column already");
+    expect_refused(REGIONS "one-way: eu us eu\n", "line 3", "'eu' already has a column");
     expect_refused(REGIONS "one-way: eu us\nround-trip: eu us\n", "line 4", "one matrix");
-    expect_refused(REGIONS "one-way: eu us\nregion ap: n4\n", "line 4", "come before the delays");
+    expect_refused(REGIONS "one-way: eu us\nregion ap: n4\n", "line 4", "come before the matrix");
     static const struct {
         const char *rows, *place, *message;
     } cases[] = {
         {"eu 1ms 1ms\n", "", "'us' has no row"},
-        {"eu 1ms 1ms\neu 1ms 1ms\n", "line 5", "'eu' has a row already"},
+        {"eu 1ms 1ms\neu 1ms 1ms\n", "line 5", "'eu' already has a row"},
         {"eu 1ms\n", "line 4", "from eu to us is missing"},
-        {"eu 1ms 1ms 1ms\n", "line 4", "'1ms' is one delay too many"},
+        {"eu 1ms 1ms 1ms\n", "line 4",
+         "unexpected '1ms': the row has more delays than there are regions"},
         {"eu 1ms 1\n", "line 4", "'1'"},
         {"eu 1ms 61m\n", "line 4", "one hour"},
         {"eu 1ms 1ms±61m\n", "line 4", "one hour"},
-        {"ap 1ms 1ms\n", "line 4", "'ap' is no region"},
-        {"eu 1ms 1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms\n", "line 4", "is no delay"},
+        {"ap 1ms 1ms\n", "line 4", "'ap' is not a region"},
+        {"eu 1ms 1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms1ms\n", "line 4", "is not a delay"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         snprintf(text, sizeof(text), REGIONS "%s%s", matrix, cases[i].rows);
@@ -134,14 +135,14 @@ static void there_are_limits(void **state)
     struct text text = {0};
     for (int i = 0; i <= REGIONS_MAX; i++)
         text_append(&text, "region r%d:\n", i);
-    expect_refused(text_get(&text), "line 65", "more than 64 regions");
+    expect_refused(text_get(&text), "line 65", "the file has more than 64 regions");
     text_clear(&text);
     text_append(&text, "region r:\nregion s:");
     for (int i = 0; i < RULESET_NODES_MAX; i++)
         text_append(&text, " n%d", i);
     size_t length = text.length;
     text_append(&text, " n");
-    expect_refused(text_get(&text), "line 2", "more than 128 nodes");
+    expect_refused(text_get(&text), "line 2", "the file has more than 128 nodes");
     text.length = length;
     text.data[length] = '\0';
     text_append(&text, "\none-way: r s\nr - -\ns - 1ms±1us\n");

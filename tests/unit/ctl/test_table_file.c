@@ -99,7 +99,7 @@ static void a_file_whose_name_is_none_needs_another(void **state)
     (void)state;
     char name[80];
     snprintf(name, sizeof(name), "%062d\xc3\xa4.up", 0);
-    expect_refused(name, "1\n", "its name is no name for a table");
+    expect_refused(name, "1\n", "is not a valid table name");
     expect(name, "1\n", "short", "{\"name\":\"short\",\"values\":[1]}");
 }
 

@@ -31,7 +31,7 @@ static void test_links_as_people_write_them(void **state)
 static void test_links_that_are_refused_say_what_to_write(void **state)
 {
     (void)state;
-    assert_non_null(strstr(link_of("n1", NULL), "'n1' is no link: write two nodes"));
+    assert_non_null(strstr(link_of("n1", NULL), "'n1' is not a link: write n1 n2"));
     assert_non_null(strstr(link_of("n1-", NULL), "quote it, as in 'n1->n2'"));
     assert_non_null(strstr(link_of("n1-", "n3"), "quote it"));
     assert_non_null(strstr(link_of("n1->n2", "n3"), "more than one link"));
@@ -81,8 +81,9 @@ static void test_groups_in_one_word_or_several(void **state)
 static void test_groups_that_are_refused(void **state)
 {
     (void)state;
-    const char *empty = "a group has no node in it: write n1,n2 / n3,n4,n5";
-    assert_string_equal(GROUPS("n1,n2"), "a split has two groups or more: write n1,n2 / n3,n4,n5");
+    const char *empty = "a group is empty: write n1,n2 / n3,n4,n5";
+    assert_string_equal(GROUPS("n1,n2"),
+                        "a split needs at least two groups: write n1,n2 / n3,n4,n5");
     assert_string_equal(GROUPS("n1", "/"), empty);
     assert_string_equal(GROUPS("/n1"), empty);
     assert_string_equal(GROUPS("n1//n2"), empty);
@@ -121,14 +122,14 @@ static void test_the_target_of_a_fault(void **state)
     assert_string_equal(json_string_value(json_object_get(body, "direction")), "both");
     assert_int_equal(target_parse_fault(&arguments, words, 2, body, place, sizeof(place), &error),
                      -EINVAL);
-    assert_non_null(strstr(error.message, "not both"));
+    assert_non_null(strstr(error.message, "can't be combined"));
     arguments.direction = "sideways";
     assert_int_equal(target_parse_fault(&arguments, words, 0, body, place, sizeof(place), &error),
                      -EINVAL);
     arguments = (struct arguments){.direction = "upstream"};
     assert_int_equal(target_parse_fault(&arguments, words, 2, body, place, sizeof(place), &error),
                      -EINVAL);
-    assert_non_null(strstr(error.message, "--direction goes with --route"));
+    assert_non_null(strstr(error.message, "--direction needs --route"));
     json_decref(body);
 }
 
