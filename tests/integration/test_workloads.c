@@ -30,7 +30,7 @@ static void right_ones_pass_and_wrong_ones_fail(void **state)
     static const struct {
         const char *kind, *more, *expect, *why;
     } kinds[] = {
-        {"set", ", mix: {add: 50, read: 50}", "elements seen within 0s", "lacked what was"},
+        {"set", ", mix: {add: 50, read: 50}", "elements seen within 0s", "lacked an element"},
         {"queue", "", "messages arrive once", "were delivered again"},
         {"log", ", keys: 2", "offsets agree", "skipped"},
         {"unique-ids", "", "ids are unique", "had been given before, such as \"id "},
