@@ -27,7 +27,7 @@ static int refuse_variable(const char *name, size_t length, const struct experim
                            size_t count, struct error *error)
 {
     if (count == 0)
-        return error_set(error, -EINVAL, "unknown variable {%.*s}: there are none here",
+        return error_set(error, -EINVAL, "unknown variable {%.*s}: no variables are available here",
                          (int)(length < 60 ? length : 60), name);
     struct text list = {0}, copy = {0};
     const char **words = memory_allocate_zeroed(count, sizeof(*words));
@@ -78,7 +78,7 @@ static bool is_meant(const char *name, size_t length, const struct experiment_pa
 
 static int refuse_brace(char brace, const char *template, struct error *error)
 {
-    return error_set(error, -EINVAL, "unbalanced '%c' in '%.60s': write %c%c for a brace itself",
+    return error_set(error, -EINVAL, "unbalanced '%c' in '%.60s': write %c%c for a literal brace",
                      brace, template, brace, brace);
 }
 
@@ -280,9 +280,8 @@ int reader_check_template(const struct reader *reader, const struct document_nod
     if (!check(reader, template, peers, NULL, &cause))
         return 0;
     if (!peers && strstr(cause.message, "{peers}") && !reader->experiment->cluster.peer_template)
-        return reader_refuse(
-            reader, node,
-            "{peers} needs 'peers' in the cluster: its entry for one node, such as "
-            "\"{name}={address}:{port.peer}\"");
+        return reader_refuse(reader, node,
+                             "{peers} needs the key 'peers' in the cluster: the template for one "
+                             "node's entry, such as \"{name}={address}:{port.peer}\"");
     return reader_refuse_as(reader, node, &cause);
 }

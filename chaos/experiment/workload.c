@@ -69,12 +69,13 @@ static int read_mix(const struct reader *reader, const struct document_node *nod
         if (part)
             result = reader_integer(reader, part, "weight", 0, 1000000, &weight);
         if (!result && weight > 0 && lacks(system, &mix[i]))
-            return reader_refuse(reader, part, "%s has no '%s': remove it", system->name, keys[i]);
+            return reader_refuse(reader, part, "%s does not support the operation '%s': remove it",
+                                 system->name, keys[i]);
         workload->weights[i] = (unsigned)weight;
         sum += workload->weights[i];
     }
     if (!result && sum == 0)
-        return reader_refuse(reader, node, "the weights are all 0: give one of them some weight");
+        return reader_refuse(reader, node, "all weights are 0: at least one must be positive");
     return result;
 }
 
@@ -197,7 +198,7 @@ static int read_kind(const struct reader *reader, const struct document_node *no
     if (system->workloads[kind])
         return 0;
     struct text choice = {0};
-    result = reader_refuse(reader, node, "there are no clients for a %s on %s: write %s", text,
+    result = reader_refuse(reader, node, "the workload %s is not supported for %s: write %s", text,
                            system->name,
                            reader_append_choice(&choice, names, list_workloads(system, names)));
     text_free(&choice);
@@ -220,8 +221,8 @@ static int check_keys(const struct reader *reader, const struct document_node *w
     for (size_t i = 0; i < WORKLOAD_KEYS_MAX && other->keys[i]; i++) {
         const struct document_node *node = document_get(workload, other->keys[i]);
         if (node && !has_key(type, other->keys[i]))
-            return reader_refuse(reader, node, "'%s' is not for a %s: remove it", other->keys[i],
-                                 type->name);
+            return reader_refuse(reader, node, "'%s' does not apply to the workload %s: remove it",
+                                 other->keys[i], type->name);
     }
     return 0;
 }
@@ -236,7 +237,7 @@ static int check_sentinel(const struct reader *reader, const struct document_nod
         if (system_type_of((enum experiment_system)i)->has_sentinels)
             names[count++] = system_type_of((enum experiment_system)i)->name;
     struct text choice = {0};
-    int result = reader_refuse(reader, node, "'sentinel' is for %s only: remove it",
+    int result = reader_refuse(reader, node, "'sentinel' applies only to %s: remove it",
                                reader_append_choice(&choice, names, count));
     text_free(&choice);
     return result;

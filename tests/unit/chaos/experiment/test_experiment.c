@@ -97,14 +97,14 @@ static const struct refusal bad[] = {
      "6:41: unknown variable {port.cleint}: did you mean {port.client}?"},
     {"--id, \"{name}\"", "--id, \"{nmae}\"", "6:27: unknown variable {nmae}: did you mean {name}?"},
     {"--id, \"{name}\"", "--id, \"{name\"",
-     "6:27: unbalanced '{' in '{name': write {{ for a brace itself"},
+     "6:27: unbalanced '{' in '{name': write {{ for a literal brace"},
     {"--id, \"{name}\"", "--id, \"name}\"",
-     "6:27: unbalanced '}' in 'name}': write }} for a brace itself"},
+     "6:27: unbalanced '}' in 'name}': write }} for a literal brace"},
     {"--id, \"{name}\"", "--id, \"{port.cilent}\"",
      "6:27: unknown variable {port.cilent}: did you mean {port.client}?"},
     {"  peers: \"{name}={address}:{port.peer}\"\n", "",
-     "6:67: {peers} needs 'peers' in the cluster: its entry for one node, such as "
-     "\"{name}={address}:{port.peer}\""},
+     "6:67: {peers} needs the key 'peers' in the cluster: the template for one node's entry, such "
+     "as \"{name}={address}:{port.peer}\""},
     {"peers: \"{name}=", "peers: \"{peers}=",
      "8:10: unknown variable {peers}: write one of {name}, {id}, {address}, {dir}, {port.client}, "
      "{port.peer}, {address.n1}, {address.n2}, {address.n3}, or {{ for a brace"},
@@ -176,7 +176,7 @@ static const struct refusal bad[] = {
      "kind: long-fork\n  clients: 6\n  keys: 1",
      "15:9: '1' is not a valid number of keys: write a whole number from 2 to 10000"},
     {"{read: 1, write: 2, cas: 3}", "{read: 0}",
-     "15:8: the weights are all 0: give one of them some weight"},
+     "15:8: all weights are 0: at least one must be positive"},
     {"{read: 1, write: 2, cas: 3}", "{reads: 1}",
      "15:9: unknown key 'reads' in mix: did you mean 'read'?"},
     {"{read: 1, write: 2, cas: 3}", "{read: -1}",

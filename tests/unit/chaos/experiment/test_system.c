@@ -94,16 +94,16 @@ static const struct refusal bad[] = {
      "5:11: unknown system 'mysql': write raftkv, etcd, redis, postgres, apkv or client, which "
      "works with any other system; 'sever init' writes a first experiment for it"},
     {"system: redis", "system: etcd",
-     "18:9: there are no clients for a set on etcd: write register, list-append, "
-     "rw-register, bank, kv or long-fork"},
+     "18:9: the workload set is not supported for etcd: write register, list-append, rw-register, "
+     "bank, kv or long-fork"},
     {"kind: set", "kind: register",
-     "18:9: there are no clients for a register on redis: write set, list-append, counter, "
+     "18:9: the workload register is not supported for redis: write set, list-append, counter, "
      "rw-register, bank, kv or long-fork"},
-    {"system: redis", "system: postgres", "20:13: 'sentinel' is for redis only: remove it"},
+    {"system: redis", "system: postgres", "20:13: 'sentinel' applies only to redis: remove it"},
     {"sentinel: sentinel", "sentinel: nothing",
      "20:13: the cluster has no port 'nothing': write sentinel: with one of client, sentinel"},
     {"final: n3", "final: n4", "21:10: unknown node 'n4': write one of n1, n2, n3"},
-    {"final: n3", "keys: 3", "21:9: 'keys' is not for a set: remove it"},
+    {"final: n3", "keys: 3", "21:9: 'keys' does not apply to the workload set: remove it"},
     {"first: n2", "first: n4", "13:10: unknown node 'n4': write one of n1, n2, n3"},
     {"    n1: {", "    n4: {", "12:5: unknown node 'n4': write one of n1, n2, n3"},
     {"n1: {files", "n1: {file", "12:10: unknown key 'file' in an override: did you mean 'files'?"},
