@@ -157,8 +157,28 @@ static void release_space(struct account *account)
     account->reserve = 0;
 }
 
+/* The history of a set grows linearly, but the servers still send the whole set for each read. */
+static void warn_of_large_reads(const struct account *account)
+{
+    const struct experiment_workload *workload = &account->experiment.workload;
+    double adds = workload->weights[0], reads = workload->weights[1];
+    double removals = workload->weights[2];
+    if (workload->kind != EXPERIMENT_SET || reads == 0)
+        return;
+    double seconds = (double)account->experiment.duration_ns / (double)NS_PER_S;
+    double per_weight = workload->rate_per_s * seconds / (adds + reads + removals);
+    double millions = reads * per_weight * (adds - removals) * per_weight / 2 / 1e6;
+    if (millions >= 100)
+        command_print_line(stderr,
+                           "sever: warning: each read returns the whole set, so the work of this "
+                           "run grows with the square of its duration (about %.0f million "
+                           "elements); use a shorter duration, a lower rate or fewer reads",
+                           millions);
+}
+
 void account_begin(struct account *account)
 {
+    warn_of_large_reads(account);
     struct report *report = &account->report;
     report->experiment = &account->experiment;
     report->file = account->options.file;
