@@ -25,6 +25,7 @@
 
 #include "chaos/client/answer.h"
 #include "chaos/process/last_words.h"
+#include "chaos/process/log_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
@@ -98,11 +99,14 @@ static void settle_all(struct program *self, bool waiting)
 static void note(const struct program *self, const char *what, const char *line, size_t length)
 {
     const struct process_setup *process = &self->setup.process;
-    int fd = open(process->own_log_path ? process->own_log_path : process->log_path,
-                  O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC);
+    struct text entry = {0};
+    int fd = log_file_open(process->own_log_path ? process->own_log_path : process->log_path);
     if (fd < 0)
         return;
-    dprintf(fd, "sever: %s: %.*s\n", what, length < SHOWN_MAX ? (int)length : SHOWN_MAX, line);
+    text_append(&entry, "sever: %s: %.*s\n", what, length < SHOWN_MAX ? (int)length : SHOWN_MAX,
+                line);
+    log_file_append(fd, entry.data, entry.length);
+    text_free(&entry);
     close(fd);
 }
 

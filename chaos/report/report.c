@@ -25,6 +25,7 @@ void report_free(struct report *report)
     free(report->results);
     text_free(&report->explanation);
     text_free(&report->clients);
+    text_free(&report->warnings);
     *report = (struct report){0};
 }
 
@@ -108,7 +109,8 @@ static void append_counts(const struct report *report, struct text *out)
     if (probes)
         text_append(out, "%zu of them probed a node while all its clients hung\n", probes);
     if (history->missed_count)
-        text_append(out, "%zu more were due and never begun: their client was still waiting\n",
+        text_append(out,
+                    "%zu more were due but never started, because their client was still waiting\n",
                     history->missed_count);
 }
 
@@ -132,7 +134,7 @@ static void append_unproved(const struct report *report, struct text *out)
         const struct nemesis_record *record = &report->records[i];
         if (record->proof == NEMESIS_UNPROVED)
             append_line(out, "NO EFFECT  line %u, %s: %s", record->step->line, record->step->text,
-                        record->evidence ? record->evidence : "no sign of it");
+                        record->evidence ? record->evidence : "there was no sign of it");
     }
 }
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/shell.h"
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
 
@@ -25,11 +26,34 @@ void report_append_xml(struct text *out, const char *text)
     free(plain);
 }
 
+/* Spells out a word that has characters which can't be printed on one line. Every shell understands
+ * printf, but $(...) drops a final line break. Only that case needs $'...', which dash lacks. */
+static void append_with_escapes(struct text *out, const char *word)
+{
+    bool ends_line = word[strlen(word) - 1] == '\n';
+    text_append(out, ends_line ? "$'" : "\"$(printf '");
+    for (const char *at = word; *at; at++) {
+        bool is_option = at == word && *at == '-';
+        if (*at == '\n')
+            text_append(out, "\\n");
+        else if (*at == ' ' || (shell_is_plain((char[]){*at, '\0'}) && *at != '%' && !is_option))
+            text_append_bytes(out, at, 1);
+        else
+            text_append(out, "\\%03o", (unsigned)(unsigned char)*at);
+    }
+    text_append(out, ends_line ? "'" : "')\"");
+}
+
 void report_append_shell_word(struct text *out, const char *word)
 {
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                "0123456789_-./:=,+@%";
-    if (*word && word[strspn(word, plain)] == '\0') {
+    char *shown = plain_copy(word, PLAIN_LINE);
+    bool printable = strcmp(shown, word) == 0;
+    free(shown);
+    if (!printable) {
+        append_with_escapes(out, word);
+        return;
+    }
+    if (*word && shell_is_plain(word)) {
         text_append(out, "%s", word);
         return;
     }

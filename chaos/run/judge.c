@@ -31,8 +31,21 @@ static uint64_t first_fault_ns(const struct report *report)
     return report->record_count ? report->records[0].began_ns : UINT64_MAX;
 }
 
-/* What goes wrong before anything was done to the cluster mostly is the client's. why: what is
- * known of strings already. */
+/* A client that has read a value back works in principle, so a stale read is the system's. */
+static bool has_read_a_value(const struct history *history)
+{
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *read = &history->operations[i];
+        bool number = read->function == HISTORY_READ && read->value != HISTORY_NIL &&
+                      read->value != DRIVER_STRANGE;
+        bool string = read->function == HISTORY_GET && read->string && *read->string;
+        if (read->outcome == HISTORY_OK && (number || string))
+            return true;
+    }
+    return false;
+}
+
+/* why: the explanation for a history of strings, or empty. */
 static void explain(struct report *report, const struct check_linearizable *found,
                     const struct text *why)
 {
@@ -46,9 +59,13 @@ static void explain(struct report *report, const struct check_linearizable *foun
         uint64_t settled_ns = report->history->operations[found->core[i]].settled_ns;
         last_ns = settled_ns > last_ns ? settled_ns : last_ns;
     }
-    if (report->experiment->cluster.system == EXPERIMENT_CLIENT && last_ns < first_fault_ns(report))
+    if (report->experiment->cluster.system != EXPERIMENT_CLIENT ||
+        last_ns >= first_fault_ns(report))
+        return;
+    text_append(&report->explanation, "  This happened before any fault was injected.\n");
+    if (!has_read_a_value(report->history))
         text_append(&report->explanation,
-                    "  It was so before the first fault: look at the client first.\n");
+                    "  No read returned a value: check that the client reads what it writes.\n");
 }
 
 /* By the lines that the history will have in its file: `sever check` says the same of that. */

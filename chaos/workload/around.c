@@ -120,8 +120,8 @@ int workload_prepare(const struct workload_setup *setup, uint64_t deadline_ns, i
         }
         tell_when_due(setup, &said, &told_ns);
         if (monotonic_now_ns() >= deadline_ns)
-            return error_set(error, -ETIMEDOUT, "no node says that it is empty%s%s",
-                             said.message[0] ? ": " : "", said.message);
+            return error_set(error, -ETIMEDOUT, "the workload could not start: %s",
+                             said.message[0] ? said.message : "no node answered the initial read");
         if (pause_between(abort_fd) < 0)
             return error_set(error, -ECANCELED, "interrupted");
     }

@@ -47,16 +47,45 @@ static void the_path_of_the_run_is_never_executed(void **state)
               PASS));
 }
 
-static void a_failing_setup_is_named_once_while_sever_waits(void **state)
+static void a_failing_setup_is_named(void **state)
 {
     (void)state;
     char *output = play("setup",
                         SLEEPS "  ready: {within: 5s}\n"
                                "  client: {read: 'true', setup: 'echo no table >&2; exit 1'}\n",
                         CANNOT_RUN);
-    expect_text(output, "'setup' failed on n");
+    expect_text(output, "CANNOT RUN  the workload could not start: 'setup' failed on n");
+    expect_text(output, ": no table\n");
+    assert_null(strstr(output, "empty"));
     assert_null(strstr(output, "waiting\n"));
+    assert_compare(count_of(output, "waiting: 'setup' failed on n2: no table"), <=, 1);
     free(output);
+}
+
+/* The first client reads a copy that is made once, and the second reads the wrong file. */
+static void the_client_is_suspected_only_if_it_never_reads_a_value(void **state)
+{
+    (void)state;
+    static const char *const reads[] = {"cd {dir}; test -s old || cp new old; cat old",
+                                        "cat {dir}/old"};
+    for (size_t i = 0; i < 2; i++) {
+        struct text cluster = {0}, output = {0};
+        text_append(
+            &cluster,
+            "cluster:\n  nodes: 1\n  ports: {client: 7000}\n  system: client\n" PATIENT SLEEPS
+            "  client:\n    ready: touch {dir}/new {dir}/old\n"
+            "    write: echo {value} >{dir}/new\n    read: %s\n",
+            reads[i]);
+        write_experiment("stale.yaml",
+                         "name: stale\nduration: 2s\nexpect: [linearizable]\n"
+                         "workload: {kind: register, clients: 1, rate: 100, timeout: 20s}\n",
+                         text_get(&cluster));
+        expect_code(run("stale.yaml", i ? "wrong" : "stale", NULL, &output), FAIL, &output);
+        expect_text(text_get(&output), "This happened before any fault was injected.");
+        assert_int_equal(count_of(text_get(&output), "check that the client"), i);
+        text_free(&cluster);
+        text_free(&output);
+    }
 }
 
 #define USES_SHARED_PATHS                                                                          \
@@ -196,7 +225,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_path_of_the_run_is_never_executed),
-        cmocka_unit_test(a_failing_setup_is_named_once_while_sever_waits),
+        cmocka_unit_test(a_failing_setup_is_named),
+        cmocka_unit_test(the_client_is_suspected_only_if_it_never_reads_a_value),
         cmocka_unit_test(nodes_that_share_a_socket_or_a_file_get_a_warning),
         cmocka_unit_test(wrap_quotes_its_directory_and_warns_too),
         cmocka_unit_test(a_private_directory_does_not_hide_the_experiment_silently),

@@ -285,8 +285,17 @@ static void shell_words(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"plain-1.yaml", "plain-1.yaml"}, {"", "''"},       {"a b", "'a b'"},
-        {"it's", "'it'\\''s'"},           {"$x;", "'$x;'"}, {"100%", "100%"},
+        {"plain-1.yaml", "plain-1.yaml"},
+        {"", "''"},
+        {"a b", "'a b'"},
+        {"it's", "'it'\\''s'"},
+        {"$x;", "'$x;'"},
+        {"100%", "100%"},
+        {"a\nb", "\"$(printf 'a\\nb')\""},
+        {"-a\t%'\\\xff"
+         "1",
+         "\"$(printf '\\055a\\011\\045\\047\\134\\3771')\""},
+        {"a b\n", "$'a b\\n'"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct text out = {0};
