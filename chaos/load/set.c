@@ -1,7 +1,8 @@
-/* Each client adds elements that nobody else adds, may read all of them, and remove one that it has
- * added or read. */
+/* The set workload. Each client adds elements that no other client adds. It may also read the whole
+ * set, and remove an element that it has added or read. */
 #include <stdio.h>
 
+#include "chaos/history/reads.h"
 #include "chaos/load/choice.h"
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,
@@ -20,7 +21,7 @@ static void choose(struct workload_client *client, const struct experiment_workl
         operation->value = client->last_seen[0];
 }
 
-/* Which element it would remove next: the one that it has added, or any of those that it read. */
+/* Picks the element to remove next: the one that was just added, or one that was just read. */
 static void learn(struct workload_client *client, unsigned key_index, const struct history *history,
                   const struct history_operation *operation)
 {
@@ -28,14 +29,14 @@ static void learn(struct workload_client *client, unsigned key_index, const stru
     size_t count;
     if (operation->function == HISTORY_REMOVE &&
         (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH))
-        *next = HISTORY_NIL; /* else it may be there, and is removed again */
+        *next = HISTORY_NIL; /* After any other outcome the removal is tried again. */
     if (operation->outcome != HISTORY_OK || operation->function == HISTORY_REMOVE)
         return;
     if (operation->function == HISTORY_ADD) {
         *next = operation->value;
         return;
     }
-    const int64_t *elements = history_list(history, operation, &count);
+    const int64_t *elements = reads_latest(history, operation->node, &count);
     *next = count ? elements[client->values % count] : HISTORY_NIL;
 }
 

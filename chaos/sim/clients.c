@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/history/reads.h"
 #include "chaos/load/probe.h"
 #include "chaos/sim/world.h"
 
@@ -78,7 +79,7 @@ static bool note(struct sim_client *client)
     if (operation->outcome == HISTORY_UNKNOWN)
         client->process = world->clients->next_process++;
     if (operation->function == HISTORY_LIST && operation->outcome == HISTORY_OK)
-        operation->expected = history_add_list(&client->history, talk->elements, talk->count);
+        reads_record(&client->history, operation, talk->elements, talk->count);
     free(talk->elements);
     talk->elements = NULL;
     if (talk->code == -ECANCELED && operation->outcome == HISTORY_FAIL)

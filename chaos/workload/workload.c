@@ -33,6 +33,7 @@
 #include <unistd.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/history/reads.h"
 #include "chaos/load/probe.h"
 #include "proxy/base/monotonic.h"
 
@@ -114,7 +115,9 @@ static int read_list(struct client_thread *self, struct history_operation *opera
         if (code < 0)
             driver_set_reason(operation, reason, strlen(reason));
     }
-    if (operation->outcome == HISTORY_OK)
+    if (operation->outcome == HISTORY_OK && operation->function == HISTORY_LIST)
+        reads_record(&self->history, operation, elements, count);
+    else if (operation->outcome == HISTORY_OK)
         operation->expected = history_add_list(&self->history, elements, count);
     free(elements);
     return code;

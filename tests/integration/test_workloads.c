@@ -249,7 +249,7 @@ static void commands_take_elements_out(void **state)
         write_experiment("removals.yaml", cluster, text_get(&more));
         expect_code(run("removals.yaml", i ? "kept" : "removed", NULL, &story), i ? FAIL : PASS,
                     &story);
-        assert_int_equal(!strstr(text_get(&story), "had what had been removed"), i == 0);
+        assert_int_equal(!strstr(text_get(&story), "still returned a removed"), i == 0);
         text_free(&more);
         text_free(&story);
     }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/history/reads.h"
 #include "chaos/load/judge.h"
 #include "chaos/load/load.h"
 #include "proxy/base/monotonic.h"
@@ -49,7 +50,7 @@ static void a_client_removes_what_it_knows(void **state)
     workload_client_init(&client, 0, 7, removals.keys);
     workload_choose(&client, &removals, &operation, &key);
     assert_int_equal(operation.function, HISTORY_LIST);
-    operation.expected = history_add_list(&history, (const int64_t[]){12}, 1);
+    reads_record(&history, &operation, (const int64_t[]){12}, 1);
     workload_learn(&client, &removals, key, &history, &operation);
     workload_choose(&client, &removals, &operation, &key);
     assert_int_equal(operation.function, HISTORY_REMOVE);
