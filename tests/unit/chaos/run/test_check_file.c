@@ -193,6 +193,23 @@ static void transactions(void **state)
          FAIL,
          "key 8",
          {0}},
+        {BY(1, "info", "txn", "[[:r :x nil] [:w :y 1]]", "[[:r :x 9] [:w :y 1]]")
+             TXN(0, "[[:r :y nil]]", "[[:r :y 1]]"),
+         FAIL,
+         NULL,
+         {0}},
+        {WRITES(0, "[[:append :x 1] [:append :x 2]]") WRITES(0, "[[:append :x 3]]")
+             TXN(0, "[[:r :x nil]]", "[[:r :x [2 1 3]]]"),
+         FAIL,
+         NULL,
+         {0}},
+        {FRACTURED, FAIL, NULL, {.model_name = "read-atomic"}},
+        {FRACTURED, FAIL, NULL, {.model_name = "causal"}},
+        {WRITES(0, "[[:w :x 1]]")
+             TXN(1, "[[:w :x 2] [:r :x nil] [:r :x nil]]", "[[:w :x 2] [:r :x 1] [:r :x 2]]"),
+         FAIL,
+         "internal",
+         {.model_name = "read-committed"}},
         {"{:process 0 :type :ok :f :write :value [[:w 1 1]]}\n"
          "{:process 1 :type :ok :f :write :value [[:w 2 1]]}\n"
          "{:process 2 :type :ok :f :read :value [[:r 1 1] [:r 2 nil]]}\n"
@@ -215,6 +232,7 @@ static void options_apply_or_are_refused(void **state)
     (void)state;
     static const struct example examples[] = {
         {TWO_FROM_NIL, FAIL, NULL, {.model_name = "strict-serializable"}},
+        {TWO_FROM_NIL, FAIL, NULL, {.model_name = "serializable"}},
         {STALE, FAIL, NULL, {.model_name = "strict-serializable"}},
         {STALE, PASS, NULL, {.model_name = "serializable"}},
         {DO("write", "1") DO("write", "nil") READ("nil"), PASS, NULL, {.model_name = "causal"}},
