@@ -47,7 +47,7 @@ static void format_adopted(struct text *text, json_t *answer, bool colour)
     for (size_t i = 0; json_is_string(json_array_get(notes, i)); i++)
         text_append(text, "%s\n", json_string_value(json_array_get(notes, i)));
     if (json_array_size(nodes) == 0) {
-        text_append(text, "no adopted nodes: add some with severctl adopt CONTAINER...\n");
+        text_append(text, "nothing is adopted: run severctl adopt CONTAINER...\n");
         return;
     }
     table_begin(&table, (const char *const[]){"NODE", "STATE", "TARGET", ">LOST", "DEVICES", NULL});

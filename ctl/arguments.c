@@ -119,12 +119,11 @@ static const char *long_form(const char *word)
  * the bare number is refused later. */
 static const char *join(struct arguments *arguments, const char *first, const char *second)
 {
-    size_t first_length = strlen(first), size = first_length + strlen(second) + 1;
+    size_t size = strlen(first) + strlen(second) + 1;
     if (size > sizeof(arguments->joined) - arguments->joined_length)
         return NULL;
     char *joined = arguments->joined + arguments->joined_length;
-    memmove(joined, first, first_length);
-    memmove(joined + first_length, second, size - first_length);
+    snprintf(joined, size, "%s%s", first, second);
     arguments->joined_length += size;
     return joined;
 }

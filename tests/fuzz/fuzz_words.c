@@ -4,6 +4,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "ctl/fault_words.h"
+#include "ctl/synonyms.h"
 #include "ctl/target.h"
 #include "proxy/wire/codec.h"
 
@@ -60,6 +61,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
         words[count++] = fuzz_take_line(&bytes, &size);
     if (fuzz_is_read(arguments_parse(words, count, &arguments, &fuzz_error)) &&
         arguments.word_count > 0) {
+        synonyms_resolve(&arguments);
+        arguments_join_units(&arguments, 2);
         try_fault(&arguments);
         try_targets(&arguments);
     }
