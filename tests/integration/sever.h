@@ -32,11 +32,11 @@ static char folder[] = "/tmp/sever-run-XXXXXX";
  * long all may take to go on after it, and the whole run. The thread sanitizer makes a busy
  * machine's hiccups seconds of these programs' lives. */
 #ifdef __SANITIZE_THREAD__
-#define SPLIT_HEALED "5s"
-#define SPLIT_RESTARTED "5500ms"
+#define SPLIT_HEALED "7s"
+#define SPLIT_RESTARTED "7500ms"
 #define SPLIT_STOPS "4s"
 #define SPLIT_RECOVERS "5s"
-#define SPLIT_DURATION "11s"
+#define SPLIT_DURATION "13s"
 #define SPLIT_ELECTION "1500ms"
 #else
 #define SPLIT_HEALED "3s"
