@@ -7,6 +7,7 @@
 
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
+#include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 
 enum { CLIENT_WORDS_MAX = 256, ENVIRONMENT_MAX = 128, HEADERS_MAX = 32 };
@@ -131,13 +132,16 @@ static int read_pairs(const struct reader *reader, const struct document_node *n
 static int read_command(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_words *words = &reader->experiment->cluster.client.command;
-    int result = reader_check_list(reader, node, "command", 1, CLIENT_WORDS_MAX);
-    if (result)
-        return result;
-    words->items = memory_allocate_zeroed(node->count, sizeof(words->items[0]));
+    struct document scratch = {0};
+    int result = typing_split_command(reader, &node, &scratch);
+    if (!result)
+        result = reader_check_list(reader, node, "command", 1, CLIENT_WORDS_MAX);
+    if (!result)
+        words->items = memory_allocate_zeroed(node->count, sizeof(words->items[0]));
     for (size_t i = 0; i < node->count && !result; i++)
         result = read_template(reader, node->items[i], "an argument", NULL,
                                &words->items[words->count++]);
+    document_free(&scratch);
     return result;
 }
 

@@ -32,17 +32,27 @@ static void print_usage(FILE *out)
     fprintf(out, "\nThe exit status is 0, or 2 if the files could not be written.\n");
 }
 
-/* The directory is `out`, or `name` if `out` is NULL. */
+/* Writes the files and the schema. files[0] is the experiment, which gets a first line that refers
+ * editors to the schema. The directory is `out`, or `name` if `out` is NULL. */
 static int write_files(const char *out, const char *name, const struct init_file *files,
                        struct error *error)
 {
+    struct text experiment = {0};
+    text_append(&experiment, "# yaml-language-server: $schema=%s\n%s", init_schema.name,
+                files[0].content);
+    struct init_file all[INIT_FILES_MAX + 1] = {{files[0].name, text_get(&experiment), false}};
+    size_t count = 1;
+    for (; count < INIT_FILES_MAX && files[count].name; count++)
+        all[count] = files[count];
+    all[count++] = init_schema;
+
     char *told = NULL, *absolute = NULL;
     int folder = folder_make(out ? out : name, name, &told, &absolute, error);
     int code = folder < 0 ? folder : 0;
-    for (size_t i = 0; code == 0 && i < INIT_FILES_MAX && files[i].name; i++) {
-        code = init_write_file(folder, &files[i], error);
+    for (size_t i = 0; code == 0 && i < count; i++) {
+        code = init_write_file(folder, &all[i], error);
         if (code == 0)
-            command_print_line(stdout, "%s/%s", told, files[i].name);
+            command_print_line(stdout, "%s/%s", told, all[i].name);
     }
     if (code == 0)
         command_print_line(stdout, "Run it with: sever run %s/%s", told, files[0].name);
@@ -50,6 +60,7 @@ static int write_files(const char *out, const char *name, const struct init_file
         close(folder);
     free(told);
     free(absolute);
+    text_free(&experiment);
     return code;
 }
 

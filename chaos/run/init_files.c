@@ -28,6 +28,9 @@ EMBED(rabbitmq_partition, "rabbitmq/partition.yaml");
 EMBED(rabbitmq_client, "rabbitmq/client.py");
 EMBED(rabbitmq_conf, "rabbitmq/rabbitmq.conf");
 EMBED(driver_py, "clients/driver.py");
+EMBED_FILE(schema_json, "chaos/experiment/experiment.schema.json");
+
+const struct init_file init_schema = {"experiment.schema.json", schema_json, false};
 
 const struct init_system init_systems[] = {
     {"raftkv",

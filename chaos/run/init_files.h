@@ -31,6 +31,7 @@ struct init_client {
 /* Creates the file in an open directory. Fails if the name exists. */
 int init_write_file(int folder, const struct init_file *file, struct error *error);
 
+extern const struct init_file init_schema; /* The JSON Schema of experiments, for editors. */
 extern const struct init_system init_systems[];
 extern const size_t init_system_count;
 extern const struct init_client init_clients[]; /* The default comes first. */

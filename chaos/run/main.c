@@ -33,8 +33,10 @@ static void print_usage(FILE *out)
     fprintf(out, "usage: sever COMMAND ...\n\n");
     for (size_t i = 0; i < SUBCOMMANDS; i++)
         fprintf(out, "  %-9s %s\n", subcommands[i].name, subcommands[i].what);
-    fprintf(out, "\n`sever COMMAND --help` tells more; the manual is sever(1).\n"
-                 "exit: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
+    fprintf(out,
+            "\n`sever COMMAND --help` lists a command's options. SEVER.md describes the\n"
+            "commands and EXPERIMENTS.md the experiment format; sever(1) says where they are.\n"
+            "exit: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
 }
 
 int main(int argc, char **argv)

@@ -90,6 +90,19 @@ static void paths_are_relative_to_the_working_directory(void **state)
                   0, "files: [");
 }
 
+static void every_experiment_refers_to_the_schema_beside_it(void **state)
+{
+    (void)state;
+    expect_script("sever init redis --out example; sever init --out own -- sleep 9\n"
+                  "for file in example/min-replicas.yaml own/experiment.yaml; do\n"
+                  "    name=$(sed -n '1s/^# yaml-language-server: $schema=//p' $file)\n"
+                  "    cmp \"${file%/*}/$name\" \"$SEVER_SOURCE_DIR/chaos/experiment/$name\"\n"
+                  "done\n"
+                  "tail -n +2 example/min-replicas.yaml |\n"
+                  "    cmp - \"$SEVER_SOURCE_DIR/examples/redis/min-replicas.yaml\"",
+                  0, "own/experiment.schema.json");
+}
+
 static void options_without_effect_are_refused(void **state)
 {
     (void)state;
@@ -106,6 +119,7 @@ int main(void)
         cmocka_unit_test(the_program_and_the_shell_client_give_a_verdict),
         cmocka_unit_test(the_http_client_gives_a_verdict),
         cmocka_unit_test(paths_are_relative_to_the_working_directory),
+        cmocka_unit_test(every_experiment_refers_to_the_schema_beside_it),
         cmocka_unit_test(options_without_effect_are_refused),
     };
     return cmocka_run_group_tests_name("init", tests, sever_set_up, sever_tear_down);

@@ -301,7 +301,7 @@ static void test_man_pages_are_clean(void **state)
 {
     struct text output = {0};
     child_needs("mandoc");
-    run_in_source(*state, "mandoc -T lint -W warning ctl/man/*.1 proxy/man/*.8", &output);
+    run_in_source(*state, "mandoc -T lint -W warning */man/*.[18]", &output);
     assert_string_equal(text_get(&output), "");
     text_free(&output);
 }
@@ -320,6 +320,26 @@ static void test_severd_man_page_has_its_options(void **state)
     assert_string_equal(text_get(&help), text_get(&page));
     text_free(&help);
     text_free(&page);
+}
+
+/* sever(1) has the options of every command, and SEVER.md has those of the commands that it
+ * describes. sever maelstrom has its own reference. */
+static void test_sever_manuals_have_its_options(void **state)
+{
+    struct text missing = {0};
+    run_in_source(*state,
+                  "for command in run sim wrap init report diff lesson page check; do\n"
+                  "  manual=chaos/doc/SEVER.md\n"
+                  "  [ $command != check ] || manual=chaos/doc/HISTORIES.md\n"
+                  "  grep -q \"^.It Ic $command$\" chaos/man/sever.1 || echo $command\n"
+                  "  for name in $(sever $command --help | grep -oP '(^  |\\[)--\\K[a-z-]+'); do\n"
+                  "    grep -q -e \"--$name\\b\" $manual || echo $manual $name\n"
+                  "    grep -q \"Fl -$name\\b\" chaos/man/sever.1 || echo sever.1 $name\n"
+                  "  done\n"
+                  "done; echo $name | grep -q . || echo no options",
+                  &missing);
+    assert_string_equal(text_get(&missing), "");
+    text_free(&missing);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, set_up, tear_down)
@@ -343,6 +363,7 @@ int main(void)
         TEST(completion),
         TEST(man_pages_are_clean),
         TEST(severd_man_page_has_its_options),
+        TEST(sever_manuals_have_its_options),
         TEST(watch_shows_changes_as_they_come),
         TEST(nobody_there),
     };

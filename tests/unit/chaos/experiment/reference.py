@@ -1,0 +1,272 @@
+"""Checks that EXPERIMENTS.md and experiment.schema.json agree with the parser.
+
+test_reference.c runs this script. The parser lists the keys and values that it knows when it
+rejects an unknown one, so the tests read its tables from those messages."""
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+
+import jsonschema
+import yaml
+
+SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
+REFERENCE = (SOURCE / 'chaos/doc/EXPERIMENTS.md').read_text()
+SCHEMA = json.loads((SOURCE / 'chaos/experiment/experiment.schema.json').read_text())
+DEFINITIONS = SCHEMA['definitions']
+VALIDATOR = jsonschema.Draft7Validator(SCHEMA)
+PARSER = subprocess.Popen([sys.argv[1], 'parse'], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          encoding='utf-8')
+
+SECTIONS = {
+    'name': 'test',
+    'duration': '20s',
+    'cluster': '{nodes: 3, command: x, ports: {client: 1}, leader: "role:leader"}',
+    'workload': '{kind: register, clients: 3}',
+    'expect': '[recovers within 5s]',
+}
+UNKNOWN = 'zzzzzzzz'  # This is far from every key, so that the parser suggests none.
+
+
+def parse(text):
+    PARSER.stdin.write(text + '\0')
+    PARSER.stdin.flush()
+    return PARSER.stdout.readline().rstrip('\n')
+
+
+def complete(fragment):
+    """Adds the top-level keys that the fragment lacks."""
+    return fragment + ''.join(f'\n{key}: {value}' for key, value in SECTIONS.items()
+                              if not re.search(f'^{key}:', fragment, re.M))
+
+
+def accepts(fragment):
+    return parse(complete(fragment)).startswith('ok ')
+
+
+def cluster(keys):
+    return f'cluster: {{nodes: 3, command: x, ports: {{client: 1}}, {keys}}}'
+
+
+def client(keys):
+    return cluster(f'system: client, client: {{{keys}}}')
+
+
+def workload(kind, keys='', system='client'):
+    head = client('command: [x], answers: [role]') if system == 'client' else cluster(
+        f'system: {system}')
+    return f'{head}\nworkload: {{kind: {kind}, clients: 3, {keys}}}'
+
+
+def step(keys):
+    return f'timeline: [{{at: 1s, {keys}}}]'
+
+
+def choices(fragment):
+    """Returns what the parser offers in place of the '?' in the fragment."""
+    message = parse(complete(fragment.replace('?', UNKNOWN)))
+    found = re.search(r'(?:: write|must be)(?: one of)? (.*?)(?:, (?:which|not) .*)?$', message)
+    assert found and UNKNOWN in message, message
+    return set(re.split(', | or ', found[1]))
+
+
+def section(heading):
+    return re.search(f'^#+ {heading}\n(.*?)^#+ ', REFERENCE, re.M | re.S)[1]
+
+
+def rows(heading):
+    """Returns the cells of the first table below the heading, without the header."""
+    table = re.search(r'(^\|.*\n)+', section(heading), re.M)[0]
+    return [[cell.strip() for cell in line.split('|')[1:-1]] for line in table.splitlines()[2:]]
+
+
+def code(text):
+    return set(re.findall('`([^`]+)`', text))
+
+
+def first_column(heading):
+    return code(' '.join(row[0] for row in rows(heading)))
+
+
+def keys_of(schema):
+    return set(schema['properties'])
+
+
+def branch(schema, key, value):
+    """Returns the part of the schema that applies if the key has this value."""
+    return next(part['then'] for part in schema['allOf']
+                if VALIDATOR.evolve(schema=part['if']).is_valid({key: value}))
+
+
+class Reference(unittest.TestCase):
+    def assert_same(self, parser, reference, schema):
+        self.assertEqual(parser, reference, 'the parser and the reference differ')
+        self.assertEqual(parser, set(schema), 'the parser and the schema differ')
+
+    def assert_accepted(self, text):
+        self.assertRegex(parse(text), '^ok ', text)
+        VALIDATOR.validate(yaml.safe_load(text))
+
+    def test_the_schema_is_valid_and_describes_every_key(self):
+        jsonschema.Draft7Validator.check_schema(SCHEMA)
+        pending = [SCHEMA, *DEFINITIONS.values()]
+        while pending:
+            for key, value in pending.pop().get('properties', {}).items():
+                self.assertTrue('description' in value or '$ref' in value, key)
+                pending.append(value)
+
+    def test_keys(self):
+        steps = DEFINITIONS['step']['properties']
+        for fragment, heading, schema in [
+            ('?: 1', 'Top-level keys', SCHEMA),
+            (cluster('?: 1'), 'Cluster', DEFINITIONS['cluster']),
+            (client('?: 1'), 'Client', DEFINITIONS['clientRequests']),
+            (client('command: [x], ?: 1'), 'Client programs', DEFINITIONS['clientProgram']),
+            (client('read: {?: 1}'), 'HTTP requests', DEFINITIONS['http']),
+            (workload('register', '?: 1'), 'Workload', DEFINITIONS['workload']),
+            (step('?: 1'), 'Timeline', DEFINITIONS['step']),
+            (step('delay: {?: 1}'), 'delay', steps['delay']),
+            (step('loss: {?: 1}'), 'loss', steps['loss']),
+            (step('rate: {?: 1}'), 'rate', steps['rate']),
+            (step('clock: {?: 1}'), 'Clock', steps['clock']),
+        ]:
+            with self.subTest(heading):
+                # The parser knows 'txn' only to say that it needs a program.
+                self.assert_same(choices(fragment) - {'txn'}, first_column(heading),
+                                 keys_of(schema))
+        self.assertEqual(set(DEFINITIONS['step']['else']['propertyNames']['enum']), set(steps))
+
+    def test_nested_keys_and_values_of_the_cluster(self):
+        schema = DEFINITIONS['cluster']['properties']
+        cells = {row[0].strip('`'): code(' '.join(row[1:])) for row in rows('Cluster')}
+        self.assert_same(choices(cluster('system: ?')), first_column('Systems'),
+                         schema['system']['enum'])
+        for key in 'network', 'start':
+            self.assert_same(choices(cluster(f'{key}: ?')), cells[key], schema[key]['enum'])
+        self.assert_same(choices(cluster('overrides: {n1: {?: 1}}')), cells['overrides'],
+                         keys_of(DEFINITIONS['override']))
+        self.assert_same(choices(cluster('ready: {?: 1}')), cells['ready'] - {'{within: 10s}'},
+                         keys_of(schema['ready']))
+
+    def test_workloads(self):
+        schema = DEFINITIONS['workload']
+        aliases = {'cas-register', 'broadcast'}
+        self.assert_same(choices(workload('?')) | aliases, first_column('Workload kinds'),
+                         schema['properties']['kind']['enum'])
+        values = {'keys': '2', 'final': 'n1', 'sentinel': 'client'}
+        for names, mix, keys, systems, expectation in rows('Workload kinds'):
+            for kind in code(names):
+                with self.subTest(kind):
+                    self.assert_accepted(
+                        complete(workload(kind) + f'\nexpect: [{expectation.strip("`")}]'))
+                    self.assertEqual(set(systems.split(', ')), {
+                        system for system in first_column('Systems')
+                        if accepts(workload(kind, system=system))})
+                    system = 'redis' if 'redis' in systems else 'client'
+                    values['mix'] = mix.strip('`')
+                    allowed = {key for key, value in values.items()
+                               if accepts(workload(kind, f'{key}: {value}', system))}
+                    rules = branch(schema, 'kind', kind)['properties']
+                    in_schema = {key for key in values if rules.get(key) is not False}
+                    self.assert_same(allowed, code(keys), in_schema)
+                    if 'mix' in allowed:
+                        parts = choices(workload(kind, 'mix: {?: 1}'))
+                        self.assert_same(parts, set(yaml.safe_load(mix.strip('`'))),
+                                         rules['mix']['propertyNames']['enum'])
+                        self.assertLessEqual(parts, keys_of(schema['properties']['mix']))
+
+    def test_fault_types(self):
+        schema = DEFINITIONS['fault']
+        common = set(DEFINITIONS['faultKey']['enum'])
+        self.assertLessEqual(common, code(section('fault')))
+        # Experiments cannot use traces, tables or shared rates, as the reference says.
+        self.assert_same(choices(step('fault: {type: ?}')) - {'trace'}, first_column('fault'),
+                         schema['properties']['type']['enum'])
+        for name, required, optional in rows('fault'):
+            with self.subTest(name):
+                name = name.strip('`')
+                keys = choices(step(f'fault: {{type: {name}, ?: 1}}'))
+                names = VALIDATOR.evolve(schema=branch(schema, 'type', name)['propertyNames'])
+                self.assertEqual(keys, set(filter(names.is_valid, keys_of(schema))))
+                self.assertEqual(keys - {'table', 'shared'}, code(required + optional) | common)
+
+    def test_expectations(self):
+        kinds, sentences = set(), []
+        for example, workloads, _ in rows('Expectations'):
+            sentence, anchor = re.fullmatch(r'\[`(.*)`\]\(#(.*)\)', example).groups()
+            sentences.append(sentence)
+            heading = anchor.replace('--', ' ... ').replace('-', ' ')
+            self.assertIn('**Coverage:**', section(heading))
+            for kind in first_column('Workload kinds') - {'cas-register', 'broadcast'}:
+                words = parse(complete(workload(kind) + f'\nexpect: [{sentence}]')).split()
+                applies = workloads == 'all' or kind in workloads.split(', ')
+                self.assertEqual(words[0] == 'ok', applies, (sentence, kind, words))
+                if applies:
+                    count = int(words[1])
+                    kinds.add(int(words[2]))
+        self.assertEqual(kinds, set(range(count)), 'the reference lacks an expectation')
+        self.assertEqual(sentences, SCHEMA['properties']['expect']['items']['examples'])
+
+    def test_examples_in_the_reference(self):
+        blocks = re.findall('^```yaml\n(.*?)^```$', REFERENCE, re.M | re.S)
+        self.assertGreater(len(blocks), 10)
+        for block in blocks:
+            self.assert_accepted(complete(block))
+
+    def test_example_experiments(self):
+        texts = [path.read_text() for path in (SOURCE / 'examples').rglob('*.yaml')]
+        experiments = [text for text in texts if re.search('^cluster:', text, re.M)]
+        self.assertGreater(len(experiments), 30)
+        for text in experiments:
+            self.assert_accepted(text)
+
+    def test_unusual_forms_are_accepted_by_both(self):
+        for fragment in [
+            'name: 5', 'seed: "7"', 'duration: 1m 30 Seconds', 'timeline:', 'timeline: []',
+            'expect: ["During faults, 99 % of reads within 50 ms."]',
+            'cluster: {nodes: [1, 2], command: [true, 1.5, ~, ""], ports: {client: "1"}}',
+            'cluster: {adopt: 4711, network: adopt, ports: {client: 1}}',
+            cluster('minority_exit: 3, privileged: "true", environment: {A: 1, B: }'),
+            cluster('init: y, overrides: {n1: {init: []}, n2: {init: }, n3: {init: ""}}'),
+            client('read: {get: u, headers: {A: 1}}, write: {put: u, body: "{value}"}'),
+            client('command: "./driver.py {address}", shared: true'),
+            'timeline: [{at: 0, isolate: n1}]', 'timeline: [{at: 5µs, cut: n1,n2->n3, name: 7}]',
+            step('loss: {link: n1 -> n2, by: 0.05}'), step('delay: {link: n1->n2, by: 8ms+-2ms}'),
+            step('clock: {node: n1, offset: 0, slew: 1%, freeze: false}'),
+            step('fault: {type: rate, link: n1->n2, rate: 0, burst: 1500, toxicity: 1}'),
+            step('fault: {type: loss, link: n1->n2, model: every, every: 3, first: 2}'),
+        ]:
+            self.assert_accepted(complete(fragment))
+
+    def test_mistakes_are_rejected_by_both(self):
+        for fragment in [
+            'sead: 1', 'seed: -1', 'duration: 20', 'duration: [20s]', 'expect: []',
+            'expect: linearizable', 'timeline: {at: 1s}', 'timeline: [{isolate: n1}]',
+            'cluster: {nodes: 3, ports: {client: 1}}', 'cluster: {adopt: shop, nodes: 3}',
+            'cluster: {nodes: 64, command: x, ports: {client: 1}}',
+            'cluster: {nodes: 3, command: [x, {name}], ports: {client: 1}}',
+            cluster('enviroment: {}'), cluster('system: mysql'), cluster('ready: 10s'),
+            cluster('private: [tmp]'), cluster('privileged: 1'), cluster('minority_exit: [256]'),
+            client('command: [x], read: y'), client('read: {get: u, put: u}'), client('raed: y'),
+            'workload: {kind: register}', 'workload: {kind: register, clients: many}',
+            workload('stack'), workload('counter', 'keys: 2'), workload('set', 'mix: {cas: 1}'),
+            step('name: x'), step('isolat: n1'), step('isolate: n1, kill: n2'),
+            step('isolate: n1, nmae: '), step('split: n1 / n2, nmae: x'), step('kill: [n1]'),
+            step('delay: {link: n1->n2}'), step('loss: {link: n1, by: 5%}'),
+            step('loss: {link: n1->n2, by: 5}'), step('clock: {node: n1}'),
+            step('fault: {type: flap, link: n1->n2, up: 1s}'),
+            step('fault: {type: noop, link: n1->n2, delay: 1s}'),
+        ]:
+            with self.subTest(fragment):
+                text = complete(fragment)
+                self.assertRegex(parse(text), '^(?!ok ).')
+                self.assertFalse(VALIDATOR.is_valid(yaml.safe_load(text)))
+
+
+if __name__ == '__main__':
+    with PARSER:
+        result = unittest.main(argv=sys.argv[:1], exit=False).result
+    sys.exit(not result.wasSuccessful() or PARSER.returncode)

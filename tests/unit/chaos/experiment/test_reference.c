@@ -1,0 +1,63 @@
+/* Checks that EXPERIMENTS.md and the JSON Schema agree with the parser. The checks are in
+ * reference.py, which starts this program again with the argument "parse" to reach the parser. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "chaos/experiment/experiment.h"
+#include "tests/lib/child.h"
+
+static const char *self;
+
+/* Reads NUL-terminated experiments from standard input, and prints one line for each: the error
+ * message, or "ok", the number of kinds of expectation, and the kind of the first expectation. */
+static int serve_parser(void)
+{
+    char *text = NULL;
+    size_t size = 0;
+    while (getdelim(&text, &size, '\0', stdin) > 0) {
+        struct experiment experiment;
+        struct error error = {0};
+        if (experiment_parse(text, strlen(text), "experiment", &experiment, &error) < 0)
+            printf("%s\n", error.message);
+        else
+            printf("ok %d %d\n", EXPERIMENT_EXPECTATIONS, (int)experiment.expectations[0].kind);
+        fflush(stdout);
+        experiment_free(&experiment);
+    }
+    free(text);
+    return 0;
+}
+
+static void the_reference_and_the_schema_agree_with_the_parser(void **state)
+{
+    (void)state;
+    struct text script = {0}, output = {0};
+    assert_non_null(getenv("SEVER_SOURCE_DIR"));
+    text_append(&script, "%s/tests/unit/chaos/experiment/reference.py", getenv("SEVER_SOURCE_DIR"));
+    /* Only Debian's own Python sees the packages python3-jsonschema and python3-yaml. */
+    const char *const argv[] = {"/usr/bin/python3", text_get(&script), self, NULL};
+    int code = child_run(argv, NULL, NULL, &output);
+    if (code != 0)
+        fprintf(stderr, "%s", text_get(&output));
+    text_free(&script);
+    text_free(&output);
+    assert_int_equal(code, 0);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_reference_and_the_schema_agree_with_the_parser),
+    };
+    self = argv[0];
+    if (argc > 1 && strcmp(argv[1], "parse") == 0)
+        return serve_parser();
+    return cmocka_run_group_tests_name("reference", tests, NULL, NULL);
+}
