@@ -49,13 +49,18 @@ static void a_command_string_is_split_as_a_shell_would(void **state)
     }
 }
 
-static void init_and_retry_take_ordinary_forms(void **state)
+static void other_commands_and_retry_take_ordinary_forms(void **state)
 {
     (void)state;
     struct experiment experiment;
     parse_with("db", "db\n  init: mkdb {dir}", &experiment);
     assert_int_equal(experiment.duration_ns, 90 * NS_PER_S);
     assert_int_equal(experiment.cluster.launches[0].init.count, 2);
+    experiment_free(&experiment);
+    parse_with("db", "db\n  system: client\n  client: {command: python3 'my client.py'}",
+               &experiment);
+    assert_int_equal(experiment.cluster.client.command.count, 2);
+    assert_string_equal(experiment.cluster.client.command.items[1], "my client.py");
     experiment_free(&experiment);
     parse_with("clients: 2", "clients: 2, retry: Backoff 100 ms to 1m 30s", &experiment);
     assert_int_equal(experiment.workload.retry.first_ns, 100 * NS_PER_MS);
@@ -160,7 +165,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_command_string_is_split_as_a_shell_would),
-        cmocka_unit_test(init_and_retry_take_ordinary_forms),
+        cmocka_unit_test(other_commands_and_retry_take_ordinary_forms),
         cmocka_unit_test(own_keys_and_earlier_maps_win_a_merge),
         cmocka_unit_test(groups_need_no_quotes),
         cmocka_unit_test(expectations_take_any_case_and_order),
