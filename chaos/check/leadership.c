@@ -144,7 +144,7 @@ static void judge_slowest(struct judge *judge, bool election)
     if (slowest.episodes == 0)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: no leader %s",
                        election ? "was ever cut off, stopped or killed"
-                                : "was ever on a side without majority");
+                                : "was ever on a side without a majority");
     else if (slowest.failed)
         judge_conclude(judge, CHECK_FAIL,
                        election
@@ -241,7 +241,7 @@ void judge_terms(struct judge *judge)
     uint64_t after = peak_term(judge, begin_ns, end_ns);
     unsigned long long rise = after > before ? after - before : 0;
     if (expectation->phase != EXPERIMENT_PHASE_ALL && !judge->faults)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever in force");
+        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever active");
     else if (before == 0)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: no node reported its term in time");
     else if (begin_ns >= end_ns)

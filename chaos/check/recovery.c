@@ -262,7 +262,7 @@ void judge_recovers(struct judge *judge)
                        "not tested: the run had no fault; add one to the timeline");
     else if (healed_ns == HISTORY_NEVER)
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: faults were in force to the end of the run; end them with "
+                       "not tested: faults were active until the end of the run; end them with "
                        "'heal', 'clear', 'resume' or 'restart'");
     else
         judge_services(judge, healed_ns,

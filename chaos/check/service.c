@@ -91,24 +91,23 @@ void judge_minority_stops(struct judge *judge)
     }
     if (minority.splits == 0)
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no node was ever on a side without majority");
+                       "not tested: no node was ever on a side without a majority");
     else if (minority.violations > 0)
-        judge_conclude(
-            judge, CHECK_FAIL,
-            "%zu operation%s begun later than %.3g s after the split succeeded without a "
-            "majority; the last at %s, %.2f s after it",
-            minority.violations, minority.violations == 1 ? "" : "s", allowed, minority.slowest,
-            judge_seconds(minority.stopped_ns));
+        judge_conclude(judge, CHECK_FAIL,
+                       "%zu operation%s succeeded without a majority more than %.3g s into the "
+                       "partition; the last was on %s, at %.2f s",
+                       minority.violations, minority.violations == 1 ? "" : "s", allowed,
+                       minority.slowest, judge_seconds(minority.stopped_ns));
     else if (minority.doubt_ns)
         judge_conclude_in_doubt(judge, minority.doubt_ns);
     else if (minority.tested == 0)
-        judge_conclude(
-            judge, CHECK_UNKNOWN,
-            "not tested: no operation was begun on a side without majority later than %.3g s "
-            "after the split",
-            allowed);
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: no operation started on a side without a majority later than "
+                       "%.3g s after the split",
+                       allowed);
     else if (!minority.slowest)
-        judge_conclude(judge, CHECK_PASS, "minority stopped at once (%.3g s allowed)", allowed);
+        judge_conclude(judge, CHECK_PASS,
+                       "the minority stopped serving immediately (%.3g s allowed)", allowed);
     else
         judge_conclude(judge, CHECK_PASS,
                        "minority stopped %.2f s after the split (%.3g s allowed)",
@@ -219,13 +218,15 @@ void judge_availability(struct judge *judge)
         missed += is_counted(judge, history->missed[i].node, history->missed[i].due_ns);
     if (missed > 0)
         snprintf(never, sizeof(never),
-                 " (%" PRIu64 " of them never begun: their client was still waiting)", missed);
+                 " (%" PRIu64 " of them never started because their client was still waiting)",
+                 missed);
     if (silence.longest_ns >= NS_PER_S) /* less is an election, or chance */
-        snprintf(none, sizeof(none), "; none for %.2f s", judge_seconds(silence.longest_ns));
+        snprintf(none, sizeof(none), "; the longest time without an answer was %.2f s",
+                 judge_seconds(silence.longest_ns));
     counted += missed;
     if (counted == 0) {
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no operation was begun on that side and phase");
+                       "not tested: no operation started on that side and in that phase");
         return;
     }
     unsigned __int128 share = (unsigned __int128)answered * RANDOM_PPB_ONE;
@@ -289,7 +290,7 @@ void judge_latency(struct judge *judge)
         snprintf(took, sizeof(took), "took up to %.3g ms", (double)last_ns / 1e6);
     if (count == 0)
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no operation was begun on that side and phase");
+                       "not tested: no operation started on that side and in that phase");
     else
         judge_conclude(judge, fast >= needed ? CHECK_PASS : CHECK_FAIL,
                        "%.2f %% of %zu %s were answered in %.3g ms; %.4g %% %s",

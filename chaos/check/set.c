@@ -198,7 +198,7 @@ void judge_lost(struct judge *judge)
     else if (set.unexpected > 0)
         judge_conclude(judge, CHECK_FAIL,
                        "%zu elements on %s were duplicated, refused or never added; %zu of %zu "
-                       "acknowledged were lost",
+                       "acknowledged writes were lost",
                        set.unexpected, node, set.lost, set.acknowledged);
     else if (depends)
         judge_conclude(judge, CHECK_UNKNOWN,
@@ -206,13 +206,13 @@ void judge_lost(struct judge *judge)
                        "have removed them",
                        set.excused, set.acknowledged);
     else if (holds && !judge->faults)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever in force");
+        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever active");
     else if (holds && set.acknowledged == 0)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: nothing was acknowledged");
     else
         judge_conclude(judge, holds ? CHECK_PASS : CHECK_FAIL,
-                       "%zu of %zu acknowledged were lost (%.3g %%), as read on %s%s; %zu of %zu "
-                       "with an unknown outcome are present",
+                       "%zu of %zu acknowledged writes were lost (%.3g %%), as read on %s%s; %zu "
+                       "of %zu writes with an unknown outcome are present",
                        set.lost, set.acknowledged,
                        set.acknowledged ? 100.0 * (double)set.lost / (double)set.acknowledged : 0.0,
                        node, text_get(&losses), set.recovered, set.unknown);

@@ -119,7 +119,7 @@ static void take_answer(struct program *self, json_t *body, const char *line, si
                          (json_int_t)question->id == json_integer_value(to)))
         question = question->next;
     if (!question && !(json_is_integer(to) && json_integer_value(to) <= (json_int_t)self->last_id))
-        note(self, "this answers no question", line, length);
+        note(self, "this is not the response to any request", line, length);
     if (!question) { /* or it is late */
         json_decref(body);
         return;
@@ -140,7 +140,8 @@ static void take_line(struct program *self, const char *line, size_t length)
         return;
     }
     if (strspn(line, " \t\r") < length)
-        note(self, "this is no message {\"src\", \"dest\", \"body\": {...}}", line, length);
+        note(self, "this is not a message of the form {\"src\", \"dest\", \"body\": {...}}", line,
+             length);
     json_decref(body);
 }
 
@@ -312,7 +313,7 @@ static void blame(struct program *self, int status, bool ended, bool endless, co
     char text[64];
     if (endless)
         error_set(&self->trouble, -ECONNRESET,
-                  "its program said more than %d MiB without the end of a line%s",
+                  "its program printed more than %d MiB without a newline%s",
                   PROGRAM_LINE_MAX >> 20, words);
     else if (!ended && WIFSIGNALED(status))
         error_set(&self->trouble, -ECONNRESET, "its program closed its standard output%s", words);
@@ -526,7 +527,7 @@ static int send_question(struct program *self, const struct program_asker *asker
     if (code < 0) {
         if (code == -EPIPE)
             start_again(self);
-        return error_set(error, -ENOTCONN, "its program does not read what it is asked");
+        return error_set(error, -ENOTCONN, "its program does not read its requests");
     }
     question->next = self->questions;
     self->questions = question;

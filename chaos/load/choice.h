@@ -17,10 +17,10 @@ struct workload_choice {
 extern const struct workload_choice EXPERIMENT_WORKLOAD_LIST(CHOICE);
 #undef CHOICE
 
-/* Unique in the run. */
+/* Returns a value that is unique in the run, and small enough to compare by eye. */
 static inline int64_t choice_next_value(struct workload_client *client)
 {
-    return (int64_t)(client->values++ * EXPERIMENT_CLIENTS_MAX + client->index + 1);
+    return (int64_t)(client->values++ * client->stride + client->index + 1);
 }
 
 /* Which part of its mix is next, by weight. */

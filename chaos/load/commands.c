@@ -37,15 +37,14 @@ int driver_check_commands(const struct history *history, struct error *error)
             known[operation->function]++;
     }
     if (knows_no_transactions(history, unknown))
-        return error_set(error, -EOPNOTSUPP,
-                         "the cluster does not know WATCH, MULTI and EXEC: every answer was '%s'",
-                         unknown);
+        return error_set(
+            error, -EOPNOTSUPP,
+            "the cluster does not support WATCH, MULTI and EXEC: every response was '%s'", unknown);
     for (size_t f = 0; f < HISTORY_FUNCTIONS; f++)
         if (words[f].command && not_known[f] > 0 && known[f] == 0)
-            return error_set(
-                error, -EOPNOTSUPP,
-                "the cluster does not know %s: every answer to it was '%s'; leave '%s' "
-                "out of the workload's mix, as in mix: {%s}",
-                words[f].command, unknown, words[f].part, words[f].mix);
+            return error_set(error, -EOPNOTSUPP,
+                             "the cluster does not support %s: every response was '%s'; remove "
+                             "'%s' from the workload's mix, as in mix: {%s}",
+                             words[f].command, unknown, words[f].part, words[f].mix);
     return 0;
 }

@@ -238,7 +238,7 @@ void driver_tell_apkv(size_t node_count, struct text *info)
     char equal[24];
     resp_info_field(text_get(info), info->length, "peers_equal", equal, sizeof(equal));
     if (strtoul(equal, NULL, 10) + 1 < node_count)
-        text_append(&missing, "its peers: %s of %zu have the same", *equal ? equal : "0",
+        text_append(&missing, "its peers (%s of %zu have the same data)", *equal ? equal : "0",
                     node_count - 1);
     driver_tell_ready(text_get(&missing), info);
     text_free(&missing);

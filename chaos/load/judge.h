@@ -17,7 +17,7 @@
 enum { DRIVER_STRANGE = -1 };
 
 /* Why a transaction did not happen where a server only says that it did not. */
-#define DRIVER_OVERTAKEN "what it read has changed since"
+#define DRIVER_OVERTAKEN "conflict: a key changed after it was read"
 #define DRIVER_DECLINED "declined: there is less in the account"
 void driver_refuse(struct history_operation *operation, const char *reason);
 /* A transfer of more than there is was answered, as a comparison that found another value. */

@@ -21,6 +21,7 @@ struct workload_client {
     enum workload_only only;             /* what it chooses from */
     uint64_t slot;                       /* that it chooses for, from 0 */
     uint64_t values;                     /* how many values it has handed out */
+    uint64_t stride;                     /* the distance between two of its values */
     int64_t *last_seen;                  /* per key; HISTORY_NIL: none, or known to be stale */
     struct txn_history *txns; /* that it has chosen; NULL where its workload has none. Borrowed */
 };

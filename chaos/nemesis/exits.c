@@ -73,7 +73,7 @@ int nemesis_judge_exits(struct nemesis *nemesis, struct error *error)
     for (size_t i = 0; i < nemesis->exit_count; i++) {
         const struct nemesis_exit *found = &nemesis->exits[i];
         if (!found->excused)
-            return error_set(error, -ECHILD, "no step asked for it: %s %s",
+            return error_set(error, -ECHILD, "no step of the timeline caused this: %s %s",
                              lab_node_name(nemesis->setup.lab, found->node), found->what);
     }
     return code;

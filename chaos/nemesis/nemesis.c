@@ -93,7 +93,7 @@ static void note_restarted(struct nemesis *nemesis)
         nemesis->state.alive[i] = true;
         nemesis_state_changed(nemesis, monotonic_now_ns());
         nemesis_set_proof(nemesis, nemesis->restart_record[i], NEMESIS_PROVED,
-                          "it answers PING again");
+                          "the node responds again");
     }
 }
 
@@ -233,11 +233,11 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
         nemesis_note_clock(nemesis, i, &(struct clock_rule){0});
         if (nemesis->state.restarting[i])
             nemesis_set_proof(nemesis, nemesis->restart_record[i], NEMESIS_UNPROVED,
-                              "it did not answer before the run ended");
+                              "the node did not respond before the run ended");
     }
     for (size_t i = 0; i < nemesis->record_count; i++) {
         if (nemesis->records[i].proof == NEMESIS_PENDING)
-            nemesis_set_proof(nemesis, i, NEMESIS_UNPROVED, "there was no sign of it");
+            nemesis_set_proof(nemesis, i, NEMESIS_UNPROVED, "no effect was observed");
     }
     periods_end(&nemesis->periods, monotonic_now_ns());
     nemesis->finished = true;

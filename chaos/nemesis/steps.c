@@ -53,7 +53,7 @@ static int await_leader(struct nemesis *nemesis, int *leader, struct error *erro
             return 0;
         if (monotonic_now_ns() >= deadline_ns) {
             char within[UNITS_TEXT_MAX];
-            return error_set(error, -ENOENT, "nobody has led for %s",
+            return error_set(error, -ENOENT, "no node became the leader within %s",
                              units_format_duration(within_ns, within));
         }
         struct pollfd abort = {.fd = nemesis->setup.abort_fd, .events = POLLIN};
@@ -358,9 +358,10 @@ static int shift_clock(struct nemesis *nemesis, size_t index, struct scene *scen
     struct text evidence = {0};
     bool proved = changed && lab_has_server(nemesis->setup.lab, node, &evidence) &&
                   lab_reads_clock(nemesis->setup.lab, node, &step->except, &evidence);
-    nemesis_set_proof(nemesis, index, proved ? NEMESIS_PROVED : NEMESIS_UNPROVED,
-                      changed ? text_get(&evidence)
-                              : "the clock was right already, and is not shifted");
+    nemesis_set_proof(
+        nemesis, index, proved ? NEMESIS_PROVED : NEMESIS_UNPROVED,
+        changed ? text_get(&evidence)
+                : "the step did not change the clock, which already showed the true time");
     nemesis->clock_record[node] = index;
     text_free(&evidence);
     return 0;
@@ -393,7 +394,7 @@ static int hit_process(struct nemesis *nemesis, size_t index, struct scene *scen
     bool ends = step->action == EXPERIMENT_KILL || step->action == EXPERIMENT_RESTART;
     if (ends && nemesis->state.restarting[node]) {
         nemesis_set_proof(nemesis, nemesis->restart_record[node], NEMESIS_UNPROVED,
-                          "it was ended again before it answered PING");
+                          "the node was stopped again before it responded");
         nemesis->state.restarting[node] = false;
     }
     bool stops = step->action == EXPERIMENT_KILL || step->action == EXPERIMENT_PAUSE;

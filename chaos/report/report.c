@@ -107,7 +107,10 @@ static void append_counts(const struct report *report, struct text *out)
         text_append(out, ", %" PRIu64 " timed out without effect", counts.timed_out);
     text_append(out, "\n");
     if (probes)
-        text_append(out, "%zu of them probed a node while all its clients hung\n", probes);
+        text_append(
+            out,
+            "%zu of them were extra probes, sent to a node while all its clients were waiting\n",
+            probes);
     if (history->missed_count)
         text_append(out,
                     "%zu more were due but never started, because their client was still waiting\n",
@@ -134,7 +137,7 @@ static void append_unproved(const struct report *report, struct text *out)
         const struct nemesis_record *record = &report->records[i];
         if (record->proof == NEMESIS_UNPROVED)
             append_line(out, "NO EFFECT  line %u, %s: %s", record->step->line, record->step->text,
-                        record->evidence ? record->evidence : "there was no sign of it");
+                        record->evidence ? record->evidence : "no effect was observed");
     }
 }
 
@@ -160,7 +163,7 @@ static void append_commands(const struct report *report, struct text *out)
     append_line(out, "again:   %s", text_get(&again));
     if (report->simulated) {
         report_append_real_command(report, &real);
-        append_line(out, "real:    %s", text_get(&real));
+        append_line(out, "real:    %s  # without simulation", text_get(&real));
     }
     text_free(&again);
     text_free(&real);

@@ -115,7 +115,7 @@ void report_append_xml(struct text *out, const char *text);
 void report_append_shell_word(struct text *out, const char *word);
 
 /* "minority n1,n4: 0 ok, 38 refused (NOQUORUM); majority n2,n3,n5: 120 ok": what each side
- * answered between two readings of the counters. When no node is on a side: "all: 400 ok". */
+ * answered between two readings of the counters. When no node is on a side: "all nodes: 400 ok". */
 void report_append_sides(const char (*nodes)[RULESET_NAME_MAX], size_t count, const uint8_t *side,
                          const struct workload_counts *before, const struct workload_counts *now,
                          struct text *out);

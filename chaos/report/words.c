@@ -86,7 +86,7 @@ static void append_side(const char (*nodes)[RULESET_NAME_MAX], size_t count, con
                         uint8_t which, const struct workload_counts *before,
                         const struct workload_counts *now, struct text *out)
 {
-    static const char *const names[] = {"all", "majority", "minority"};
+    static const char *const names[] = {"all nodes", "majority", "minority"};
     struct workload_counts sum = {0};
     text_append(out, "%s%s", out->length ? "; " : "", names[which]);
     if (which != CHECK_SIDE_NONE)

@@ -202,7 +202,8 @@ static void tell_checking(void *context, double seconds)
     uint64_t now_ns = account->options.simulated
                           ? account->report.end_ns + (uint64_t)(seconds * (double)NS_PER_S)
                           : monotonic_now_ns();
-    story_say(&account->story, now_ns, STORY_PLAIN, "checking for %.0f s", seconds);
+    story_say(&account->story, now_ns, STORY_PLAIN, "still checking the history after %.0f s",
+              seconds);
 }
 
 /* A check can take long, and be ended by a signal: what is known by now must be there then. */

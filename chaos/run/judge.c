@@ -50,11 +50,15 @@ static void explain(struct report *report, const struct check_linearizable *foun
                     const struct text *why)
 {
     uint64_t last_ns = 0;
-    if (why->length)
-        text_append(&report->explanation, "%s  Lines are those of history.jsonl.\n", text_get(why));
-    else
+    if (why->length) {
+        text_append(&report->explanation, "%s  Line numbers refer to history.jsonl.\n",
+                    text_get(why));
+    } else {
+        text_append(&report->explanation, "  Each row shows a client, a node and an operation, "
+                                          "with a bar from request to response.\n");
         check_linearizable_explain(report->history, found, report->start_ns, command_width(),
                                    &report->explanation);
+    }
     for (size_t i = 0; i < found->core_count; i++) {
         uint64_t settled_ns = report->history->operations[found->core[i]].settled_ns;
         last_ns = settled_ns > last_ns ? settled_ns : last_ns;
@@ -143,8 +147,8 @@ static void judge_transactions(const struct judge *judge,
     } else {
         struct text models = {0};
         command_append_models(&found, &models);
-        snprintf(result->summary, sizeof(result->summary), "%zu transactions fit %s", found.checked,
-                 models.length ? text_get(&models) : "no model");
+        snprintf(result->summary, sizeof(result->summary), "%zu transactions satisfy %s",
+                 found.checked, models.length ? text_get(&models) : "no consistency model");
         text_free(&models);
     }
     result->explained = found.verdict == CHECK_FAIL;

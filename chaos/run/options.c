@@ -66,7 +66,7 @@ static bool take_value(int argc, char **argv, int *at, struct run_options *optio
     } else if ((value = option_value(argc, argv, at, "--out", error))) {
         options->out = value;
         if (!error->code && !*value)
-            error_set(error, -EINVAL, "--out needs the name of a folder");
+            error_set(error, -EINVAL, "--out needs the name of a directory");
     }
     return value != NULL;
 }
@@ -96,12 +96,14 @@ int run_parse_options(int argc, char **argv, struct run_options *options, struct
         if (!take_value(argc, argv, &i, options, &wrong)) {
             if (argv[i][0] == '-' && argv[i][1])
                 error_set(&wrong, -EINVAL,
-                          "unknown option %s: --seed, %s, --out, --json, --quiet, or -- before "
-                          "arguments for the nodes",
+                          "unknown option %s: the options are --seed, %s, --out, --json and "
+                          "--quiet; put -- before arguments for the nodes",
                           argv[i], options->simulated ? "--search" : "--network");
             else if (options->file)
-                error_set(&wrong, -EINVAL, "one experiment at a time: %s or %s?", options->file,
-                          argv[i]);
+                error_set(&wrong, -EINVAL,
+                          "expected one experiment file, but got %s and %s; put -- before "
+                          "arguments for the nodes",
+                          options->file, argv[i]);
             else
                 options->file = argv[i];
         }
@@ -112,7 +114,8 @@ int run_parse_options(int argc, char **argv, struct run_options *options, struct
         }
     }
     if (!options->file && !options->help)
-        return error_set(error, -EINVAL, "which experiment? write: sever %s FILE", argv[0]);
+        return error_set(error, -EINVAL, "the experiment file is missing: write sever %s FILE",
+                         argv[0]);
     return 0;
 }
 

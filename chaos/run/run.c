@@ -61,7 +61,7 @@ static void print_usage(FILE *out)
         "  --json     print the verdict as one JSON object and nothing else\n"
         "  --quiet    print only the verdict, without the event log\n"
         "  -- ...     append these arguments to every node's command\n\n"
-        "exit: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
+        "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
 }
 
 /* ---- the story ------------------------------------------------------------------------------- */
@@ -260,7 +260,7 @@ static int bring_up(struct run *run, struct error *error)
     lab_warn_of_shared_files(run->lab, &run->account.report.warnings);
     if (code == 0)
         story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN,
-                  "ready after %.2f s: every node answers, and %s%s",
+                  "ready after %.2f s: every node responds, and %s%s",
                   (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
                   experiment->cluster.prefix[0] ? "this run's keys begin with "
                                                 : "the cluster is empty",

@@ -25,7 +25,7 @@ static void on_signal(int number)
 int signals_open(struct error *error)
 {
     abort_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    return abort_fd < 0 ? error_set(error, -errno, "can't make an eventfd: %s", strerror(errno))
+    return abort_fd < 0 ? error_set(error, -errno, "can't create an eventfd: %s", strerror(errno))
                         : abort_fd;
 }
 

@@ -26,21 +26,20 @@ struct sim {
 
 static void print_usage(FILE *out)
 {
-    fprintf(
-        out,
-        "usage: sever sim FILE [--seed N] [--search N] [--out DIR] [--json] [--quiet]\n"
-        "                 [-- ARGUMENT...]\n\n"
-        "Plays the experiment under virtual time, much faster than `sever run`: the nodes, the\n"
-        "network and the clients are simulated, for clusters of raftkv and apkv. The seed\n"
-        "decides everything, so that a failure comes again.\n\n"
-        "  --seed N    of every random choice, instead of the file's\n"
-        "  --search N  plays N seeds, from that one on, and tells the first that fails\n"
-        "  --out DIR   where the report, history and logs go; a new or empty folder\n"
-        "              (default: nothing is written)\n"
-        "  --json      print the verdict as one JSON object and nothing else\n"
-        "  --quiet     print the verdict only, not the story\n"
-        "  -- ...      these arguments are appended to every node's command\n\n"
-        "exit: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
+    fprintf(out,
+            "usage: sever sim FILE [--seed N] [--search N] [--out DIR] [--json] [--quiet]\n"
+            "                 [-- ARGUMENT...]\n\n"
+            "Runs the experiment in a deterministic simulation, much faster than `sever run`.\n"
+            "The nodes, the network, the clients and time are simulated, so the same seed\n"
+            "always reproduces the same run. Only raftkv and apkv can be simulated.\n\n"
+            "  --seed N    use this seed for all random choices instead of the file's\n"
+            "  --search N  try N consecutive seeds and report the lowest one that fails\n"
+            "  --out DIR   write the report, history and logs to this new or empty directory\n"
+            "              (default: nothing is written)\n"
+            "  --json      print the verdict as one JSON object and nothing else\n"
+            "  --quiet     print only the verdict, without the event log\n"
+            "  -- ...      append these arguments to every node's command\n\n"
+            "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
 }
 
 /* ---- one seed -------------------------------------------------------------------------------- */
@@ -131,7 +130,7 @@ static enum report_outcome play_seed(void *context, uint64_t seed)
 static void tell_searching(void *context, double seconds)
 {
     struct sim *sim = context;
-    story_say(&sim->account.story, 0, STORY_PLAIN, "played %llu of %llu seeds in %.0f s",
+    story_say(&sim->account.story, 0, STORY_PLAIN, "tried %llu of %llu seeds in %.0f s",
               (unsigned long long)sim->search.played, (unsigned long long)sim->search.count,
               seconds);
 }
@@ -150,8 +149,10 @@ static int search(struct sim *sim, struct error *error)
     uint64_t first = sim->setup.seed, count = account->options.search;
     atomic_bool late = false; /* never: there is no bound */
     if (first > INT64_MAX - count)
-        return error_set(error, -EINVAL, "there are no %llu seeds from %llu on",
-                         (unsigned long long)count, (unsigned long long)first);
+        return error_set(
+            error, -EINVAL,
+            "a search of %llu seeds from %llu exceeds the largest seed: use a lower --seed",
+            (unsigned long long)count, (unsigned long long)first);
     sim->search = (struct search){
         .first = first, .count = count, .play = play_seed, .context = sim, .stop = signals_stop()};
     if (!command_run_bounded(search_main, sim, &late, 0, tell_searching, sim))

@@ -41,7 +41,7 @@ static int write_log(const struct report *report, const char *node, const struct
     struct text name = {0};
     int code = mkdirat(report->folder, node, 0755) < 0 && errno != EEXIST ? -errno : 0;
     if (code < 0)
-        return error_set_at(error, code, node, "can't be made: %s", strerror(-code));
+        return error_set_at(error, code, node, "can't be created: %s", strerror(-code));
     text_append(&name, "%s/log", node);
     code = report_write_file(report, text_get(&name), lines, error);
     text_free(&name);

@@ -21,9 +21,14 @@ void tell_load(struct teller *teller, uint64_t start_ns)
     char duration[UNITS_TEXT_MAX];
     teller->counts_ns = start_ns;
     story_set_origin(teller->story, start_ns);
-    story_say(teller->story, start_ns, STORY_PLAIN, "%u clients, %u operations a second for %s",
-              experiment->workload.clients, experiment->workload.rate_per_s,
+    story_say(teller->story, start_ns, STORY_PLAIN,
+              "%u client%s, %u operations per second in total, for %s",
+              experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s",
+              experiment->workload.rate_per_s,
               units_format_duration(experiment->duration_ns, duration));
+    story_say(teller->story, start_ns, STORY_PLAIN,
+              "counts are operations since the last count (refused: not applied; unknown: possibly "
+              "applied)");
 }
 
 void tell_role(const struct teller *teller, const char *before,
@@ -32,10 +37,11 @@ void tell_role(const struct teller *teller, const char *before,
     const struct experiment_cluster *cluster = &teller->experiment->cluster;
     const char *name = node_name(teller, now->node), *in_term = now->term[0] ? " in term " : "";
     if (verdict_is_leader(cluster, now->role))
-        story_say(teller->story, now->at_ns, STORY_ROLE, "%s leads%s%s", name, in_term, now->term);
+        story_say(teller->story, now->at_ns, STORY_ROLE, "%s is the leader%s%s", name, in_term,
+                  now->term);
     else if (verdict_is_leader(cluster, before))
-        story_say(teller->story, now->at_ns, STORY_ROLE, "%s stepped down, it is %s%s%s", name,
-                  now->role, in_term, now->term);
+        story_say(teller->story, now->at_ns, STORY_ROLE, "%s stepped down: its role is %s%s%s",
+                  name, now->role, in_term, now->term);
 }
 
 void tell_step(const struct teller *teller, const struct nemesis_record *record,
@@ -68,7 +74,7 @@ void tell_exit(const struct teller *teller, const struct nemesis_exit *exit)
               exit->what);
 }
 
-/* Tells what each side answered since the last time, and begins anew. */
+/* Prints the outcomes on each side since the previous count, and starts a new count. */
 static void tell_counts(struct teller *teller, uint64_t now_ns, const struct workload_counts *now)
 {
     struct text line = {0};
@@ -96,6 +102,7 @@ void tell_sides(struct teller *teller, uint64_t now_ns, const uint8_t *side,
 
 void tell_final(const struct teller *teller, const struct history_final *final, uint64_t began_ns)
 {
-    story_say(teller->story, final->at_ns, STORY_PLAIN, "%zu elements read on %s after %.2f s",
-              final->count, final->node, (double)(final->at_ns - began_ns) / (double)NS_PER_S);
+    story_say(teller->story, final->at_ns, STORY_PLAIN,
+              "final read: %zu elements read on %s in %.2f s", final->count, final->node,
+              (double)(final->at_ns - began_ns) / (double)NS_PER_S);
 }

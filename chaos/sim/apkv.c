@@ -109,7 +109,9 @@ static int parse_options(const struct sim_node_setup *setup, struct apkv_options
     int code = apkv_options_parse(count, argv, options, &action, error);
     free(argv);
     if (code == 0 && action == OPTIONS_SHOWED)
-        return error_set(error, -EINVAL, "a node that only shows its options can't be played");
+        return error_set(error, -EINVAL,
+                         "the node's command only prints its help or version, so there is no "
+                         "server to simulate");
     return code;
 }
 
@@ -117,7 +119,7 @@ static int find_places(struct apkv *apkv, const struct sim_node_setup *setup, st
 {
     const struct apkv_options *options = &apkv->options;
     if (strcmp(options->common.id, setup->nodes[setup->self]) != 0)
-        return error_set_at(error, -EINVAL, "--id", "'%s' is not this node: write {name}",
+        return error_set_at(error, -EINVAL, "--id", "'%s' is not this node's name: write {name}",
                             options->common.id);
     int code = 0;
     for (uint8_t i = 0; i < options->peer_count && code == 0; i++)
@@ -147,7 +149,7 @@ static int open_replica(struct apkv *apkv, uint64_t seed, uint64_t now_ns, struc
     };
     apkv->replica = replica_create(&config, now_ns);
     int code = replica_load(apkv->replica, bytes_get(journal), bytes_length(journal));
-    return code < 0 ? error_set(error, code, "its journal makes no sense") : 0;
+    return code < 0 ? error_set(error, code, "the node's journal is corrupt") : 0;
 }
 
 static int start(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,
@@ -206,7 +208,7 @@ static void ask(void *context, unsigned client, const void *bytes, size_t length
     struct apkv *apkv = context;
     struct replica_time now = {time.now_ns, (uint64_t)time.wall_ns};
     size_t used, before = bytes_length(&apkv->texts);
-    const char *problem = "it is not whole";
+    const char *problem = "it is incomplete";
     if (resp_parse(bytes, length, &apkv->command, &used, &problem) != 1)
         resp_write_error(&apkv->texts, "ERR Protocol error: %s", problem);
     else if (!replica_execute(apkv->replica, &apkv->command, 2, now, &apkv->texts, &apkv->output))

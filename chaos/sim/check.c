@@ -29,24 +29,23 @@ static int check_cluster(const struct experiment_cluster *cluster, struct error 
 {
     const struct sim_system *system = systems[cluster->system];
     if (cluster->network == EXPERIMENT_ADOPT)
-        return error_set_at(
-            error, -EOPNOTSUPP, "cluster.adopt",
-            "sever sim can't play what somebody else has started: run this with sever run");
+        return error_set_at(error, -EOPNOTSUPP, "cluster.adopt",
+                            "sever sim can't simulate adopted nodes: use sever run");
     if (!system)
         return error_set_at(error, -EOPNOTSUPP, "cluster.system",
-                            "sever sim plays raftkv and apkv; run %s with sever run",
+                            "sever sim can simulate only raftkv and apkv: use sever run for %s",
                             system_type_of(cluster->system)->name);
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct experiment_launch *launch = &cluster->launches[i];
         if (launch->command.count == 0 || !is_program(launch->command.items[0], system->program))
             return error_set_at(error, -EOPNOTSUPP, "cluster.command",
-                                "sever sim has %s inside, and starts no other program than that: "
-                                "begin the command with it, or run this with sever run",
+                                "sever sim simulates its built-in %s and starts no programs: begin "
+                                "the command with that name, or use sever run",
                                 system->program);
         if (launch->init.count || launch->also_count || cluster->once.count)
             return error_set_at(error, -EOPNOTSUPP, "cluster",
-                                "sever sim starts no programs beside %s: leave out init, also and "
-                                "once, or run this with sever run",
+                                "sever sim simulates only %s and starts no programs: remove "
+                                "'init', 'also' and 'once', or use sever run",
                                 system->program);
     }
     return 0;
@@ -59,15 +58,14 @@ static int check_step(const struct experiment_step *step, struct error *error)
     if (step->action != EXPERIMENT_FAULT)
         return 0;
     if (!ruleset_fault_acts_on(fault->type, RULESET_UDP))
-        why = "sever sim has packets, and it is for streams";
+        why = "this fault acts on TCP streams, but the simulated network carries packets";
     else if (fault->match[0])
-        why = "its packets have no headers that a match could look at";
+        why = "simulated packets have no headers for 'match' to inspect";
     if (!why)
         return 0;
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "line %u, %s", step->line, step->text);
-    return error_set_at(error, -EOPNOTSUPP, place,
-                        "'%s' can't be simulated: %s; run this with sever run",
+    return error_set_at(error, -EOPNOTSUPP, place, "'%s' can't be simulated: %s; use sever run",
                         ruleset_fault_type_name(fault->type), why);
 }
 

@@ -29,9 +29,10 @@ static int find_leader(struct sim_world *world, size_t *node, struct error *erro
     text_free(&told);
     if (leaders == 0 && !line)
         return error_set(error, -EAGAIN,
-                         "nobody knows who leads: write final: with a node in the workload, or "
-                         "leader: in the cluster");
-    return leaders == 1 ? 0 : error_set(error, -EAGAIN, "%zu nodes say that they lead", leaders);
+                         "the leader is unknown: name a node with 'final' in the workload, or add "
+                         "'leader' to the cluster");
+    return leaders == 1 ? 0
+                        : error_set(error, -EAGAIN, "%zu nodes claim to be the leader", leaders);
 }
 
 /* Where nobody leads, each node is as good: *node is left as it is. */
@@ -66,7 +67,7 @@ static int try_final(struct sim_world *world, size_t turn, struct error *error)
     if (code < 0)
         return code;
     if (read.outcome != HISTORY_OK)
-        return error_set(error, -EAGAIN, "%s did not tell its elements: %s",
+        return error_set(error, -EAGAIN, "the final read on %s failed: %s",
                          cluster->nodes[session->node], read.reason);
     *final = (struct history_final){.read = true,
                                     .at_ns = sim_now(world),

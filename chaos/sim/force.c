@@ -45,7 +45,7 @@ static bool look_at_cuts(struct sim_world *world, struct sim_active *active, str
 {
     for (size_t i = 0; i < active->link_count; i++)
         active->links[i].now.dropped = world->network.links[active->at[i]].cut_packets;
-    proof_describe_links(active->links, active->link_count, evidence);
+    proof_describe_links(active->links, active->link_count, "packet", evidence);
     return proof_count_effective(active->links, active->link_count) > 0;
 }
 
@@ -62,7 +62,7 @@ static bool look_at_fault(struct sim_world *world, const struct sim_active *acti
                           struct text *evidence)
 {
     uint64_t touched = sim_count_touched(world, active) - active->touched;
-    text_append(evidence, "touched %llu units; applies to packets", (unsigned long long)touched);
+    text_append(evidence, "affected %llu packets", (unsigned long long)touched);
     return touched > 0;
 }
 
@@ -177,7 +177,7 @@ int sim_timeline_judge_exits(struct sim_world *world, struct error *error)
     for (size_t i = 0; i < result->exit_count; i++) {
         const struct nemesis_exit *found = &result->exits[i];
         if (!found->excused)
-            return error_set(error, -ECHILD, "no step asked for it: %s %s",
+            return error_set(error, -ECHILD, "no step of the timeline caused this: %s %s",
                              world->experiment->cluster.nodes[found->node], found->what);
     }
     return 0;

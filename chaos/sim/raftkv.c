@@ -115,7 +115,9 @@ static int parse_options(const struct sim_node_setup *setup, struct raftkv_optio
     options->common.data_directory = NULL; /* may be gone soon; the disk is another one here */
     free(argv);
     if (!code && action == OPTIONS_SHOWED)
-        return error_set(error, -EINVAL, "a node that only shows its options can't be played");
+        return error_set(error, -EINVAL,
+                         "the node's command only prints its help or version, so there is no "
+                         "server to simulate");
     return code;
 }
 
@@ -131,7 +133,7 @@ static int find_places(struct raftkv *raftkv, const struct sim_node_setup *setup
     if (code < 0)
         return code;
     if (raftkv->places[raftkv->options.self] != setup->self)
-        return error_set_at(error, -EINVAL, "--id", "'%s' is another node: write {name}",
+        return error_set_at(error, -EINVAL, "--id", "'%s' is not this node's name: write {name}",
                             common->id);
     return 0;
 }
@@ -169,7 +171,7 @@ static int open_node(struct raftkv *raftkv, uint64_t seed, uint64_t now_ns, stru
     if (code)
         return code;
     code = sim_raft_disk_load(raftkv->disk, raftkv->node.raft);
-    return code ? error_set(error, code, "the log on its disk makes no sense") : 0;
+    return code ? error_set(error, code, "the log on the node's disk is corrupt") : 0;
 }
 
 static int start(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,

@@ -135,9 +135,9 @@ int recording_make(struct recording *recording, const struct sim_setup *setup, s
     if (due <= RECORDING_OPERATIONS_MAX)
         sim_run(&watched, &recording->result, &recording->obstacle);
     if (due > RECORDING_OPERATIONS_MAX || recording->full)
-        return error_set(error, -E2BIG,
-                         "this run is too long to record: lower its duration or rate, or play it "
-                         "with sever sim");
+        return error_set(
+            error, -E2BIG,
+            "this run is too long to record: lower its duration or rate, or run it with sever sim");
     if (!result->start_ns) {
         *error = recording->obstacle;
         return error->code;

@@ -169,8 +169,9 @@ static void tell_expectation(const struct moment *moment,
     if (expectation->kind == EXPECT_TRANSACTIONS ||
         (ordered && moment->recording->experiment->workload.kind == EXPERIMENT_KV))
         tell_finding(moment,
-                     (struct finding){.verdict = "unknown",
-                                      .summary = "the page lacks this checker: sever sim has it"},
+                     (struct finding){
+                         .verdict = "unknown",
+                         .summary = "this checker is not available in the browser: use sever sim"},
                      out);
     else if (ordered)
         tell_linearizable(moment, expectation, out);

@@ -75,8 +75,7 @@ static int refuse_exits(const struct sim_world *world, struct error *error)
 {
     for (size_t i = 0; i < world->node_count; i++) {
         if (world->nodes[i].exited)
-            return error_set(error, -ECHILD,
-                             "before it was ready, %s ended by itself, exit status %d",
+            return error_set(error, -ECHILD, "%s exited with status %d before it was ready",
                              world->experiment->cluster.nodes[i], world->nodes[i].exit_status);
     }
     return 0;
@@ -122,7 +121,7 @@ static int await_leader(struct sim_world *world, uint64_t deadline_ns, struct er
     while (!somebody_leads(world)) {
         int code = refuse_exits(world, error);
         if (code == 0 && sim_now(world) >= deadline_ns)
-            code = error_set(error, -ETIMEDOUT, "no node says %s of itself",
+            code = error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s",
                              world->experiment->cluster.leader_line);
         if (code == 0)
             code = sim_play(world, sim_now(world) + READY_PAUSE_NS, NULL, error);

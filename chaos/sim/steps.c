@@ -53,7 +53,7 @@ static int await_leader(struct sim_world *world, int *leader, struct error *erro
     char within[UNITS_TEXT_MAX];
     while ((*leader = find_leader(world)) == SELECT_NO_LEADER) {
         if (sim_now(world) >= deadline_ns)
-            return error_set(error, -ENOENT, "nobody has led for %s",
+            return error_set(error, -ENOENT, "no node became the leader within %s",
                              units_format_duration(within_ns, within));
         int code = sim_play(world, sim_now(world) + LEADER_PAUSE_NS, NULL, error);
         if (code < 0)
@@ -256,8 +256,9 @@ static int shift_clock(struct sim_world *world, struct scene *scene, struct erro
     state->shifted[node] = shifted;
     sim_state_changed(world);
     sim_set_proof(world, scene->index, changed ? NEMESIS_PROVED : NEMESIS_UNPROVED,
-                  changed ? "its server reads this clock"
-                          : "the clock was right already, and is not shifted");
+                  changed
+                      ? "the node's server uses the changed clock"
+                      : "the step did not change the clock, which already showed the true time");
     return 0;
 }
 
@@ -268,7 +269,7 @@ static int require(const struct scene *scene, const struct sim_node *node, bool 
 {
     static const char *const states[] = {"down", "running", "paused"};
     return allowed ? 0
-                   : error_set(error, -EINVAL, "%s is %s: it can't be %s",
+                   : error_set(error, -EINVAL, "%s is %s, so it can't be %s",
                                scene->view.nodes[node->index], states[node->state], what);
 }
 
@@ -314,8 +315,8 @@ static const struct {
     int (*play)(struct sim_world *world, struct scene *scene, size_t node, struct error *error);
 } hits[] = {
     [EXPERIMENT_KILL] = {"kill", "killed by signal 9 (Killed)", kill_node},
-    [EXPERIMENT_PAUSE] = {"pause", "it is in state T (stopped)", pause_node},
-    [EXPERIMENT_RESUME] = {"resume", "it runs again", resume_node},
+    [EXPERIMENT_PAUSE] = {"pause", "the simulated node is paused", pause_node},
+    [EXPERIMENT_RESUME] = {"resume", "the node is running again", resume_node},
     [EXPERIMENT_RESTART] = {"restart", NULL, restart_node},
 };
 
@@ -332,7 +333,7 @@ static int hit_process(struct sim_world *world, struct scene *scene, struct erro
     bool restart = action == EXPERIMENT_RESTART;
     if ((action == EXPERIMENT_KILL || restart) && timeline->state.restarting[node])
         sim_set_proof(world, timeline->restart_record[node], NEMESIS_UNPROVED,
-                      "it was ended again before it answered PING");
+                      "the node was stopped again before it responded");
     text_append(&scene->became, "%s %s", hits[action].verb, scene->view.nodes[node]);
     code = hits[action].play(world, scene, node, error);
     if (code < 0)

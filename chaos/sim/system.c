@@ -24,7 +24,7 @@ int sim_find_place(const struct sim_node_setup *setup, const char *name, const c
             return 0;
         }
     }
-    return error_set_at(error, -EINVAL, option, "'%s' is no node of the experiment", name);
+    return error_set_at(error, -EINVAL, option, "'%s' is not a node of the experiment", name);
 }
 
 int64_t sim_reply_number(const void *bytes, size_t length, int64_t otherwise)

@@ -47,7 +47,8 @@ static void note_restarted(struct sim_world *world)
         timeline->state.restarting[i] = false;
         timeline->state.alive[i] = true;
         sim_state_changed(world);
-        sim_set_proof(world, timeline->restart_record[i], NEMESIS_PROVED, "it answers PING again");
+        sim_set_proof(world, timeline->restart_record[i], NEMESIS_PROVED,
+                      "the node responds again");
     }
 }
 
@@ -118,11 +119,11 @@ void sim_timeline_finish(struct sim_world *world)
         sim_end_clock(world, i, &(struct clock_rule){0});
         if (timeline->state.restarting[i])
             sim_set_proof(world, timeline->restart_record[i], NEMESIS_UNPROVED,
-                          "it did not answer before the run ended");
+                          "the node did not respond before the run ended");
     }
     for (size_t i = 0; i < result->record_count; i++) {
         if (result->records[i].proof == NEMESIS_PENDING)
-            sim_set_proof(world, i, NEMESIS_UNPROVED, "there was no sign of it");
+            sim_set_proof(world, i, NEMESIS_UNPROVED, "no effect was observed");
     }
     periods_end(&result->periods, sim_now(world));
     timeline->finished = true;

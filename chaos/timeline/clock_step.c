@@ -24,6 +24,6 @@ const char *clock_step_cut_short(const struct clock_shift *shift, const struct c
 {
     bool waits = shift->rule.step_ns && now_ns - shift->since_ns < shift->rule.after_ns;
     return waits && !clock_rule_same(&shift->rule, next)
-               ? "it ended before the clock had stepped: make 'after' shorter"
+               ? "the fault ended before the clock had stepped: make 'after' shorter"
                : NULL;
 }

@@ -30,7 +30,8 @@ size_t proof_count_effective(const struct proof_link *links, size_t count)
     return effective;
 }
 
-void proof_describe_links(const struct proof_link *links, size_t count, struct text *out)
+void proof_describe_links(const struct proof_link *links, size_t count, const char *unit,
+                          struct text *out)
 {
     struct proof_counters sum = {0};
     for (size_t i = 0; i < count; i++) {
@@ -40,7 +41,8 @@ void proof_describe_links(const struct proof_link *links, size_t count, struct t
         sum.dropped += risen.dropped;
     }
     if (!is_effective(&sum)) {
-        text_append(out, "nothing tried to cross the %zu cut link%s", count, count == 1 ? "" : "s");
+        text_append(out, "no traffic tried to cross the %zu cut link%s", count,
+                    count == 1 ? "" : "s");
         return;
     }
     bool held = sum.held_bytes || sum.held_connections;
@@ -48,6 +50,7 @@ void proof_describe_links(const struct proof_link *links, size_t count, struct t
         text_append(out, "held %llu bytes and %llu new connections",
                     (unsigned long long)sum.held_bytes, (unsigned long long)sum.held_connections);
     if (sum.dropped)
-        text_append(out, "%sdropped %llu units", held ? ", " : "", (unsigned long long)sum.dropped);
+        text_append(out, "%sdropped %llu %s%s", held ? ", " : "", (unsigned long long)sum.dropped,
+                    unit, sum.dropped == 1 ? "" : "s");
     text_append(out, " on %zu of %zu links", proof_count_effective(links, count), count);
 }

@@ -68,7 +68,7 @@ static int draw_follower(const struct select_view *view, const bool *taken,
     for (size_t i = 0; i < view->count; i++)
         allowed[i] = view->usable[i] && (int)i != view->leader && !(taken && taken[i]);
     if (draw(view, allowed, stream, node) < 0)
-        return error_set(error, -ENOENT, "no running follower is left to choose");
+        return error_set(error, -ENOENT, "no running follower is left for this step");
     return 0;
 }
 
@@ -86,18 +86,19 @@ int select_node(const struct experiment_selector *selector, const struct select_
         return error_set(error, -ENOENT, "there is no node %s", selector->name);
     case EXPERIMENT_NODE_LEADER:
         if (view->leader == SELECT_NO_LEADER)
-            return error_set(error, -ENOENT, "nobody leads");
+            return error_set(error, -ENOENT, "the cluster has no leader");
         *node = (size_t)view->leader;
         return 0;
     case EXPERIMENT_NODE_FOLLOWER:
         return draw_follower(view, taken, stream, node, error);
     case EXPERIMENT_NODE_OUTSIDE:
-        return error_set(error, -EINVAL, "%s is no node of the cluster", selector->name);
+        return error_set(error, -EINVAL, "%s is not a node of the cluster", selector->name);
     case EXPERIMENT_NODE_MORE:
     case EXPERIMENT_NODE_REST:
         break;
     }
-    return error_set(error, -EINVAL, "+K and rest are for the groups of a split or cut");
+    return error_set(error, -EINVAL,
+                     "'+K' and 'rest' can be used only in the groups of a split or a cut");
 }
 
 int select_step_node(const struct experiment_step *step, const struct select_view *view,
@@ -109,7 +110,8 @@ int select_step_node(const struct experiment_step *step, const struct select_vie
     if (again && (follower || step->node.kind == EXPERIMENT_NODE_LEADER)) {
         int before = follower ? last->follower : last->leader;
         if (before == SELECT_NO_LEADER)
-            return error_set(error, -EINVAL, "no earlier step says which node that is");
+            return error_set(error, -EINVAL,
+                             "no earlier step determines which node this refers to");
         *node = (size_t)before;
         return 0;
     }
@@ -211,7 +213,7 @@ static int place_more(const struct select_view *view, unsigned count, size_t gro
         size_t node = 0;
         mark_taken(view, group_of, allowed, true);
         if (draw(view, allowed, stream, &node) < 0)
-            return error_set(error, -EINVAL, "+%u asks for more nodes than are left", count);
+            return error_set(error, -EINVAL, "'+%u' selects more nodes than are left", count);
         group_of[node] = (int)group;
     }
     return 0;

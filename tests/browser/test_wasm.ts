@@ -111,10 +111,10 @@ check('what cannot be played is refused, and the engine goes on', (engine) => {
   assert.throws(having({kill: 'n1\0'}), /control character/);
   assert.throws(having({kill: deep}), /nested deeper/);
   assert.throws(() => engine.play(three, ['--bug', 'none']), /--bug/);
-  assert.throws(() => engine.play(three, ['--help']), /only shows its options/);
+  assert.throws(() => engine.play(three, ['--help']), /only prints its help or version/);
   assert.throws(() => engine.play({...three, duration: '24h'}), /too long to record/);
   const run = having({resume: 'n1'})();
-  assert.equal(run.summary.obstacle, "n1 is running: it can't be resumed");
+  assert.equal(run.summary.obstacle, "n1 is running, so it can't be resumed");
   run.free();
   assert.throws(() => run.state(0), /freed/);
   for (const bug of engine.bugs) {

@@ -99,7 +99,7 @@ static void commands_give_a_verdict(void **state)
     write_with("commands.yaml", client, split);
     expect_code(run("commands.yaml", as_nobody ? "nobody" : "commands", NULL, &story), PASS,
                 &story);
-    assert_non_null(strstr(text_get(&story), " leads"));
+    assert_non_null(strstr(text_get(&story), " is the leader"));
     text_free(&story);
 }
 
@@ -402,7 +402,7 @@ static void a_role_that_is_not_told_is_no_other(void **state)
     struct text story = {0};
     write_experiment("role.yaml", idle, rest);
     expect_code(run("role.yaml", "role", NULL, &story), PASS, &story);
-    assert_int_equal(count_of(text_get(&story), "n1 leads in term 3"), 1);
+    assert_int_equal(count_of(text_get(&story), "n1 is the leader in term 3"), 1);
     text_free(&story);
 }
 

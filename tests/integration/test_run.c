@@ -583,12 +583,13 @@ static void a_server_that_crashes_and_is_started_again_is_no_pass(void **state)
 {
     (void)state;
     bool told = kernel_is_from(6, 15);
-    expect_of_hiding("reborn",
-                     "[bash, -c, '$SERVER & n=$(date +%s);\n"
-                     "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
-                     "    sleep 1; kill -SYS $!; wait $!; exec $SERVER']",
-                     "clock: {node: n1, offset: +1h}", told ? CANNOT_RUN : PASS,
-                     told ? "no step asked for it: n1 had a process crash: redis-server" : "");
+    expect_of_hiding(
+        "reborn",
+        "[bash, -c, '$SERVER & n=$(date +%s);\n"
+        "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
+        "    sleep 1; kill -SYS $!; wait $!; exec $SERVER']",
+        "clock: {node: n1, offset: +1h}", told ? CANNOT_RUN : PASS,
+        told ? "no step of the timeline caused this: n1 had a process crash: redis-server" : "");
 }
 
 static void a_node_that_ends_unasked_is_no_pass(void **state)
@@ -600,7 +601,7 @@ static void a_node_that_ends_unasked_is_no_pass(void **state)
                      "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
                      "    sleep 1; kill $!; exit 5']",
                      "clock: {node: n1, offset: +1h}", CANNOT_RUN,
-                     "no step asked for it: n1 ended by itself, exit status 5");
+                     "no step of the timeline caused this: n1 ended by itself, exit status 5");
 }
 
 /* While the set is read, which waits for the server here. */
@@ -621,7 +622,8 @@ static void who_ends_after_the_timeline_is_no_pass(void **state)
         "duration: 1s\nexpect: [acknowledged writes lost at most 0]\n",
         "");
     expect_code(run("beside.yaml", "beside", NULL, &output), CANNOT_RUN, &output);
-    expect_text(&output, "no step asked for it: n1 beside ended by itself, exit status 7");
+    expect_text(&output,
+                "no step of the timeline caused this: n1 beside ended by itself, exit status 7");
     text_free(&output);
 }
 

@@ -111,7 +111,7 @@ static void expect_to_follow(const char *name, const char *adopt)
     while (!strstr(line, "keys begin with "))
         assert_true(child_read_line(&child, line, sizeof(line)));
     setenv("PREFIX", strrchr(line, ' ') + 1, 1);
-    await_line(&child, "it answers PING again");
+    await_line(&child, "the node responds again");
     shell("get() { redis-cli -h 10.78.0.2 get ${PREFIX}k1 | grep '^[0-9]'; }; until old=$(get); do "
           "sleep 0.05; done; until get | grep -vx $old; do sleep 0.05; done");
     kill(child.pid, SIGTERM);
@@ -198,7 +198,7 @@ static void a_node_that_ends_by_itself_is_no_pass(void **state)
     start_cluster("");
     expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n",
                    "kill -KILL $(cat 2); while [ -d /proc/$(cat 2) ]; do sleep 0.01; done",
-                   "no step asked for it: n2 ended by itself, exit status 137");
+                   "no step of the timeline caused this: n2 ended by itself, exit status 137");
 }
 
 static void a_server_that_a_script_starts_again_is_no_pass(void **state)
@@ -215,11 +215,12 @@ static void a_server_that_a_script_starts_again_is_no_pass(void **state)
         "'ulimit -c 0; while :; do setpriv --pdeathsig KILL \"$@\" & echo $! >server; wait; done' "
         ">again; podman container start -- 2; rm before-start");
     snprintf(mixed, sizeof(mixed), "[n1=shop-1, %s/n2, n3=shop-3]", engine);
-    expect_no_pass(mixed, BRIEFLY "timeline: [" PAUSE "]\n", crash,
-                   "no step asked for it: n2 ended by itself: it has closed port 6379");
+    expect_no_pass(
+        mixed, BRIEFLY "timeline: [" PAUSE "]\n", crash,
+        "no step of the timeline caused this: n2 ended by itself: it has closed port 6379");
     if (kernel_is_from(6, 15))
         expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n", crash,
-                       "no step asked for it: n2 had a process crash: raftkv");
+                       "no step of the timeline caused this: n2 had a process crash: raftkv");
 }
 
 static void what_others_do_to_a_node_is_no_pass(void **state)
@@ -263,7 +264,7 @@ static void what_can_not_be_done_is_refused_before_the_load(void **state)
     expect_end(&child, CANNOT_RUN, "cluster.adopt: shoe: no running container");
     shell("cd $TMPDIR; f=$SEVER_SOURCE_DIR/examples/compose/split.yaml; ! sever sim $f && ! sever "
           "wrap $f && ! sever run $f --network lab && ! sever run $f -- -v");
-    expect_said("run this with sever run");
+    expect_said("use sever run");
     expect_said("'severctl adopt'");
     expect_said("which keep their own network");
     expect_said("where the nodes are started");

@@ -41,7 +41,7 @@ static void a_split_brain_passes(void **state)
                 PASS, &output);
     const char *text = text_get(&output);
     assert_non_null(strstr(text, "simulated: 12s in "));
-    assert_non_null(strstr(text, " leads in term "));
+    assert_non_null(strstr(text, " is the leader in term "));
     assert_non_null(strstr(text, "   3.000s  "));
     assert_non_null(strstr(text, "; majority n"));
     assert_non_null(strstr(text, "PASS     minority stops within 2s"));

@@ -71,7 +71,7 @@ static void a_queue_may_be_busy_while_it_is_emptied(void **state)
     write_kind("queue", "busy", ", mix: {enqueue: 90, dequeue: 10}", "no acknowledged write lost",
                "busy.yaml");
     expect_code(run("busy.yaml", "busy", NULL, &story), UNKNOWN, &story);
-    if (!strstr(text_get(&story), "no fault was ever in force"))
+    if (!strstr(text_get(&story), "no fault was ever active"))
         fail_msg("%s", text_get(&story));
     text_free(&story);
 }
@@ -95,7 +95,7 @@ static void a_slow_queue_loses_nothing_while_it_is_emptied(void **state)
                      "workload: {kind: queue, clients: 1, mix: {enqueue: 1}, timeout: 20s}\n"
                      "expect: [no acknowledged write lost]\n");
     expect_code(run("slow.yaml", "slow", NULL, &story), UNKNOWN, &story);
-    if (!strstr(text_get(&story), "no fault was ever in force"))
+    if (!strstr(text_get(&story), "no fault was ever active"))
         fail_msg("%s", text_get(&story));
     text_free(&story);
 }

@@ -114,12 +114,13 @@ static void minority_stops(void **state)
                                            .within_ns = 2 * NS_PER_S};
     split_timeline(periods, &timeline);
     expect(&stops, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on a side without majority later than 2 s after the "
+           "not tested: no operation started on a side without a majority later than 2 s after the "
            "split");
     at(&history, 1, HISTORY_FAIL, 8000, 8010);
     at(&history, 1, HISTORY_OK, 4000, 4010);
     at(&history, 2, HISTORY_OK, 9000, 9010); /* the majority may */
-    expect(&stops, &history, &timeline, CHECK_PASS, "minority stopped at once (2 s allowed)");
+    expect(&stops, &history, &timeline, CHECK_PASS,
+           "the minority stopped serving immediately (2 s allowed)");
     at(&history, 1, HISTORY_OK, 5610, 5620);
     expect(&stops, &history, &timeline, CHECK_PASS,
            "minority stopped 0.61 s after the split (2 s allowed)");
@@ -134,12 +135,11 @@ static void minority_stops(void **state)
     assert_int_equal(result.verdict, CHECK_FAIL);
     assert_int_equal(result.evidence_count, 1);
     assert_int_equal(result.evidence[0], history.count - 1);
-    assert_string_equal(result.summary,
-                        "1 operation begun later than 2 s after the split succeeded without a "
-                        "majority; the last at n1, 3.50 s after it");
+    assert_string_equal(result.summary, "1 operation succeeded without a majority more than 2 s "
+                                        "into the partition; the last was on n1, at 3.50 s");
     periods[1].side[0] = CHECK_SIDE_NONE;
     expect(&stops, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no node was ever on a side without majority");
+           "not tested: no node was ever on a side without a majority");
     history_free(&history);
 }
 
@@ -155,10 +155,9 @@ static void minority_time_runs_on(void **state)
     split_timeline(periods, &timeline);
     periods[2].side[0] = CHECK_SIDE_MINORITY;
     at(&history, 1, HISTORY_OK, 12100, 12200);
-    expect(
-        &stops, &history, &timeline, CHECK_FAIL,
-        "1 operation begun later than 2 s after the split succeeded without a majority; the last "
-        "at n1, 7.10 s after it");
+    expect(&stops, &history, &timeline, CHECK_FAIL,
+           "1 operation succeeded without a majority more than 2 s into the partition; the last "
+           "was on n1, at 7.10 s");
     history_free(&history);
 }
 
@@ -178,11 +177,11 @@ static void minority_time_runs_on_while_away(void **state)
     periods[1].alive[0] = false;
     at(&history, 1, HISTORY_OK, 12100, 12200);
     expect(&stops, &history, &timeline, CHECK_FAIL,
-           "1 operation begun later than 10 s after the split succeeded without a majority; the "
-           "last at n1, 12.10 s after it");
+           "1 operation succeeded without a majority more than 10 s into the partition; the last "
+           "was on n1, at 12.10 s");
     periods[1].partitioned = false; /* it healed, and was split anew */
     expect(&stops, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on a side without majority later than 10 s after "
+           "not tested: no operation started on a side without a majority later than 10 s after "
            "the split");
     history_free(&history);
 }
@@ -279,8 +278,8 @@ static void recovers(void **state)
            "all 2 live nodes served again within 0.30 s, n3 last (1 s allowed)");
     periods[2].faulty = true;
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: faults were in force to the end of the run; end them with 'heal', 'clear', "
-           "'resume' or 'restart'");
+           "not tested: faults were active until the end of the run; end them with 'heal', "
+           "'clear', 'resume' or 'restart'");
     periods[1].faulty = periods[2].faulty = false;
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
            "not tested: the run had no fault; add one to the timeline");
@@ -296,7 +295,7 @@ static void availability(void **state)
     struct experiment_expectation share = {.kind = EXPECT_AVAILABILITY, .share_ppb = 800000000};
     split_timeline(periods, &timeline);
     expect(&share, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on that side and phase");
+           "not tested: no operation started on that side and in that phase");
     at(&history, 1, HISTORY_OK, 1000, 1010);
     at(&history, 1, HISTORY_FAIL, 6000, 6010);
     at(&history, 2, HISTORY_MISMATCH, 6000, 6010);
@@ -322,10 +321,12 @@ static void availability(void **state)
            "0 of 1 operations were answered: 0.00 % (at most 0 % expected)");
     at(&history, 1, HISTORY_OK, 11000, 12500); /* answered when the minority is none any more */
     expect(&share, &history, &timeline, CHECK_PASS,
-           "0 of 2 operations were answered: 0.00 % (at most 0 % expected); none for 5.00 s");
+           "0 of 2 operations were answered: 0.00 % (at most 0 % expected); the longest time "
+           "without an answer was 5.00 s");
     at(&history, 1, HISTORY_OK, 11000, 11900);
     expect(&share, &history, &timeline, CHECK_FAIL,
-           "1 of 3 operations were answered: 33.33 % (at most 0 % expected); none for 5.00 s");
+           "1 of 3 operations were answered: 33.33 % (at most 0 % expected); the longest time "
+           "without an answer was 5.00 s");
     share.at_most = false;
     expect(&share, &history, &timeline, CHECK_PASS,
            "2 of 3 operations were answered: 66.67 % (at least 0 % expected)");
@@ -337,13 +338,13 @@ static void availability(void **state)
            "1 of 1 operations were answered: 100.00 % (at most 0 % expected)");
     share.phase = EXPERIMENT_PHASE_AFTER;
     expect(&share, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on that side and phase");
+           "not tested: no operation started on that side and in that phase");
     snprintf(share.node, sizeof(share.node), "n3");
     expect(&share, &history, &timeline, CHECK_PASS,
            "0 of 1 operations were answered: 0.00 % (at most 0 % expected)");
     periods[1].faulty = false;
     expect(&share, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on that side and phase");
+           "not tested: no operation started on that side and in that phase");
     history_free(&history);
 }
 
@@ -359,7 +360,7 @@ static void availability_of_a_part(void **state)
     at(&history, 1, HISTORY_OK, 6000, 6010);
     history.operations[0].function = HISTORY_CAS;
     expect(&share, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on that side and phase");
+           "not tested: no operation started on that side and in that phase");
     at(&history, 1, HISTORY_FAIL, 6100, 6110);
     history.operations[1].function = HISTORY_READ;
     expect(&share, &history, &timeline, CHECK_PASS,
@@ -389,20 +390,20 @@ static void what_was_never_begun_was_not_available(void **state)
         history_add_missed(&history, &missed);
     }
     expect(&share, &history, &timeline, CHECK_FAIL,
-           "4 of 8 operations (3 of them never begun: their client was still waiting) were "
-           "answered: 50.00 % (at least 80 % expected)");
+           "4 of 8 operations (3 of them never started because their client was still waiting) "
+           "were answered: 50.00 % (at least 80 % expected)");
     share.side = EXPERIMENT_SIDE_MAJORITY; /* they were the minority's */
     expect(&share, &history, &timeline, CHECK_PASS,
            "4 of 4 operations were answered: 100.00 % (at least 80 % expected)");
     share.side = EXPERIMENT_SIDE_ALL;
     share.phase = EXPERIMENT_PHASE_AFTER; /* and of the time of the split */
     expect(&share, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on that side and phase");
+           "not tested: no operation started on that side and in that phase");
     history.missed[0].due_ns = 12000 * NS_PER_MS;
     history.missed[1].due_ns = 18001 * NS_PER_MS; /* when all was over */
     expect(&share, &history, &timeline, CHECK_FAIL,
-           "0 of 1 operations (1 of them never begun: their client was still waiting) were "
-           "answered: 0.00 % (at least 80 % expected)");
+           "0 of 1 operations (1 of them never started because their client was still waiting) "
+           "were answered: 0.00 % (at least 80 % expected)");
     history_free(&history);
 }
 
@@ -445,7 +446,7 @@ static void latency(void **state)
            "50.00 % of 100 reads were answered in 5 ms; 100 % were never all answered");
     fast.phase = EXPERIMENT_PHASE_AFTER;
     expect(&fast, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: no operation was begun on that side and phase");
+           "not tested: no operation started on that side and in that phase");
     history_free(&history);
 }
 

@@ -54,7 +54,7 @@ static void a_leader_without_majority_steps_down(void **state)
     struct experiment_expectation down = {.kind = EXPECT_STEPS_DOWN, .within_ns = 3 * NS_PER_S};
     struct check_role roles[3] = {tells(2, 1000, true, 2)};
     expect(down, &timeline, roles, 1, CHECK_UNKNOWN,
-           "not tested: no leader was ever on a side without majority");
+           "not tested: no leader was ever on a side without a majority");
     roles[0] = tells(1, 1000, true, 2);
     expect(down, &timeline, roles, 1, CHECK_FAIL,
            "not within 3 s: n1 went on leading without a majority (7.00 s)");
@@ -102,7 +102,7 @@ static void a_killed_leader_is_lost_too(void **state)
     expect(next, &timeline, roles, 2, CHECK_PASS,
            "another node led 2.00 s after n1 was lost (3 s allowed)");
     expect(down, &timeline, roles, 2, CHECK_UNKNOWN,
-           "not tested: no leader was ever on a side without majority");
+           "not tested: no leader was ever on a side without a majority");
 }
 
 /* Its engine is asked at 5 s, and says at 12 s that it is dead. */
@@ -162,7 +162,7 @@ static void without_faults_nothing_is_tested(void **state)
     struct experiment_expectation after = {
         .kind = EXPECT_TERMS, .at_most = true, .phase = EXPERIMENT_PHASE_AFTER};
     struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = NS_PER_S};
-    expect(after, &timeline, roles, 1, CHECK_UNKNOWN, "not tested: no fault was ever in force");
+    expect(after, &timeline, roles, 1, CHECK_UNKNOWN, "not tested: no fault was ever active");
     expect(next, &timeline, roles, 1, CHECK_UNKNOWN,
            "not tested: no leader was ever cut off, stopped or killed");
 }

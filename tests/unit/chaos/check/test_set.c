@@ -116,25 +116,25 @@ static void losses_are_counted(void **state)
     put(&history, HISTORY_OK, 1, 6000, 6001);
     read_back(&history, there, 2);
     expect(&none, &history, true, CHECK_PASS,
-           "0 of 1 acknowledged were lost (0 %), as read on n2; 1 of 1 with an unknown outcome are "
-           "present");
-    expect(&none, &history, false, CHECK_UNKNOWN, "not tested: no fault was ever in force");
+           "0 of 1 acknowledged writes were lost (0 %), as read on n2; 1 of 1 writes with an "
+           "unknown outcome are present");
+    expect(&none, &history, false, CHECK_UNKNOWN, "not tested: no fault was ever active");
     put(&history, HISTORY_OK, 2, 6002, 6003);
     expect(&none, &history, true, CHECK_FAIL,
-           "1 of 2 acknowledged were lost (50 %), as read on n2; 1 of 1 with an unknown outcome "
-           "are present");
+           "1 of 2 acknowledged writes were lost (50 %), as read on n2; 1 of 1 writes with an "
+           "unknown outcome are present");
     expect(&two, &history, true, CHECK_FAIL,
-           "1 of 2 acknowledged were lost (50 %), as read on n2; 1 of 1 with an unknown outcome "
-           "are present");
+           "1 of 2 acknowledged writes were lost (50 %), as read on n2; 1 of 1 writes with an "
+           "unknown outcome are present");
     two.at_most = true;
     expect(&two, &history, true, CHECK_PASS,
-           "1 of 2 acknowledged were lost (50 %), as read on n2; 1 of 1 with an unknown outcome "
-           "are present");
+           "1 of 2 acknowledged writes were lost (50 %), as read on n2; 1 of 1 writes with an "
+           "unknown outcome are present");
     read_back(&history, there, 1);
     there[0] = 5; /* nobody added it */
-    expect(
-        &two, &history, true, CHECK_FAIL,
-        "1 elements on n2 were duplicated, refused or never added; 2 of 2 acknowledged were lost");
+    expect(&two, &history, true, CHECK_FAIL,
+           "1 elements on n2 were duplicated, refused or never added; 2 of 2 acknowledged writes "
+           "were lost");
     release(&history);
 }
 

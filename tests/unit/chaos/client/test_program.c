@@ -135,7 +135,7 @@ static void other_lines_are_noted_and_do_no_harm(void **state)
     assert_non_null(file);
     assert_compare(fread(log, 1, sizeof(log) - 1, file), >, 0);
     fclose(file);
-    assert_non_null(strstr(log, "this is no message"));
+    assert_non_null(strstr(log, "this is not a message"));
     assert_non_null(strstr(log, ": hello\n"));
     close_program(&f);
 }

@@ -75,7 +75,7 @@ static void the_mix_is_kept_and_values_are_unique(void **state)
 {
     (void)state;
     enum { CLIENTS = 4, EACH = 3000 };
-    static bool seen[(EACH + 1) * EXPERIMENT_CLIENTS_MAX];
+    static bool seen[(EACH + 1) * 2 * CLIENTS];
     unsigned count[3] = {0}, keys[3] = {0};
     for (unsigned c = 0; c < CLIENTS; c++) {
         struct workload_client client;
@@ -290,7 +290,7 @@ static void a_command_that_nobody_knows(void **state)
     assert_int_equal(driver_check_commands(&history, &error), 0);
     history_add(&history, &cas);
     assert_int_equal(driver_check_commands(&history, &error), -EOPNOTSUPP);
-    assert_non_null(strstr(error.message, "does not know CAS"));
+    assert_non_null(strstr(error.message, "does not support CAS"));
     assert_non_null(strstr(error.message, "mix: {read: 60, write: 40}"));
     cas.outcome = HISTORY_MISMATCH; /* somebody does */
     cas.reason[0] = '\0';

@@ -22,7 +22,7 @@ static size_t effect(const char *link, int held_bytes, int held, int cut, int lo
     proof_read_links(before, links, 2, true);
     proof_read_links(after, links, 2, false);
     if (evidence)
-        proof_describe_links(links, 2, evidence);
+        proof_describe_links(links, 2, "packet", evidence);
     size_t result = proof_count_effective(links, 2);
     json_decref(before);
     json_decref(after);
@@ -50,10 +50,10 @@ static void evidence_is_told(void **state)
     assert_string_equal(text_get(&text), "held 240 bytes and 2 new connections on 1 of 2 links");
     text_clear(&text);
     effect("n1->n2", 100, 5, 9, 3, 3, &text);
-    assert_non_null(strstr(text_get(&text), "dropped 2 units"));
+    assert_non_null(strstr(text_get(&text), "dropped 2 packets"));
     text_clear(&text);
     effect("n1->n2", 100, 5, 7, 3, 2, &text);
-    assert_string_equal(text_get(&text), "nothing tried to cross the 2 cut links");
+    assert_string_equal(text_get(&text), "no traffic tried to cross the 2 cut links");
     text_free(&text);
 }
 

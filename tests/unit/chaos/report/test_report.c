@@ -169,7 +169,7 @@ static void a_simulated_run_says_how_to_run_it_for_real(void **state)
     assert_string_equal(end, "verdict: fail (seed 7)\n"
                              "seeds:   5 from 3 on: this is the first that fails\n"
                              "again:   sever sim 'my file.yaml' --seed 7\n"
-                             "real:    sever run 'my file.yaml' --seed 7\n");
+                             "real:    sever run 'my file.yaml' --seed 7  # without simulation\n");
     json_t *verdict = report_verdict_json(&fixture.report);
     assert_true(json_is_true(json_object_get(verdict, "simulated")));
     assert_true(json_is_null(json_object_get(verdict, "directory")));
@@ -321,7 +321,7 @@ static void sides_are_summed(void **state)
                                         "majority n2,n3: 120 ok, 2 unknown (timed out)");
     text_clear(&out);
     report_append_sides(nodes, 3, none, before, now, &out);
-    assert_string_equal(text_get(&out), "all: 120 ok, 38 refused, 2 unknown (timed out)");
+    assert_string_equal(text_get(&out), "all nodes: 120 ok, 38 refused, 2 unknown (timed out)");
     text_free(&out);
 }
 

@@ -75,13 +75,15 @@ static void all_that_happened_is_told_in_its_order(void **state)
     result.periods.items = periods;
     result.periods.count = 3;
     expect_story(&result,
-                 "           n1 leads in term 1\n"
-                 "   0.000s  3 clients, 10 operations a second for 2s\n"
+                 "           n1 is the leader in term 1\n"
+                 "   0.000s  3 clients, 10 operations per second in total, for 2s\n"
+                 "   0.000s  counts are operations since the last count (refused: not applied; "
+                 "unknown: possibly applied)\n"
                  "   0.500s  isolate n1 (brain)\n"
-                 "   0.500s  all: 2 ok\n"
+                 "   0.500s  all nodes: 2 ok\n"
                  "   0.520s  isolate n1: took effect: held 12 bytes\n"
-                 "   0.600s  n2 leads in term 2\n"
-                 "   0.610s  n1 stepped down, it is follower in term 1\n"
+                 "   0.600s  n2 is the leader in term 2\n"
+                 "   0.610s  n1 stepped down: its role is follower in term 1\n"
                  "   0.900s  heal brain\n"
                  "   0.900s  minority n1: 0 ok, 1 refused (NOQUORUM); majority n2,n3: 1 ok\n");
 }
@@ -91,7 +93,7 @@ static void a_run_that_never_began_has_its_roles(void **state)
     (void)state;
     struct report_role_change role = {.at_ns = MS(300), .node = 2, .role = "leader", .term = "1"};
     struct sim_result result = {.roles = &role, .role_count = 1};
-    expect_story(&result, "           n3 leads in term 1\n");
+    expect_story(&result, "           n3 is the leader in term 1\n");
 }
 
 int main(void)

@@ -35,7 +35,7 @@ struct played {
     int code;
 };
 
-/* "isolate n1 (cable): dropped 19 units on 4 of 4 links" */
+/* "isolate n1 (cable): dropped 19 packets on 4 of 4 links" */
 static inline void tell_records(struct played *played)
 {
     for (size_t i = 0; i < played->result.record_count; i++) {

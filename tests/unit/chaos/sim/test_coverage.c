@@ -258,7 +258,7 @@ static void probes_find_stale_reads_while_all_clients_hang(void **state)
                           "workload: {kind: register, clients: 3, timeout: 10s}\n" SPLIT_LEADER
                           "expect: [linearizable]\n",
                           &played);
-    assert_verdict(&played, CHECK_FAIL, "no order explains");
+    assert_verdict(&played, CHECK_FAIL, "no valid order exists for");
     size_t answered = 0;
     for (size_t i = 0; i < played.result.history.count; i++) {
         const struct history_operation *operation = &played.result.history.operations[i];

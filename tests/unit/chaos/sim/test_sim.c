@@ -139,7 +139,7 @@ static void a_killed_node_keeps_its_disk(void **state)
     assert_compare(count_answers(&played, "n1", 5, 6), >, 50);
     assert_verdict(&played, CHECK_PASS);
     assert_says(&played, "kill n1 (): killed by signal 9 (Killed)");
-    assert_says(&played, "restart n1 (): it answers PING again");
+    assert_says(&played, "restart n1 (): the node responds again");
     forget(&played);
 }
 
@@ -320,7 +320,7 @@ static void a_bad_step_names_its_place(void **state)
               NULL, 0, &played);
     assert_int_equal(played.code, -EINVAL);
     assert_non_null(strstr(played.error.place, ", resume: n2"));
-    assert_string_equal(played.error.message, "n2 is running: it can't be resumed");
+    assert_string_equal(played.error.message, "n2 is running, so it can't be resumed");
     assert_compare(played.result.history.count, >, 100);
     forget(&played);
 }
@@ -377,11 +377,11 @@ static void what_can_not_be_played_is_refused_with_advice(void **state)
     } cases[] = {
         {"name: t\nseed: 1\nduration: 6s\ncluster:\n  system: etcd\n  nodes: 3\n  command: [etcd]\n"
          "  ports: {client: 2379}\n" REGISTER "expect: [linearizable]\n",
-         "cluster.system", "sever sim plays raftkv and apkv; run etcd with sever run"},
+         "cluster.system", "sever sim can simulate only raftkv and apkv: use sever run for etcd"},
         {"name: t\nseed: 1\nduration: 6s\ncluster:\n  system: raftkv\n  nodes: 3\n  command: [sh, "
          "-c, raftkv]\n"
          "  ports: {client: 2379}\n" REGISTER "expect: [linearizable]\n",
-         "cluster.command", "sever sim has raftkv inside"},
+         "cluster.command", "sever sim simulates its built-in raftkv"},
         {APKV REGISTER "timeline:\n  - {at: 1s, fault: {type: slicer, link: 'n1->n2', "
                        "average: 10B}}\nexpect: [linearizable]\n",
          "line ", "'slicer' can't be simulated"},

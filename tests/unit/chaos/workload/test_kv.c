@@ -86,8 +86,8 @@ static void append_is_a_command_that_may_be_missing(void **state)
                                                       .reason = "ERR unknown command 'APPEND'"});
     history_add(&history, &(struct history_operation){.function = HISTORY_GET});
     assert_int_equal(driver_check_commands(&history, &error), -EOPNOTSUPP);
-    assert_non_null(strstr(error.message, "does not know APPEND"));
-    assert_non_null(strstr(error.message, "leave 'append' out of the workload's mix"));
+    assert_non_null(strstr(error.message, "does not support APPEND"));
+    assert_non_null(strstr(error.message, "remove 'append' from the workload's mix"));
     history_free(&history);
 }
 
