@@ -35,6 +35,9 @@ format() {
 includes() { awk -f tests/lint/includes.awk tests/lint/includes.txt "${sources[@]}"; }
 banned() { awk -f tests/lint/banned.awk "${sources[@]}"; }
 sizes() { LC_ALL=C awk -f tests/lint/sizes.awk tests/lint/exceptions.txt "${sources[@]}"; }
+messages() {
+    git ls-files 'chaos/*.c' 'ctl/*.c' 'proxy/*.c' | xargs python3 tests/lint/messages.py chaos/doc/TROUBLESHOOTING.md
+}
 packages=$(pkg-config --cflags cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap 2>/dev/null)
 # How far the analyzer follows each function: ten times less than by default takes a fifth of the time,
 # and finds 37 of 38 defects that it found of 90 planted ones.
@@ -77,6 +80,7 @@ check format format
 check includes includes
 check banned banned
 check sizes sizes
+check messages messages
 check shell shell
 ! is_asked typescript || tests/npm-install.sh tests/browser/tools build/node || exit 1
 if is_asked typescript && [ -f build/node/skipped ]; then

@@ -189,7 +189,7 @@ static void a_cut_one_way_and_faults_on_links(void **state)
     assert_proved(&played);
     assert_says(&played, "cut n1->n2 (c)");
     assert_says(&played, "on 1 of 1 links");
-    assert_says(&played, "latency on n1->n3 (lag): touched");
+    assert_says(&played, "latency on n1->n3 (lag): affected");
     assert_says(&played, "split n1 / n2,n3 (split-5): dropped");
     assert_says(&played, "clock n1 +2s drift 0ppm");
     forget(&played);
