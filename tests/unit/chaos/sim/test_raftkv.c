@@ -361,8 +361,8 @@ static void what_makes_no_sense_is_refused(void **state)
     } mistakes[] = {
         {{"--data", "d"}, "--id", "needed"},
         {{"--id", "a", "--data", "d"}, "--id", "{name}"}, /* on b */
-        {{"--id", "d", "--data", "d"}, "--id", "no node"},
-        {{"--id", "b", "--data", "d", "--peers", "e=10.0.0.1:1"}, "--peers", "no node"},
+        {{"--id", "d", "--data", "d"}, "--id", "not a node"},
+        {{"--id", "b", "--data", "d", "--peers", "e=10.0.0.1:1"}, "--peers", "not a node"},
         {{"--id", "b", "--data", "d", "--bug", "none"}, "--bug", "half-quorum"},
     };
     begin(8);
