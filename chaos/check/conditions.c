@@ -213,9 +213,9 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
     bool always_holds = judge->expectation->share_ppb == (at_most ? RANDOM_PPB_ONE : 0);
     if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && waited_ns >= SAMPLE_WAIT_NS))
         return coverage_missing(coverage,
-                                "%zu such operation%s sent on that side and in that phase, and a "
-                                "share needs %d; check that the timeline has them and that the "
-                                "nodes have clients, or raise the workload's 'rate'",
+                                "%zu such operation%s sent on that side and in that phase, but a "
+                                "percentage needs at least %d; check that the timeline has them "
+                                "and that the nodes have clients, or raise the workload's 'rate'",
                                 sent, sent == 1 ? " was" : "s were", SAMPLE_MIN);
     return coverage_met(coverage, "%zu %s sent to %zu node%s", sent, sent == 1 ? "was" : "were",
                         nodes, plural(nodes));

@@ -152,8 +152,9 @@ static void append_search(const struct report *report, enum report_outcome outco
         [REPORT_UNKNOWN] = "none fails, but this one is unknown",
     };
     if (report->searched)
-        append_line(out, "seeds:   %llu from %llu on: %s", (unsigned long long)report->searched,
-                    (unsigned long long)report->first_seed, found[outcome]);
+        append_line(out, "seeds:   %llu tried, starting at %llu: %s",
+                    (unsigned long long)report->searched, (unsigned long long)report->first_seed,
+                    found[outcome]);
 }
 
 static void append_commands(const struct report *report, struct text *out)

@@ -102,7 +102,7 @@ static void seeds_that_all_pass_are_counted(void **state)
     struct text output = {0};
     const char *const search[] = {"--seed=7", "--search=20", NULL};
     expect_code(simulate("apkv/split.yaml", NULL, search, &output), PASS, &output);
-    assert_non_null(strstr(text_get(&output), "seeds:   20 from 7 on: all pass\n"));
+    assert_non_null(strstr(text_get(&output), "seeds:   20 tried, starting at 7: all pass\n"));
     assert_null(strstr(text_get(&output), "leads"));
     text_free(&output);
 }

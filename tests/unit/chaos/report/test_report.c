@@ -167,7 +167,7 @@ static void a_simulated_run_says_how_to_run_it_for_real(void **state)
     const char *end = strstr(text_get(&text), "verdict:");
     assert_non_null(end);
     assert_string_equal(end, "verdict: fail (seed 7)\n"
-                             "seeds:   5 from 3 on: this is the first that fails\n"
+                             "seeds:   5 tried, starting at 3: this is the first that fails\n"
                              "again:   sever sim 'my file.yaml' --seed 7\n"
                              "real:    sever run 'my file.yaml' --seed 7  # without simulation\n");
     json_t *verdict = report_verdict_json(&fixture.report);

@@ -200,7 +200,7 @@ static void a_share_needs_a_sample(void **state)
     (void)state;
     assert_run(RAFTKV REGISTER "timeline: [{at: 20ms, isolate: n1}]\n"
                                "expect: [availability before faults at least 90%]\n",
-               CHECK_UNKNOWN, "a share needs 10");
+               CHECK_UNKNOWN, "a percentage needs at least 10");
     assert_run(APKV "workload: {kind: register, clients: 2}\ntimeline: [{at: 1s, isolate: n3}]\n"
                     "expect: [availability during faults at least 90%]\n",
                CHECK_UNKNOWN, "n3 was on the minority side, but it has no client");
