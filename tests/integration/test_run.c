@@ -122,7 +122,7 @@ static void split_brain_passes_twice_at_the_same_time(void **state)
     expect_no_process("pass-one");
     expect_no_process("pass-two");
 
-    assert_non_null(strstr(text_get(&story), "leads in term"));
+    assert_non_null(strstr(text_get(&story), "is the leader in term"));
     assert_non_null(strstr(text_get(&story), "minority n"));
     assert_non_null(strstr(text_get(&story), "verdict: pass (seed 1)"));
     assert_null(strstr(text_get(&story), "\033["));
