@@ -88,12 +88,6 @@ void nemesis_forget(struct nemesis *nemesis, enum active_kind kind, const char *
 
 /* ---- proof ----------------------------------------------------------------------------------- */
 
-/* severd counts packets in a lab or between adopted nodes, and chunks of a stream on routes. */
-static const char *unit_name(const struct nemesis *nemesis)
-{
-    return nemesis->setup.experiment->cluster.network == EXPERIMENT_ROUTES ? "chunk" : "packet";
-}
-
 static int look_at_partition(struct nemesis *nemesis, struct active *active, json_t *links,
                              bool final)
 {
@@ -101,12 +95,20 @@ static int look_at_partition(struct nemesis *nemesis, struct active *active, jso
     proof_read_links(links, active->links, active->link_count, false);
     bool effective = proof_count_effective(active->links, active->link_count) > 0;
     if (effective || final) {
-        proof_describe_links(active->links, active->link_count, unit_name(nemesis), &evidence);
+        proof_describe_links(active->links, active->link_count, &evidence);
         nemesis_set_proof(nemesis, active->record, effective ? NEMESIS_PROVED : NEMESIS_UNPROVED,
                           text_get(&evidence));
     }
     text_free(&evidence);
     return 0;
+}
+
+/* Returns what severd counts for a fault. On routes, only loss acts on packets. */
+static const char *unit_name(const struct nemesis *nemesis, const struct active *active)
+{
+    bool streams = nemesis->setup.experiment->cluster.network == EXPERIMENT_ROUTES &&
+                   nemesis->records[active->record].step->fault.type != RULESET_LOSS;
+    return streams ? "chunks or connections" : "packets";
 }
 
 static int look_at_fault(struct nemesis *nemesis, struct active *active, bool final,
@@ -127,8 +129,8 @@ static int look_at_fault(struct nemesis *nemesis, struct active *active, bool fi
         touched += json_integer_value(json_object_get(fault, "touched"));
     }
     const char *applied = json_string_value(json_object_get(fault, "applied"));
-    text_append(&evidence, "affected %lld %s%s; the fault applies to %s", (long long)touched,
-                unit_name(nemesis), touched == 1 ? "" : "s", applied ? applied : "?");
+    text_append(&evidence, "affected %lld %s; the fault applies to %s", (long long)touched,
+                unit_name(nemesis, active), applied ? applied : "?");
     if (touched > 0 || final)
         nemesis_set_proof(nemesis, active->record, touched > 0 ? NEMESIS_PROVED : NEMESIS_UNPROVED,
                           text_get(&evidence));

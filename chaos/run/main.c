@@ -15,15 +15,15 @@ static const struct subcommand {
     int (*run)(int argc, char **argv);
     const char *what;
 } subcommands[] = {
-    {"run", run_command, "run an experiment: cluster, load, faults, checks, report"},
-    {"sim", sim_command, "the same under virtual time, hundreds of times faster"},
-    {"page", page_command, "the simulator in a browser: cut cables with the mouse"},
-    {"check", check_command, "check recorded histories"},
-    {"report", report_command, "write the page of a run again"},
-    {"diff", diff_command, "tell two runs side by side"},
-    {"lesson", lesson_command, "see what a cut cable does, and guess before"},
-    {"wrap", wrap_command, "start any cluster in a lab, and leave the faults to you"},
-    {"init", init_command, "write a first experiment, for any cluster"},
+    {"run", run_command, "run an experiment: start a cluster, inject faults, check the results"},
+    {"sim", sim_command, "run an experiment in a fast, deterministic simulation"},
+    {"page", page_command, "open the simulator in a browser"},
+    {"check", check_command, "check recorded histories against a consistency model"},
+    {"report", report_command, "rebuild the HTML report of a run"},
+    {"diff", diff_command, "compare two runs"},
+    {"lesson", lesson_command, "learn about network partitions from guided experiments"},
+    {"wrap", wrap_command, "start any cluster in a lab, where you inject faults by hand"},
+    {"init", init_command, "write a first experiment for your own cluster"},
     {"maelstrom", maelstrom_command, "test nodes that were written for Maelstrom"},
 };
 enum { SUBCOMMANDS = sizeof(subcommands) / sizeof(subcommands[0]) };
@@ -34,9 +34,10 @@ static void print_usage(FILE *out)
     for (size_t i = 0; i < SUBCOMMANDS; i++)
         fprintf(out, "  %-9s %s\n", subcommands[i].name, subcommands[i].what);
     fprintf(out,
-            "\n`sever COMMAND --help` lists a command's options. SEVER.md describes the\n"
+            "\n"
+            "`sever COMMAND --help` lists a command's options. SEVER.md describes the\n"
             "commands and EXPERIMENTS.md the experiment format; sever(1) says where they are.\n"
-            "exit: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
+            "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
 }
 
 int main(int argc, char **argv)
@@ -63,10 +64,9 @@ int main(int argc, char **argv)
         if (strcmp(argv[1], subcommands[i].name) == 0)
             return subcommands[i].run(argc - 1, argv + 1);
     }
-    command_print_line(
-        stderr,
-        "sever: unknown command %s: run, sim, page, check, report, diff, lesson, wrap, "
-        "init or maelstrom",
-        argv[1]);
+    command_print_line(stderr,
+                       "sever: unknown command %s: write run, sim, page, check, report, diff, "
+                       "lesson, wrap, init or maelstrom",
+                       argv[1]);
     return REPORT_CANNOT_RUN;
 }

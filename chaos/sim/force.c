@@ -45,7 +45,7 @@ static bool look_at_cuts(struct sim_world *world, struct sim_active *active, str
 {
     for (size_t i = 0; i < active->link_count; i++)
         active->links[i].now.dropped = world->network.links[active->at[i]].cut_packets;
-    proof_describe_links(active->links, active->link_count, "packet", evidence);
+    proof_describe_links(active->links, active->link_count, evidence);
     return proof_count_effective(active->links, active->link_count) > 0;
 }
 

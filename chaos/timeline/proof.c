@@ -30,8 +30,7 @@ size_t proof_count_effective(const struct proof_link *links, size_t count)
     return effective;
 }
 
-void proof_describe_links(const struct proof_link *links, size_t count, const char *unit,
-                          struct text *out)
+void proof_describe_links(const struct proof_link *links, size_t count, struct text *out)
 {
     struct proof_counters sum = {0};
     for (size_t i = 0; i < count; i++) {
@@ -50,7 +49,7 @@ void proof_describe_links(const struct proof_link *links, size_t count, const ch
         text_append(out, "held %llu bytes and %llu new connections",
                     (unsigned long long)sum.held_bytes, (unsigned long long)sum.held_connections);
     if (sum.dropped)
-        text_append(out, "%sdropped %llu %s%s", held ? ", " : "", (unsigned long long)sum.dropped,
-                    unit, sum.dropped == 1 ? "" : "s");
+        text_append(out, "%sdropped %llu packet%s", held ? ", " : "",
+                    (unsigned long long)sum.dropped, sum.dropped == 1 ? "" : "s");
     text_append(out, " on %zu of %zu links", proof_count_effective(links, count), count);
 }

@@ -21,9 +21,7 @@ struct proof_link {
 
 /* How many links have stopped something since the baseline. A cut with 0 proves nothing. */
 size_t proof_count_effective(const struct proof_link *links, size_t count);
-/* "held 120 bytes and 2 new connections on 4 of 12 links", or that no traffic tried to cross.
- * `unit` is the singular name of what the network drops: "packet" or "chunk". */
-void proof_describe_links(const struct proof_link *links, size_t count, const char *unit,
-                          struct text *out);
+/* "held 120 bytes and 2 new connections on 4 of 12 links", or that no traffic tried to cross. */
+void proof_describe_links(const struct proof_link *links, size_t count, struct text *out);
 
 #endif

@@ -22,7 +22,7 @@ static size_t effect(const char *link, int held_bytes, int held, int cut, int lo
     proof_read_links(before, links, 2, true);
     proof_read_links(after, links, 2, false);
     if (evidence)
-        proof_describe_links(links, 2, "packet", evidence);
+        proof_describe_links(links, 2, evidence);
     size_t result = proof_count_effective(links, 2);
     json_decref(before);
     json_decref(after);
