@@ -7,7 +7,7 @@
 
 #include "proxy/base/random.h"
 
-/* Room for `more` after `count`. */
+/* Makes room for `more` elements after the first `count`. */
 static void *grow(void *array, size_t count, size_t more, size_t *capacity, size_t size)
 {
     if (count + more <= *capacity)

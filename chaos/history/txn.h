@@ -1,7 +1,7 @@
-/* What clients saw of transactions: each has operations on several keys, when it was called, when
- * it returned, and what came of it. The keys are lists, to which one appends, registers, which one
- * writes, or accounts of a bank, to which one adds. Pure; histories are read from text in memory.
- */
+/* A history of transactions, as the clients observed it. Each transaction has operations on several
+ * keys, the times of its invocation and completion, and an outcome. The keys are lists that are
+ * appended to, registers that are written, or bank accounts that are added to. The module is pure:
+ * histories are read from text in memory. */
 #ifndef SEVER_CHAOS_HISTORY_TXN_H
 #define SEVER_CHAOS_HISTORY_TXN_H
 
@@ -14,23 +14,23 @@
 #include "proxy/base/text.h"
 
 #define TXN_WRITES UINT32_MAX
-#define TXN_NO_PROCESS UINT32_MAX /* events that name none belong to this one */
+#define TXN_NO_PROCESS UINT32_MAX /* the process of events that name none */
 enum { TXN_LIST_MAX = 1 << 24, TXN_BALANCE = 100 /* in each account at first */ };
 
 struct txn_operation {
     uint32_t key; /* see txn_key_name */
-    /* TXN_WRITES: it appends, writes or adds `value`. Otherwise it read so many elements: 0 is an
-     * empty list, or a register never written; a register has 1, `value`. */
+    /* TXN_WRITES if the operation appends, writes or adds `value`. Otherwise it is the number of
+     * elements read: 0 for an empty list or nil, and 1 for a register that held `value`. */
     uint32_t length;
     union {
         int64_t value;
-        uint64_t first; /* of a list: elements[first] and on */
+        uint64_t first; /* for a list, the index of its first element in `elements` */
     };
 };
 
 struct txn {
-    uint64_t invoke;    /* ns, or the number of the line or event; 0 where nobody knows */
-    uint64_t end;       /* likewise; HISTORY_NEVER when the outcome is unknown */
+    uint64_t invoke;    /* in ns, or the number of the line or event; 0 if unknown */
+    uint64_t end;       /* in the same unit; HISTORY_NEVER if unknown */
     uint32_t operation; /* the first of `count` */
     uint32_t count;
     uint32_t process;
@@ -42,20 +42,19 @@ struct txn {
 };
 
 struct txn_history {
-    struct txn
-        *txns; /* in the order in which they were called; those of a process are in its order */
+    struct txn *txns; /* sorted by invocation, which keeps the order of each process */
     size_t count, capacity;
     struct txn_operation *operations;
     size_t operation_count, operation_capacity;
     int64_t *elements; /* of the lists that were read */
     size_t element_count, element_capacity;
-    bool lists;    /* the keys are lists, else registers */
-    bool balances; /* or accounts */
-    bool timed;    /* times are ns, not numbers of lines or events */
+    bool lists;    /* The keys are lists instead of registers. */
+    bool balances; /* The keys are accounts. */
+    bool timed;    /* Times are in ns instead of line or event numbers. */
     /* If has_initial is set, every register starts with the value `initial` instead of nil. */
     bool has_initial;
     int64_t initial;
-    /* Names of keys, each with its NUL, and where each begins. */
+    /* The NUL-terminated names of the keys, and the offset of each. */
     struct text names;
     size_t *name_at;
     size_t key_count, key_capacity;
@@ -64,31 +63,31 @@ struct txn_history {
 };
 
 void txn_history_free(struct txn_history *history);
-/* The number of the key with this name: a new one, if it has none yet. */
+/* Returns the number of the key with this name, and adds the key if it is new. */
 uint32_t txn_key(struct txn_history *history, const char *name);
 const char *txn_key_name(const struct txn_history *history, uint32_t key);
-/* Appends a transaction without operations; txn_add gives the last one another. */
+/* Appends a transaction without operations; txn_add adds an operation to the last one. */
 void txn_begin(struct txn_history *history, const struct txn *txn);
 void txn_add(struct txn_history *history, const struct txn_operation *operation);
-/* Appends elements of a list that was read; returns where the first stands. */
+/* Appends the elements of a list that was read, and returns the index of the first. */
 uint64_t txn_add_elements(struct txn_history *history, const int64_t *elements, size_t count);
 /* Appends a copy of a transaction of another history. */
 void txn_copy(struct txn_history *history, const struct txn_history *from, size_t index);
-/* The operations of registers, each a transaction by itself; in the same order, so that their
- * numbers are the same. */
+/* Turns each operation on a register into a transaction with the same number. */
 void txn_from_registers(const struct history *registers, struct txn_history *history);
-/* Appends what it did as JSON: [["append","k1",3],["r","k2",[1,2]]], [["w","k1",3],["r","k2",1]] or
- * [["add","k1",-5],["add","k2",5]]; called: its reads are null. */
+/* Appends a transaction's operations as JSON, such as [["append","k1",3],["r","k2",[1,2]]] or
+ * [["w","k1",3],["add","k2",-5]]. With `called` it writes the invocation, whose reads are null. */
 void txn_write(const struct txn_history *history, size_t index, bool called, struct text *out);
-/* Puts transactions in the order in which they were called; equal ones stay as they are. */
+/* Sorts the transactions by invocation. The sort is stable. */
 void txn_sort(struct txn_history *history);
 
 /* Reads a history of transactions in any notation (see file.h). Returns 0, or -EINVAL with the
  * place "file:line" or "file"; *history is then empty. */
 int txn_parse(const char *text, size_t length, const char *file, struct txn_history *history,
               struct error *error);
-/* Adds one of Cobra's logs to the history (zeroed before the first), which is the caller's to free
- * in any case. What was started and not committed has an unknown outcome. -EINVAL. */
+/* Adds one of Cobra's logs to the history, which must be zeroed before the first log and which the
+ * caller always frees. A transaction without a commit has an unknown outcome. Returns 0 or
+ * -EINVAL. */
 int txn_parse_cobra(const char *text, size_t length, const char *file, uint32_t session,
                     struct txn_history *history, struct error *error);
 

@@ -232,6 +232,10 @@ static void decide_all(struct checker *checker)
     struct txn_result *result = work->result;
     const enum check_verdict *requested = &result->models[result->model];
     uint64_t effort = work->limits.effort;
+    /* A model that needs no search goes first, so that the others cannot use up its time. */
+    if (*requested == CHECK_UNKNOWN && txn_model(result->model)->rule <= RULE_WR &&
+        !work_ends(work))
+        settle(work, result->model, decide(checker, result->model, effort));
     decide_open(checker, effort, true);
     do {
         effort *= EFFORT_FACTOR;

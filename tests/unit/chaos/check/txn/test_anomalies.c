@@ -1,5 +1,5 @@
-/* The smallest history of each anomaly: what is found, the weakest models that fall, and the
- * words. */
+/* The smallest history of each anomaly, with its name, the models that it violates, and its
+ * explanation. */
 #include "chaos/check/txn/txn.h"
 #include "tests/lib/test.h"
 #include "tests/lib/txns.h"
@@ -13,7 +13,7 @@ static struct txn_result check(const char *text, enum txn_model model)
     return result;
 }
 
-/* The verdict at each model, as a text: "fail" for those named, "pass" or "unknown" for others. */
+/* Checks the anomalies that are found, and which of the models without a session order fail. */
 static void assert_fails(const char *text, const char *anomaly, const char *first_models)
 {
     struct txn_result result = check(text, TXN_STRICT_SERIALIZABLE);

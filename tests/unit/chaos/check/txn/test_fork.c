@@ -1,4 +1,4 @@
-/* Long forks: each is found, named as one, and nothing else is. */
+/* Every long fork is found and named as one, and no other history is. */
 #include "chaos/check/txn/txn.h"
 #include "proxy/base/random.h"
 #include "tests/lib/test.h"

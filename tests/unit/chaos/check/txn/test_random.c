@@ -1,5 +1,5 @@
-/* Histories of some hundred transactions, as clients see a database that runs one after the other:
- * they pass, and whatever is wrong is found among them. */
+/* Histories of a few hundred transactions from a serial store. They must pass, and an anomaly that
+ * is added to them must be found. */
 #include "chaos/check/txn/txn.h"
 #include "tests/lib/test.h"
 #include "tests/lib/txns.h"
