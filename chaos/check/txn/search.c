@@ -113,10 +113,15 @@ static uint32_t find_pair(struct search *search, uint32_t a, uint32_t b)
     return variable;
 }
 
-/* Applies the writes of a commit, or undoes them. */
-static void commit(struct search *search, const struct txn *txn, bool undo)
+/* If the event at the cursor is a commit, this applies its writes or undoes them. */
+static void commit(struct search *search, bool undo)
 {
     const struct work *work = search->work;
+    const struct dag *dag = &search->dag;
+    uint32_t node = dag->nodes[search->cursor], number = node >> (dag->width - 1);
+    if (node >= dag->event_count || node != dag_commit(dag, number))
+        return;
+    const struct txn *txn = &work->history->txns[number];
     for (uint32_t i = txn->operation; i < txn->operation + txn->count; i++) {
         const struct txn_operation *operation = &work->history->operations[i];
         uint32_t writer = work->by_operation[i], *current = &search->current[operation->key];
@@ -128,21 +133,11 @@ static void commit(struct search *search, const struct txn *txn, bool undo)
     }
 }
 
-/* Returns the transaction that commits at a position, or NULL. */
-static const struct txn *committer_at(const struct search *search, uint32_t position)
-{
-    const struct dag *dag = &search->dag;
-    uint32_t node = dag->nodes[position], txn = node >> (dag->width - 1);
-    bool commits = node < dag->event_count && node == dag_commit(dag, txn);
-    return commits ? &search->work->history->txns[txn] : NULL;
-}
-
 static void rewind_to(struct search *search, uint32_t position)
 {
     for (; search->cursor > position; search->dag.steps++) {
-        const struct txn *txn = committer_at(search, --search->cursor);
-        if (txn)
-            commit(search, txn, true);
+        search->cursor--;
+        commit(search, true);
     }
 }
 
@@ -178,9 +173,7 @@ static bool advance(struct search *search, uint32_t writers[2])
         uint32_t node = dag->nodes[search->cursor];
         if (node < dag->event_count && !is_allowed(search, node, writers))
             return false;
-        const struct txn *txn = committer_at(search, search->cursor);
-        if (txn)
-            commit(search, txn, false);
+        commit(search, false);
     }
     return true;
 }

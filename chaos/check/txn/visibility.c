@@ -41,12 +41,11 @@ static uint32_t key_of(const struct work *work, struct place place)
     return work->history->operations[place.operation].key;
 }
 
-/* Returns the source of an operation, or NULL if it has none. */
-static const struct source *source_of(const struct work *work, uint32_t operation)
+/* Returns the index of an operation in work->sources, or NONE. */
+static uint32_t source_of(const struct work *work, uint32_t operation)
 {
-    uint32_t index = work->by_operation[operation];
     bool reads = work->history->operations[operation].length != TXN_WRITES;
-    return reads && index != NONE ? &work->sources[index] : NULL;
+    return reads ? work->by_operation[operation] : NONE;
 }
 
 /* Returns the index of an operation in work->writers, or NONE. */
@@ -98,8 +97,10 @@ static void see_from(struct visibility *visibility, uint32_t number)
     const struct work *work = visibility->work;
     const struct txn *txn = &work->history->txns[number];
     for (uint32_t i = txn->operation; i < txn->operation + txn->count; i++) {
-        const struct source *source = source_of(work, i);
-        uint32_t writer = source ? source->writer : NONE;
+        if (source_of(work, i) == NONE)
+            continue;
+        const struct source *source = &work->sources[source_of(work, i)];
+        uint32_t writer = source->writer;
         while (writer != NONE && visibility->expanded[writer] != visibility->round &&
                key_of(work, work->writers[writer]) == key_of(work, source->reader) &&
                see(visibility, TXN_WR, work->writers[writer], source->reader)) {
@@ -178,9 +179,9 @@ static bool check_reader(struct visibility *visibility, uint32_t reader)
     const uint32_t *position = visibility->dag.position;
     visibility->bound = position[reader];
     for (uint32_t i = txn->operation; i < txn->operation + txn->count; i++) {
-        const struct source *source = source_of(work, i);
-        if (!source)
+        if (source_of(work, i) == NONE)
             continue;
+        const struct source *source = &work->sources[source_of(work, i)];
         uint32_t key = key_of(work, source->reader);
         uint32_t next = source->writer == NONE ? visibility->first_writer[key]
                                                : visibility->next_writer[source->writer];
