@@ -9,6 +9,7 @@
 
 #include "chaos/lab/lab.h"
 #include "chaos/run/commands.h"
+#include "chaos/run/experiment_file.h"
 #include "chaos/run/folder.h"
 #include "chaos/run/judge.h"
 #include "chaos/run/signals.h"
@@ -57,9 +58,13 @@ static int check_options(const struct account *account, struct error *error)
 
 int account_read(struct account *account, struct error *error)
 {
-    const struct run_options *options = &account->options;
-    int code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &account->text,
-                                 &account->length, error);
+    struct run_options *options = &account->options;
+    int code = experiment_file_find(options->file, &account->file, error);
+    if (code < 0)
+        return code;
+    options->file = account->file;
+    code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &account->text, &account->length,
+                             error);
     if (code == 0)
         code = experiment_parse(account->text, account->length, options->file, &account->experiment,
                                 error);
@@ -325,6 +330,7 @@ void account_free(struct account *account)
     if (account->folder > 0)
         close(account->folder);
     free(account->text);
+    free(account->file);
     free(account->directory);
     free(account->absolute);
 }

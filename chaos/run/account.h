@@ -11,6 +11,7 @@ struct lab;
 struct account {
     struct run_options options;
     struct experiment experiment;
+    char *file; /* the experiment's path; options.file points to it after account_read */
     char *text; /* of its file */
     size_t length;
     struct story story;
