@@ -19,39 +19,39 @@ endif
 .PHONY: help deps deps-build deps-lint install uninstall page deb image debug clang asan tsan coverage fuzz-build check check-unit \
     check-integration check-fuzz test ci valgrind demo lint oracles fuzz kernel soak soak-connections bench bench-labs
 
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' \
+help: ## print this list
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' \
 	    Makefile tests/targets.mk tests/*/module.mk
-	@echo '  CONFIG=debug|clang|asan|tsan|coverage|fuzz chooses the build; V=1 shows commands'
-	@echo '  ONLY=stream/test_cut (any parts of paths) chooses tests; TIMES=50 runs them so often'
+	@echo '  CONFIG=debug|clang|asan|tsan|coverage|fuzz selects the build, and V=1 prints the commands'
+	@echo '  ONLY=stream/test_cut selects tests by any part of their path, and TIMES=50 repeats them'
 
-deps: ## install what Debian 12 lacks for everything (root), or say what is missing
+deps: ## install all dependencies on Debian 12 (as root), or list the missing ones
 	@.ci/deps build page test lint
 deps-build:
 	@.ci/deps build
 deps-lint:
 	@.ci/deps build lint
 
-page: ## the simulator as one HTML file, for `sever page`: build/share/sever/page.html
+page: ## build the simulator as one HTML file for `sever page`: build/share/sever/page.html
 	@.ci/deps build page
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@echo '$(SIM_PAGE) is built: `$(BUILD)/bin/sever page` opens it'
 
 PREFIX ?= /usr/local
-install: all ## programs, manuals and examples into PREFIX (/usr/local), below DESTDIR if that is set
+install: all ## install programs, manuals and examples in PREFIX (/usr/local), under DESTDIR if it is set
 	@.ci/install install '$(BUILD)' '$(DESTDIR)$(PREFIX)'
-uninstall: ## remove all of that
+uninstall: ## remove what make install installed
 	@.ci/install uninstall '$(BUILD)' '$(DESTDIR)$(PREFIX)'
-deb: ## a package for apt, of this Debian and architecture: build/sever_VERSION_ARCHITECTURE.deb
+deb: ## build a Debian package for this release and architecture: build/sever_VERSION_ARCHITECTURE.deb
 	@.ci/deps build page package
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@.ci/deb '$(abspath $(BUILD))'
-image: ## container images of severd alone, in place of Toxiproxy's, and of all programs: build/*-image.tar
+image: ## build two container images, one with severd alone and one with all programs: build/*-image.tar
 	@.ci/deps build page image
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@.ci/image '$(abspath $(BUILD))'
 
-demo: deps-build ## partitions real Raft clusters: a minority shuts down, and a split brain is caught
+demo: deps-build ## partition real Raft clusters to show a minority shutting down and a split brain
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all
 	@examples/split-brain/demo.sh $(BUILD)
 
@@ -115,7 +115,7 @@ check-integration: $(if $(conformance_ALL)$(integration_ALL)$(browser_ALL),$(PRO
 	@if [ -n '$(browser_ALL)' ] && [ -f build/node/skipped ]; then \
 	    echo "browser ($(CONFIG)): SKIPPED: $$(cat build/node/skipped)"; \
 	else $(call run_tests,2,600,browser,$(browser_ALL)); fi
-check: ## unit, simulation and integration tests of this CONFIG
+check: ## run the unit, simulation and integration tests of this CONFIG
 	@$(MAKE) --no-print-directory check-unit
 	@$(MAKE) --no-print-directory check-integration
 ifeq ($(CONFIG)$(ONLY),asan)
@@ -126,7 +126,7 @@ check-fuzz: $(FUZZERS)
 	@rm -rf $(BUILD)/fuzz/work-* && tests/fuzz/run.sh $(BUILD)/fuzz -seed=1 -reload=0 \
 	    -runs=3000 -max_total_time=3
 
-test: ## the unit, simulation and integration tests of one build
+test: ## build and run the unit, simulation and integration tests
 	@.ci/deps build page test
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
 	@$(MAKE) --no-print-directory check
@@ -134,20 +134,20 @@ test: ## the unit, simulation and integration tests of one build
 	@[ ! -f build/node/skipped ] || echo "make test: tests/browser was SKIPPED: $$(cat build/node/skipped)"
 
 SANITIZERS ?= asan tsan
-ci: deps ## make test, then lint, the tests under the sanitizers, and the fuzzers
+ci: deps ## run make test, make lint, the tests under the sanitizers, and the fuzzers
 	@tests/ci.sh $(SANITIZERS)
 
 .PHONY: build-all
 build-all: all $(platform_ALL) $(unit_ALL) $(sim_ALL) $(conformance_ALL) $(integration_ALL) $(browser_ALL)
 
-lint: deps-lint ## format, include table, banned calls, sizes, clang-tidy, cppcheck
+lint: deps-lint ## check formatting, includes, banned calls and sizes, and run clang-tidy and cppcheck
 	@tests/lint/run.sh
 
 # Not under valgrind: it hides the vDSO, takes descriptors that a test of their limit counts, and can't
 # run what makes namespaces: it knows no pidfd_open, and no program of its own in /proc/self/exe.
 VALGRIND_LABS := %/test_lab_entry %/test_backend_lab $(addprefix %/proxy/lab/test_,ends nodes ports)
 VALGRIND_TESTS = $(filter-out %/test_vdso %/test_listener $(VALGRIND_LABS),$(unit_ALL) $(sim_ALL))
-valgrind: $(unit_ALL) $(sim_ALL) ## unit and simulation tests under valgrind's memcheck
+valgrind: $(unit_ALL) $(sim_ALL) ## run the unit and simulation tests under valgrind's memcheck
 	@TEST_WRAPPER='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite' \
 	    SEVER_SIM_SEEDS=20 $(RUN_ENV) tests/run.sh -j $(UNIT_JOBS) -t 900 -l valgrind $(VALGRIND_TESTS)
 
@@ -156,34 +156,34 @@ ORACLE_HISTORIES ?= 100000
 ORACLE_TESTS = $(strip $(foreach test,$(unit_ALL),$(if $(findstring /test_oracle_,$(test)),$(test))))
 oracles: $(ORACLE_TESTS) ## compare each checker with its brute-force oracle on ORACLE_HISTORIES (100000) histories
 	@export SEVER_ORACLE_HISTORIES=$(ORACLE_HISTORIES); $(call run_tests,$(UNIT_JOBS),3600,oracles,$^)
-fuzz: oracles ## make oracles, then run every fuzzer for FUZZ_SECONDS (60) from the corpus in tests/fuzz/corpus
+fuzz: oracles ## run make oracles, then every fuzzer for FUZZ_SECONDS (60) from the corpus in tests/fuzz/corpus
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) CONFIG=fuzz fuzz-build
 	@tests/fuzz/run.sh build/fuzz/fuzz -max_total_time=$(FUZZ_SECONDS)
 fuzz-build: $(FUZZERS)
 
 # What the data paths take for granted of a kernel differs from one to the next.
 KERNEL_TESTS ?= $(platform_ALL) $(foreach folder,packet datagram lab,$(unit_BIN_proxy/$(folder)))
-kernel: all $(KERNEL_TESTS) ## what is next to the kernel (KERNEL_TESTS), on Debian's stock one, emulated (root)
+kernel: all $(KERNEL_TESTS) ## run KERNEL_TESTS on Debian's stock kernel in an emulator (as root)
 	@.ci/deps kernel
 	@$(RUN_ENV) tests/platform/kernel.sh build/kernel $(KERNEL_TESTS)
 
-coverage: ## line coverage of the unit and integration tests, as a table by folder
+coverage: ## report the line coverage of the unit and integration tests by directory
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) CONFIG=coverage build-all
 	@$(MAKE) --no-print-directory CONFIG=coverage check
 	@tests/lint/coverage.sh build/coverage
 
 SOAK_RUNS ?= 100
-soak: all ## SOAK_RUNS (100) runs of three.yaml with as many seeds; all must agree
+soak: all ## run three.yaml with SOAK_RUNS (100) different seeds, all of which must pass
 	@examples/split-brain/soak.sh $(BUILD) $(SOAK_RUNS)
 
 SOAK_CONNECTIONS ?= 10000 4000
-soak-connections: all $(BUILD)/tests/integration/test_connections ## SOAK_CONNECTIONS (10000, 4000 at once) under changing rules
+soak-connections: all $(BUILD)/tests/integration/test_connections ## relay SOAK_CONNECTIONS (10000) connections, 4000 at a time, while the rules change
 	@SEVER_SOAK_CONNECTIONS='$(SOAK_CONNECTIONS)' $(RUN_ENV) $(BUILD)/tests/integration/test_connections
 
 BENCH_MISSING := rows of peers that are missing say "not installed"
-bench: all $(BENCHMARKS) ## throughput, round trips, delay error, ... of severd and its peers, side by side
+bench: all $(BENCHMARKS) ## measure throughput, latency and delay accuracy, and compare with other proxies
 	@.ci/deps bench || echo 'bench: $(BENCH_MISSING)' >&2
 	@tests/bench/run.sh $(BUILD)
-bench-labs: all $(BENCHMARKS) ## the same of labs: beside a veth pair and user-mode networks
+bench-labs: all $(BENCHMARKS) ## measure labs, and compare with a veth pair and user-mode networks
 	@.ci/deps bench || echo 'bench: $(BENCH_MISSING)' >&2
 	@BENCH_ONLY=labs tests/bench/run.sh $(BUILD)

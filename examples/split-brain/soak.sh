@@ -16,9 +16,9 @@ for ((seed = 1; seed <= runs; seed++)); do
         agreed=$((agreed + 1))
         rm -rf "${out:?}/$seed" "$out/$seed.txt"
     else
-        echo "seed $seed: exit $status, see $out/$seed.txt"
+        echo "seed $seed: exit status $status; see $out/$seed.txt"
     fi
-    [ $((seed % 10)) = 0 ] && echo "  $seed of $runs, $agreed passed, $((SECONDS - begin)) s"
+    [ $((seed % 10)) = 0 ] && echo "  $seed of $runs runs finished in $((SECONDS - begin)) s, and $agreed passed"
 done
 echo "soak: $agreed of $runs runs passed in $((SECONDS - begin)) s"
 [ "$agreed" = "$runs" ]

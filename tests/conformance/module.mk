@@ -8,5 +8,5 @@ $(CONFORMANCE_NODE)/.tried: $(wildcard tests/conformance/node/*)
 $(BUILD)/tests/conformance/test_node_client: | $(CONFORMANCE_NODE)/.tried
 
 .PHONY: conformance
-conformance: $(PROGRAMS) $(conformance_ALL) ## the tests that clients of Toxiproxy are served as they expect
+conformance: $(PROGRAMS) $(conformance_ALL) ## test compatibility with Toxiproxy's clients
 	@$(RUN_ENV) tests/run.sh -j 1 -t 300 -l 'conformance ($(CONFIG))' $(conformance_ALL)
