@@ -92,7 +92,7 @@ static void ask_next(void *object)
         return;
     if (test->operation_bytes > OPERATION_BYTES_MAX) {
         maelstrom_conclude(test, CHECK_UNKNOWN,
-                           "requests and answers filled %d MiB before the time was over: lower "
+                           "requests and responses exceeded %d MiB before the time limit: lower "
                            "--rate or --time-limit",
                            OPERATION_BYTES_MAX >> 20);
         test->phase = MAELSTROM_DRAIN;
@@ -216,7 +216,7 @@ static void read_answer(struct maelstrom *test, struct maelstrom_operation *oper
     } else if (raw_is_string(raw_member(body, "type"), "error")) {
         operation->code = raw_integer(raw_member(body, "code"), 0);
     } else {
-        maelstrom_warn(test, "%s's answer to %s %s, so it doesn't count: %s",
+        maelstrom_warn(test, "%s's response to %s %s, so it was ignored: %s",
                        maelstrom_node_name(test, operation->node), function->type, text_get(&why),
                        maelstrom_excerpt(body, excerpt));
     }
@@ -232,7 +232,8 @@ void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw bo
     int64_t answered = raw_integer(raw_member(body, "in_reply_to"), 0);
     if (answered < 1 || answered > latest) {
         maelstrom_warn(
-            test, "a message to %s has no \"in_reply_to\" with the \"msg_id\" of a request: %s",
+            test,
+            "a message to %s has no \"in_reply_to\" that matches the \"msg_id\" of a request: %s",
             maelstrom_name(test, address, name), maelstrom_excerpt(body, excerpt));
     } else if (answered == latest && !client) {
         maelstrom_setup_take(test, node, body);

@@ -157,5 +157,5 @@ void maelstrom_write_messages(const struct maelstrom *test, struct text *out)
         append_content(record, out);
     }
     if (count > test->record_count)
-        text_append(out, "and %zu more, which were not kept\n", count - test->record_count);
+        text_append(out, "%zu more messages were not recorded\n", count - test->record_count);
 }

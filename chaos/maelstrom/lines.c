@@ -33,7 +33,7 @@ static const char *send_object(struct maelstrom *test, size_t writer, struct raw
         else if (raw_is_string(name, "body"))
             body = value;
         else if (!raw_is_string(name, "id"))
-            return "has more than \"src\", \"dest\" and \"body\"";
+            return "has fields other than \"src\", \"dest\" and \"body\"";
     }
     if (!find_address(test, source, &from))
         return "has no \"src\" that names a node";
@@ -43,14 +43,17 @@ static const char *send_object(struct maelstrom *test, size_t writer, struct raw
         return "has no \"body\" that is an object";
     if (to == writer && from >= maelstrom_first_client(test) &&
         raw_member(body, "in_reply_to").length)
-        maelstrom_warn(test, "%s sent an answer to itself: swap the request's \"src\" and \"dest\"",
+        maelstrom_warn(test,
+                       "%s sent a response to itself: swap the request's \"src\" and \"dest\"",
                        maelstrom_node_name(test, writer));
     bool between_nodes = to < test->node_count && to != writer;
     test->between_nodes += between_nodes;
     if (between_nodes && from != writer)
-        maelstrom_warn(
-            test, "%s sent to %s as %.*s: that goes round their link, its faults and its count",
-            maelstrom_node_name(test, writer), maelstrom_node_name(test, to), RAW_PRINT(source));
+        maelstrom_warn(test,
+                       "%s sent a message to %s as %.*s, which bypasses the faults and the message "
+                       "count of their link",
+                       maelstrom_node_name(test, writer), maelstrom_node_name(test, to),
+                       RAW_PRINT(source));
     maelstrom_send(test, from, to, body);
     return NULL;
 }
@@ -59,12 +62,12 @@ static const char *send_object(struct maelstrom *test, size_t writer, struct raw
 static const char *advice_on(const char *line, size_t length)
 {
     if (length == 0 || line[0] != '{')
-        return "logs go to standard error";
+        return "write logs to standard error";
     if (length == 1 || line[1] == '\r')
         return "write each message on one line, without indentation";
     if (line[1] == '\'')
-        return "JSON has double quotes: in Python, print json.dumps(message)";
-    return "write one whole message a line, and from one thread at a time";
+        return "JSON needs double quotes: in Python, print json.dumps(message)";
+    return "write one complete message per line, from one thread at a time";
 }
 
 void maelstrom_take_line(struct maelstrom *test, size_t node, const char *line, size_t length)

@@ -41,14 +41,14 @@ static void proceed(struct maelstrom *test)
 {
     const struct maelstrom_options *options = test->options;
     if (test->phase == MAELSTROM_SETUP && all_are_up(test)) {
-        maelstrom_log(test, "all nodes are up: requests for %g s",
+        maelstrom_log(test, "all nodes are up: sending requests for %g s",
                       maelstrom_seconds(options->time_limit_ns));
         next_phase_for(test, options->time_limit_ns);
         maelstrom_nemesis_begin(test);
         maelstrom_clients_begin(test);
     } else if (test->phase == MAELSTROM_DRAIN && test->busy == 0 && test->workload->ask_last) {
         maelstrom_nemesis_heal(test);
-        maelstrom_log(test, "%g s of quiet before the last reads",
+        maelstrom_log(test, "waiting %g s for recovery before the final reads",
                       maelstrom_seconds(options->recovery_ns));
         next_phase_for(test, options->recovery_ns);
     } else if (test->phase == MAELSTROM_RECOVERED && all_are_up(test)) {
@@ -64,7 +64,7 @@ static void tell_progress(void *object, uint64_t number)
 {
     struct maelstrom *test = object;
     if (test->phase == MAELSTROM_SETUP)
-        maelstrom_log(test, "waiting for the nodes' first answers");
+        maelstrom_log(test, "waiting for the nodes to initialize");
     else if (test->phase != MAELSTROM_RECOVERY)
         maelstrom_log(test, "%zu requests, %zu messages between servers", test->operation_count,
                       test->of_servers.sent);

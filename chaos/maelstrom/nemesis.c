@@ -117,7 +117,7 @@ static void release_node(struct maelstrom_nemesis *self, struct text *what)
     for (size_t i = 0; i < test->node_count; i++) {
         struct maelstrom_node *node = &test->nodes[i];
         if (node->killer == self && node->state == MAELSTROM_DOWN) {
-            text_append(what, ": %s starts again", maelstrom_node_name(test, i));
+            text_append(what, ": %s restarts", maelstrom_node_name(test, i));
             maelstrom_node_start(test, i);
         } else if (node->pauser == self) {
             node->pauser = NULL;

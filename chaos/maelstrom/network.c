@@ -53,7 +53,7 @@ static struct message *make_message(const struct message *head, const char *body
     if (test->network->waiting_bytes > MAELSTROM_WAITING_BYTES_MAX)
         maelstrom_crash(
             test, MAELSTROM_NO_NODE,
-            "over %d MiB of messages are under way: do the nodes pass them on for ever?",
+            "over %d MiB of messages are in flight: do the nodes forward them in a loop?",
             MAELSTROM_WAITING_BYTES_MAX >> 20);
     return message;
 }
@@ -97,7 +97,7 @@ static void ask_service(struct maelstrom *test, const struct message *message)
     if (maelstrom_services_answer(test->services, service, sender, body, &answer))
         maelstrom_send(test, message->to, message->from, raw_of(answer.data));
     else
-        maelstrom_warn(test, "%s has no such request as %s sent: %s",
+        maelstrom_warn(test, "%s does not support the request that %s sent: %s",
                        maelstrom_service_names[service], sender, maelstrom_excerpt(body, excerpt));
     text_free(&answer);
     if (maelstrom_services_bytes(test->services) > MAELSTROM_STORED_BYTES_MAX)
@@ -294,7 +294,7 @@ void maelstrom_network_apply(struct maelstrom *test)
     test->ruleset.version++;
     if (ruleset_check(&test->ruleset, &error) < 0 ||
         fault_plan_create(&test->ruleset, old, &plan, &error) < 0) {
-        maelstrom_crash(test, MAELSTROM_NO_NODE, "a fault can't be set: %s", error.message);
+        maelstrom_crash(test, MAELSTROM_NO_NODE, "can't inject a fault: %s", error.message);
         return;
     }
     network->plan = plan;

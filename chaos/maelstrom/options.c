@@ -93,7 +93,8 @@ static int read_rate(struct reading *self, const char *text)
 static int read_availability(struct reading *self, const char *text)
 {
     if (parse_number(strcmp(text, "total") == 0 ? "1" : text, 0, 1, self->field, NULL) < 0)
-        return error_set(self->error, -EINVAL, "'%s': write total, or a share from 0 to 1", text);
+        return error_set(self->error, -EINVAL, "'%s': write total, or a fraction from 0 to 1",
+                         text);
     return 0;
 }
 
@@ -112,7 +113,7 @@ static int choose(const char *const *names, const char *text, struct error *erro
             return i;
     for (int i = 0; names[i]; i++)
         text_append(&all, "%s%s", i ? ", " : "", names[i]);
-    error_set(error, -EINVAL, "'%.60s' is none of %s", text, text_get(&all));
+    error_set(error, -EINVAL, "'%.60s' is not one of %s", text, text_get(&all));
     text_free(&all);
     return -EINVAL;
 }
@@ -167,7 +168,8 @@ static int add_node(struct reading *self, const char *name)
     if (taken)
         return error_set(self->error, -EINVAL, "%s is the name of a client or a service", name);
     if (snprintf(node.name, sizeof(node.name), "%s", name) >= RULESET_NAME_MAX)
-        return error_set(self->error, -EINVAL, "a name has %d bytes at most", RULESET_NAME_MAX - 1);
+        return error_set(self->error, -EINVAL, "a name can have at most %d bytes",
+                         RULESET_NAME_MAX - 1);
     ruleset_add_node(&self->options->ruleset, &node);
     return ruleset_check(&self->options->ruleset, self->error);
 }
@@ -213,8 +215,9 @@ static int read_concurrency(struct reading *self, const char *text)
     if ((text[digits] && !each) || count == 0 || count > MAELSTROM_CLIENTS_MAX ||
         count * factor > MAELSTROM_CLIENTS_MAX)
         return error_set(self->error, -EINVAL,
-                         "'%s': write 10, or 2n for two a node; 1 to %d in all", text,
-                         MAELSTROM_CLIENTS_MAX);
+                         "'%s': write a number such as 10, or 2n for two clients per node; the "
+                         "total must be 1 to %d",
+                         text, MAELSTROM_CLIENTS_MAX);
     options->concurrency = (size_t)count * factor;
     return 0;
 }
@@ -257,45 +260,47 @@ static const struct option_row {
     size_t offset;
     const char *otherwise, *help;
 } rows[] = {
-    {"--workload", "NAME", read_workload, 0, "lin-kv",
-     "or -w: what clients ask, and what is checked"},
-    {"--bin", "FILE", read_text, AT(bin), NULL, "the program of a node"},
-    {"--node", "NAME", add_node, 0, NULL, "or -n: one more node"},
+    {"--workload", "NAME", read_workload, 0, "lin-kv", "the workload to run and check (also -w)"},
+    {"--bin", "FILE", read_text, AT(bin), NULL, "the program that each node runs"},
+    {"--node", "NAME", add_node, 0, NULL, "add a node with this name (also -n)"},
     {"--nodes", "A,B", read_nodes, 0, NULL, "the names of the nodes [n1 to n5]"},
-    {"--nodes-file", "FILE", read_nodes_file, 0, NULL, "the same, one a line"},
-    {"--node-count", "N", read_node_count, 0, NULL, "so many nodes instead: n0, n1, ..."},
-    {"--concurrency", "N", read_concurrency, 0, "1n", "clients; 2n is two a node"},
-    {"--time-limit", "S", read_seconds, AT(time_limit_ns), "60", "seconds of requests and faults"},
-    {"--rate", "R", read_rate, AT(rate), "5", "requests a second, of all clients"},
+    {"--nodes-file", "FILE", read_nodes_file, 0, NULL,
+     "read the node names from a file, one per line"},
+    {"--node-count", "N", read_node_count, 0, NULL, "the number of nodes, named n0, n1, ..."},
+    {"--concurrency", "N", read_concurrency, 0, "1n", "the number of clients; 2n is two per node"},
+    {"--time-limit", "S", read_seconds, AT(time_limit_ns), "60",
+     "the length of the test, in seconds"},
+    {"--rate", "R", read_rate, AT(rate), "5", "total requests per second"},
     {"--latency", "MS", read_milliseconds, AT(latency_ns), "0",
-     "mean delay of a message; clients have none"},
+     "mean latency between servers, not clients"},
     {"--latency-dist", "NAME", read_distribution, 0, "constant",
      "constant, uniform or exponential"},
-    {"--nemesis", "A,B", read_nemesis, 0, NULL, "faults that come and go"},
+    {"--nemesis", "A,B", read_nemesis, 0, NULL, "the faults to inject"},
     {"--nemesis-interval", "S", read_seconds, AT(nemesis_interval_ns), "10",
-     "mean seconds that each is on, and off"},
+     "mean seconds that a fault stays on or off"},
     {"--recovery-time", "S", read_seconds_or_zero, AT(recovery_ns), "10",
-     "quiet seconds before the last reads"},
+     "seconds to wait before the final reads"},
     {"--topology", "NAME", read_topology, 0, "grid", "grid, line, tree, tree3, tree4 or total"},
     {"--availability", "SHARE", read_availability, AT(availability), NULL,
-     "total, or 0 to 1: so many requests must succeed"},
-    {"--consistency-models", "A,B", read_models, 0, "strict-serializable",
-     "what transactions must keep"},
+     "required success rate: total, or 0 to 1"},
+    {"--consistency-models", "A,B", read_models, 0, "strict-serializable", "the models to check"},
     {"--key-count", "N", read_count, AT(key_count), "10", "keys in use at a time (txn, kafka)"},
-    {"--max-txn-length", "N", read_count, AT(max_txn_length), "4", "steps of a transaction"},
+    {"--max-txn-length", "N", read_count, AT(max_txn_length), "4",
+     "maximum operations per transaction"},
     {"--max-writes-per-key", "N", read_bound, AT(max_writes_per_key), "16",
-     "then a new key takes its place"},
-    {"--test-count", "N", read_bound, AT(test_count), "1", "runs, until one is not valid"},
-    {"--seed", "N", read_seed, AT(seed), NULL, "decides network, faults and requests"},
-    {"--out", "FOLDER", read_text, AT(out), NULL, "for the files [sever-results/maelstrom-SEED]"},
-    {"--json", NULL, read_flag, AT(json), NULL, "the results as one line of JSON a run"},
+     "writes before a key is replaced"},
+    {"--test-count", "N", read_bound, AT(test_count), "1",
+     "number of runs; stop when one is not valid"},
+    {"--seed", "N", read_seed, AT(seed), NULL, "the seed for latencies, faults and requests"},
+    {"--out", "DIR", read_text, AT(out), NULL, "output directory [sever-results/maelstrom-SEED]"},
+    {"--json", NULL, read_flag, AT(json), NULL, "print each run's results as one line of JSON"},
     {"--log-stderr", NULL, read_flag, AT(log_stderr), NULL,
      "show what nodes write to standard error"},
     {"--log-net-send", NULL, read_flag, AT(log_net_send), NULL,
      "show each message when it is sent"},
     {"--log-net-recv", NULL, read_flag, AT(log_net_recv), NULL,
      "show each message when it arrives"},
-    {"--help", NULL, read_flag, AT(help), NULL, "or -h: this text"},
+    {"--help", NULL, read_flag, AT(help), NULL, "print this help (also -h)"},
     {.name = "--username", .value = "NAME"},
     {.name = "--password", .value = "WORD"},
     {.name = "--ssh-private-key", .value = "FILE"},
@@ -363,8 +368,9 @@ static int sort_words(struct reading *self, int argc, char **argv, const char *g
         } else if (strcmp(argv[i], "--") == 0) {
             ours = false;
         } else if (!row) {
-            return error_set_at(self->error, -EINVAL, argv[i],
-                                "no such option: see --help; those of your program go behind --");
+            return error_set_at(
+                self->error, -EINVAL, argv[i],
+                "no such option: see --help, and put your program's options after --");
         } else if (row->value && !within && i + 1 == argc) {
             return error_set_at(self->error, -EINVAL, argv[i], "its %s is missing", row->value);
         } else {
@@ -389,7 +395,7 @@ int maelstrom_options_parse(int argc, char **argv, maelstrom_read_fn *read,
     for (size_t i = 0; i < ROWS && code == 0; i++)
         code = read_row(&self, &rows[i], given[i] ? given[i] : rows[i].otherwise);
     if (code == 0 && !options->bin && !options->help)
-        return error_set(error, -EINVAL, "name the program of a node: --bin ./node");
+        return error_set(error, -EINVAL, "specify the node's program, as in --bin ./node");
     return code;
 }
 

@@ -50,10 +50,11 @@ static int set(struct fault_reading *self, const char *key, const char *text)
     while (count > 0 && row != &own[count - 1])
         count--;
     if (!row || count == 0)
-        return error_set(self->error, -EINVAL, "on messages it has no parameter '%s'", key);
+        return error_set(self->error, -EINVAL,
+                         "this fault has no parameter '%s' when it acts on messages", key);
     if (!ruleset_parameter_is_there(row, self->rule))
         return error_set(self->error, -EINVAL,
-                         "'%s' is of another model: write model=NAME in front of it", key);
+                         "'%s' belongs to another model: write model=NAME before it", key);
     if (row->kind == RULESET_PARAMETER_TABLE)
         return read_table(self, row, text);
     return ruleset_parameter_write(row, self->rule, text, self->error);
@@ -67,7 +68,7 @@ static int read_word(struct fault_reading *self, char *word)
         return set(self, key, word);
     }
     if (self->values == FAULT_VALUES_MAX || !values[self->values].key)
-        return error_set(self->error, -EINVAL, "'%s' is a value too many: write NAME=VALUE", word);
+        return error_set(self->error, -EINVAL, "'%s' is an extra value: write NAME=VALUE", word);
     const struct fault_value *value = &values[self->values++];
     char *spread = strstr(word, "+-") ? strstr(word, "+-") : strstr(word, "±"); /* 2 bytes each */
     if (spread && value->spread) {
@@ -95,7 +96,7 @@ static int read_type(struct fault_reading *self, const char *word)
             continue;
         if (!row->on_datagrams)
             return error_set(self->error, -EINVAL,
-                             "it acts on connections, and these nodes have none");
+                             "this fault acts on connections, which Maelstrom nodes do not have");
         self->rule->type = type;
         for (size_t i = 0; i < FAULT_VALUES_MAX && row->verb.values[i].usual; i++)
             set(self, row->verb.values[i].key, row->verb.values[i].usual);
@@ -104,7 +105,8 @@ static int read_type(struct fault_reading *self, const char *word)
     struct text words = {0};
     maelstrom_options_list_faults(&words);
     error_set(self->error, -EINVAL,
-              "write partition, one-way, kill or pause by itself; or %s clock, such as loss:5%%",
+              "write partition, one-way, kill or pause without a value, or one of %s clock, as in "
+              "loss:5%%",
               text_get(&words));
     text_free(&words);
     return -EINVAL;
@@ -137,7 +139,8 @@ static int read_clock(const char *text, struct clock_rule *rule, struct error *e
     free(words);
     free(copy);
     if (code == 0 && !rule->offset_ns && !rule->drift_ppb && !rule->strobe_ns && !rule->step_ns)
-        return error_set(error, -EINVAL, "that is true time: write clock:-1s or clock:freeze");
+        return error_set(error, -EINVAL,
+                         "this does not change the clock: write clock:-1s or clock:freeze");
     return code;
 }
 
@@ -146,7 +149,7 @@ int maelstrom_options_add_fault(struct maelstrom_options *options, const char *t
 {
     static const char *const kinds[] = {"partition", "one-way", "kill", "pause"};
     if (options->fault_count == MAELSTROM_FAULTS_MAX)
-        return error_set(error, -EINVAL, "%d faults at most", MAELSTROM_FAULTS_MAX);
+        return error_set(error, -EINVAL, "a test can have at most %d faults", MAELSTROM_FAULTS_MAX);
     struct maelstrom_fault *fault = &options->faults[options->fault_count++];
     snprintf(fault->name, sizeof(fault->name), "%s", text);
     snprintf(fault->rule.name, sizeof(fault->rule.name), "fault-%zu", options->fault_count);

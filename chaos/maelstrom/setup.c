@@ -64,7 +64,7 @@ static bool is_good(struct maelstrom *test, size_t index, struct raw body)
         (node->state == MAELSTROM_AT_INIT && raw_is_string(raw_member(body, "type"), "init_ok")) ||
         maelstrom_answer_fits(&function, body, &why);
     if (!good)
-        maelstrom_crash(test, index, "%s's answer to %s %s: %s", maelstrom_node_name(test, index),
+        maelstrom_crash(test, index, "%s's response to %s %s: %s", maelstrom_node_name(test, index),
                         function.type, text_get(&why), maelstrom_excerpt(body, excerpt));
     text_free(&why);
     return good;
@@ -91,11 +91,11 @@ static void give_up(void *object)
 {
     struct maelstrom_node *node = object;
     size_t index = (size_t)(node - node->test->nodes);
-    maelstrom_crash(node->test, index, "%s did not answer %s within %d s%s",
+    maelstrom_crash(node->test, index, "%s did not respond to %s within %d s%s",
                     maelstrom_node_name(node->test, index), request_of(node), PATIENCE_S,
                     node->lines ? ""
-                                : ", and wrote no line: end each message with a newline, and flush "
-                                  "standard output (or does it take that long to start?)");
+                                : " and wrote no line: end each message with a newline and flush "
+                                  "standard output, or check whether the node is slow to start");
 }
 
 void maelstrom_node_start(struct maelstrom *test, size_t index)

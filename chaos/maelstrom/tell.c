@@ -31,30 +31,30 @@ static void show_tally(const char *label, const struct maelstrom_tally *tally, s
 
 static void show_latencies(const char *label, const uint64_t *ns, struct text *out)
 {
-    text_append(out, "%-16smedian %.1f ms, 95 %% %.1f ms, 99 %% %.1f ms, maximum %.1f ms\n", label,
+    text_append(out, "%-16smedian %.1f ms, p95 %.1f ms, p99 %.1f ms, maximum %.1f ms\n", label,
                 (double)ns[1] / 1e6, (double)ns[2] / 1e6, (double)ns[3] / 1e6, (double)ns[4] / 1e6);
 }
 
 static void show_figures(const struct maelstrom *test, struct text *out)
 {
     const struct maelstrom_results *results = &test->results;
-    text_append(out, "%-24s %7s %7s %7s %7s\n", "requests", "sent", "ok", "failed", "open");
+    text_append(out, "%-24s %7s %7s %7s %7s\n", "requests", "sent", "ok", "failed", "unknown");
     for (size_t i = 0; i < MAELSTROM_FUNCTIONS_MAX && test->workload->functions[i].type; i++)
         show_tally(test->workload->functions[i].type, &results->by_function[i], out);
     text_append(out, "availability    %.5g %%\n", 100 * share(results->all.ok, results->all.count));
-    text_append(out,
-                "messages        %.2f per operation between servers: %zu, and %zu with clients\n",
-                share(test->of_servers.sent, results->operations), test->of_servers.sent,
-                test->of_clients.sent);
+    text_append(
+        out, "messages        %.2f per operation (%zu between servers, %zu to or from clients)\n",
+        share(test->of_servers.sent, results->operations), test->of_servers.sent,
+        test->of_clients.sent);
     if (results->all.ok)
-        show_latencies("answer latency", results->answer_ns, out);
+        show_latencies("request latency", results->answer_ns, out);
     if (results->stable)
         show_latencies("stable latency", results->stable_ns, out);
     for (size_t i = 0; i < test->options->fault_count; i++) {
         const struct maelstrom_nemesis *nemesis = &test->nemeses[i];
         text_append(out, "fault           ");
         append_plain(out, test->options->faults[i].name);
-        text_append(out, ": %zu time%s, %.1f s in all; messages touched: %zu\n", nemesis->times,
+        text_append(out, ": %zu time%s, %.1f s in total; messages affected: %zu\n", nemesis->times,
                     nemesis->times == 1 ? "" : "s", maelstrom_seconds(nemesis->total_ns),
                     nemesis->touched);
     }
@@ -64,13 +64,13 @@ static void show_operation(const struct maelstrom *test,
                            const struct maelstrom_operation *operation, struct text *out)
 {
     char name[RULESET_NAME_MAX], excerpt[MAELSTROM_EXCERPT_BYTES];
-    text_append(out, "%8.3f s  %s asked %s %s\n", maelstrom_seconds(operation->begun_ns),
+    text_append(out, "%8.3f s  %s sent %s %s\n", maelstrom_seconds(operation->begun_ns),
                 maelstrom_name(test, operation->client, name),
                 maelstrom_node_name(test, operation->node),
                 maelstrom_excerpt(raw_of(operation->request), excerpt));
-    text_append(out, "%8.3f s    and got ", maelstrom_seconds(operation->ended_ns));
+    text_append(out, "%8.3f s    and received ", maelstrom_seconds(operation->ended_ns));
     append_plain(out, operation->answer ? maelstrom_excerpt(raw_of(operation->answer), excerpt)
-                                        : "no answer");
+                                        : "no response");
     text_append(out, "\n");
 }
 

@@ -42,7 +42,7 @@ void maelstrom_need_last_reads(struct maelstrom *test)
             test->operations[i].last && test->operations[i].outcome == HISTORY_OK;
     for (size_t i = 0; i < test->node_count && i < test->options->concurrency; i++)
         if (!read[i] &&
-            maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: no last read of %s succeeded",
+            maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: no final read on %s succeeded",
                                maelstrom_node_name(test, i)))
             maelstrom_blame(test, test->clients[i].operation);
 }
@@ -104,20 +104,21 @@ static void judge_successes(struct maelstrom *test)
         const struct maelstrom_tally *tally = &test->results.by_function[function];
         if (tally->ok == 0 && !operation->function->optional &&
             maelstrom_conclude(test, excused[function] ? CHECK_UNKNOWN : CHECK_FAIL,
-                               "%sno %s succeeded, of %zu", excused[function] ? "not tested: " : "",
-                               operation->function->type, tally->count))
+                               "%sno %s succeeded (%zu sent)",
+                               excused[function] ? "not tested: " : "", operation->function->type,
+                               tally->count))
             maelstrom_blame(test, i);
         if (operation->outcome != HISTORY_OK &&
             (double)all->ok / (double)all->count < test->options->availability &&
             maelstrom_conclude(test, CHECK_FAIL,
-                               "%zu of %zu requests succeeded, and --availability asks for %g %%",
+                               "%zu of %zu requests succeeded, but --availability requires %g %%",
                                all->ok, all->count, 100 * test->options->availability))
             maelstrom_blame(test, i);
     }
     for (size_t i = 0; i < MAELSTROM_FUNCTIONS_MAX; i++) {
         const struct maelstrom_tally *tally = &test->results.by_function[i];
         if (test->workload->functions[i].optional && tally->count > 0 && tally->ok == 0)
-            maelstrom_doubt(test, CHECK_FAIL, "no %s succeeded, of %zu",
+            maelstrom_doubt(test, CHECK_FAIL, "no %s succeeded (%zu sent)",
                             test->workload->functions[i].type, tally->count);
     }
 }
@@ -136,7 +137,7 @@ static void judge_silence(struct maelstrom *test)
     for (size_t i = 0; i < test->node_count; i++)
         if (first[i] &&
             first[i]->begun_ns - test->operations[0].begun_ns < test->options->time_limit_ns / 2)
-            maelstrom_doubt(test, CHECK_UNKNOWN, "%s answered no request from %.3f s on",
+            maelstrom_doubt(test, CHECK_UNKNOWN, "%s responded to no request after %.3f s",
                             maelstrom_node_name(test, i), maelstrom_seconds(first[i]->begun_ns));
 }
 
@@ -152,21 +153,22 @@ static void judge_faults(struct maelstrom *test)
         if (nemesis->times == 0)
             maelstrom_doubt(test, CHECK_UNKNOWN, "%s never began: raise --node-count", fault->name);
         else if (fault->kind == MAELSTROM_KILL && !test->answered_after_restart)
-            maelstrom_conclude(test, CHECK_UNKNOWN,
-                               "not tested: no node answered a request after its restart: raise "
-                               "--time-limit or --rate");
+            maelstrom_conclude(
+                test, CHECK_UNKNOWN,
+                "not tested: no node responded to a request after its restart: raise "
+                "--time-limit or --rate");
         if (nemesis->times == 0 || nemesis->touched > 0)
             continue;
         text_append(&idle, "%s%s", idle.length ? " and " : "", fault->name);
         if (fault->kind == MAELSTROM_CLOCK || (!stops && test->between_nodes > 0))
-            maelstrom_conclude(
-                test, CHECK_UNKNOWN,
-                "not tested: nothing went wrong, but nothing met %s: raise --time-limit or --rate",
-                fault->name);
+            maelstrom_conclude(test, CHECK_UNKNOWN,
+                               "not tested: no violation was found, but %s had no effect: raise "
+                               "--time-limit or --rate",
+                               fault->name);
     }
     if (idle.length)
-        maelstrom_warn(test, "%s touched no message%s", text_get(&idle),
-                       test->between_nodes ? "" : "; the nodes sent each other none");
+        maelstrom_warn(test, "%s affected no message%s", text_get(&idle),
+                       test->between_nodes ? "" : ", because the nodes sent none to each other");
     text_free(&idle);
 }
 

@@ -66,23 +66,24 @@ static void judge(struct maelstrom *test)
             continue;
         if (maelstrom_conclude(
                 test, CHECK_FAIL,
-                "%s reads %.*s at the end, but the acknowledged additions make %" PRId64 "%s",
+                "%s reads %.*s at the end, but the acknowledged additions sum to %" PRId64 "%s",
                 maelstrom_node_name(test, read->node), RAW_PRINT(read->result), sums.acknowledged,
-                sums.span ? ", and no open ones make the difference" : ""))
+                sums.span ? ", and the indeterminate ones can't explain the difference" : ""))
             maelstrom_blame(test, i);
     }
     maelstrom_need_last_reads(test);
     if (sums.changes == 0)
         maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: nothing was added");
-    maelstrom_conclude(test, CHECK_PASS, "every last read is the acknowledged sum, %" PRId64 "%s",
-                       sums.acknowledged, sums.span ? ", give or take open additions" : "");
+    maelstrom_conclude(
+        test, CHECK_PASS, "every final read returned the acknowledged sum, %" PRId64 "%s",
+        sums.acknowledged, sums.span ? ", allowing for indeterminate additions" : "");
     free(sums.possible);
 }
 
 #define COUNTER(called)                                                                            \
     {                                                                                              \
         .name = called,                                                                            \
-        .functions = {{"read", "value", raw_is_integer, "a whole number", .reads = true},          \
+        .functions = {{"read", "value", raw_is_integer, "an integer", .reads = true},              \
                       {.type = "add", .never_fails = true}},                                       \
         .ask = ask, .ask_last = maelstrom_read_last, .judge = judge,                               \
     }

@@ -25,7 +25,7 @@ static void judge(struct maelstrom *test)
             maelstrom_blame(test, i);
     }
     text_free(&echo);
-    maelstrom_conclude(test, CHECK_PASS, "%zu texts came back as they were sent",
+    maelstrom_conclude(test, CHECK_PASS, "%zu messages were echoed correctly",
                        test->results.all.ok);
 }
 

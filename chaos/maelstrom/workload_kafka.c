@@ -287,14 +287,15 @@ static void learn_list(struct maelstrom *test, const struct maelstrom_operation 
         if (log &&
             raw_integer(member_of(list->result, (size_t)(log - self->logs)), 0) > log->furthest)
             maelstrom_doubt(test, CHECK_FAIL,
-                            "%s lists an offset of %.*s that no client had got to",
+                            "%s lists an offset for %.*s that no client had reached",
                             maelstrom_node_name(test, list->node), RAW_PRINT(key));
         if (log && log->committed_ns < list->begun_ns &&
             !member_of(list->result, (size_t)(log - self->logs)).length)
-            maelstrom_doubt(test, CHECK_UNKNOWN,
-                            "%s lists no offset of %.*s at %.3f s, though one had been committed",
-                            maelstrom_node_name(test, list->node), RAW_PRINT(key),
-                            maelstrom_seconds(list->begun_ns));
+            maelstrom_doubt(
+                test, CHECK_UNKNOWN,
+                "%s lists no offset for %.*s at %.3f s, although one had been committed",
+                maelstrom_node_name(test, list->node), RAW_PRINT(key),
+                maelstrom_seconds(list->begun_ns));
     }
 }
 
@@ -383,8 +384,8 @@ static void judge_sends(struct maelstrom *test, size_t key, size_t *latest)
             raw_integer(send->result, 0) < raw_integer(test->operations[before - 1].result, 0) &&
             maelstrom_conclude(
                 test, CHECK_FAIL,
-                "%s put a client's message %zu in front of its earlier one in log \"%zu\"", node,
-                i + 1, key)) {
+                "%s put a client's message %zu before that client's earlier message in log \"%zu\"",
+                node, i + 1, key)) {
             maelstrom_blame(test, before - 1);
             maelstrom_blame(test, index);
         }
@@ -393,7 +394,7 @@ static void judge_sends(struct maelstrom *test, size_t key, size_t *latest)
                 test, log->exhausted ? CHECK_FAIL : CHECK_UNKNOWN,
                 "no poll found message %zu of log \"%zu\", which %s acknowledged at offset %.*s%s",
                 i + 1, key, node, RAW_PRINT(send->result),
-                log->exhausted ? "" : ", but the last polls did not get to its end"))
+                log->exhausted ? "" : ", but the final polls did not reach the end of the log"))
             maelstrom_blame(test, index);
         latest[send->process] = index + 1;
     }
@@ -418,8 +419,8 @@ static void judge(struct maelstrom *test)
     for (size_t i = 0; i < self->consumer_count; i++)
         if (self->consumers[i].count > 0)
             maelstrom_doubt(test, CHECK_UNKNOWN,
-                            "the last polls of %s lack the end of log \"%zu\"; to Maelstrom it is "
-                            "enough that some node has it",
+                            "the final polls on %s miss the end of log \"%zu\"; Maelstrom only "
+                            "requires that some node has it",
                             maelstrom_node_name(test, test->clients[i].node),
                             self->consumers[i].positions[0].key);
     maelstrom_conclude(test, CHECK_PASS,
@@ -430,7 +431,7 @@ static void judge(struct maelstrom *test)
 
 const struct maelstrom_workload maelstrom_kafka = {
     .name = "kafka",
-    .functions = {{"send", "offset", raw_is_integer, .shape = "a whole number"},
+    .functions = {{"send", "offset", raw_is_integer, .shape = "an integer"},
                   {"poll", "msgs", are_messages, "{KEY: [[OFFSET, MESSAGE], ...]}", .reads = true},
                   {"commit_offsets", .follows = true},
                   {"list_committed_offsets", "offsets", are_offsets, "{KEY: OFFSET}", .reads = true,

@@ -81,8 +81,8 @@ static void doubt_errors(struct maelstrom *test)
     check_linearizable(&history, NULL, &result);
     if (result.verdict == CHECK_FAIL) {
         maelstrom_warn(test,
-                       "key %s is not linearizable if errors 20 and 22 mean what they say; "
-                       "Maelstrom doesn't look at them",
+                       "key %s is not linearizable if errors 20 and 22 count as observations; "
+                       "Maelstrom ignores them",
                        result.key);
         check_linearizable_explain(&history, &result, 0, WIDTH, &test->results.explanation);
     }
@@ -104,7 +104,7 @@ static void judge(struct maelstrom *test)
         maelstrom_conclude(test, CHECK_UNKNOWN, "%s", result.reason);
     } else if (maelstrom_conclude(
                    test, CHECK_FAIL,
-                   "key %s is not linearizable: no order of its operations explains the answers",
+                   "key %s is not linearizable: no order of its operations explains the responses",
                    result.key)) {
         check_linearizable_explain(history, &result, 0, WIDTH, &test->results.explanation);
         for (size_t i = result.core_count; i > 0; i--)

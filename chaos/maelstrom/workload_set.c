@@ -43,7 +43,8 @@ static void take_read(struct maelstrom *test, struct element *elements,
         }
         struct element *element = &elements[number];
         if (element->present == read)
-            maelstrom_doubt(test, CHECK_FAIL, "a read of %s has %" PRIu64 " twice", node, number);
+            maelstrom_doubt(test, CHECK_FAIL, "a read on %s contains %" PRIu64 " twice", node,
+                            number);
         element->present = read;
         if (read->ended_ns < element->known_ns)
             element->known_ns = read->ended_ns;
@@ -73,10 +74,10 @@ static void tell_lost(struct maelstrom *test, const struct element *element, siz
 {
     if (!maelstrom_conclude(
             test, CHECK_FAIL,
-            "%s lacks %zu at the end, which %s %s at %.3f s (lost: %zu of %zu values)",
+            "the final read on %s lacks %zu, which %s %s at %.3f s (lost: %zu of %zu values)",
             maelstrom_node_name(test, element->absent->node), number,
             maelstrom_node_name(test, element->add->node),
-            element->add->outcome == HISTORY_OK ? "acknowledged" : "was sent, and a client read",
+            element->add->outcome == HISTORY_OK ? "acknowledged" : "received and a client read",
             maelstrom_seconds(element->known_ns), test->results.lost, test->names))
         return;
     maelstrom_blame(test, (size_t)(element->add - test->operations));
@@ -106,8 +107,7 @@ static void judge(struct maelstrom *test)
     maelstrom_need_last_reads(test);
     if (results->stable == 0)
         maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: no value was read");
-    maelstrom_conclude(test, CHECK_PASS, "%zu values are in every last read, none was lost",
-                       results->stable);
+    maelstrom_conclude(test, CHECK_PASS, "all %zu values are in every final read", results->stable);
     free(latencies);
     free(elements);
 }

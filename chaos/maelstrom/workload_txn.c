@@ -50,7 +50,9 @@ static void add_step(struct maelstrom *test, const struct raw *parts)
         for (struct raw rest = parts[VALUE], element; raw_next(&rest, &element); step.length++)
             txn_add_elements(txns, &(int64_t){raw_integer(element, UNWRITTEN)}, 1);
     } else if (raw_integer(parts[VALUE], 1) <= 0) { /* a map's 0 in Go, which Maelstrom lets pass */
-        maelstrom_warn(test, "key %s was read as %" PRId64 ", which nobody writes: taken for null",
+        maelstrom_warn(test,
+                       "key %s was read as %" PRId64
+                       ", which no client writes, so it is treated as null",
                        key, step.value);
     } else {
         step.length = !raw_is_null(parts[VALUE]);
@@ -91,7 +93,7 @@ static void tell_failure(struct maelstrom *test, const char *model, const struct
             anomaly++;
     bool named = result->cycle_count > 0 || result->found[anomaly];
     if (!maelstrom_conclude(test, CHECK_FAIL, "the transactions are not %s: %s", model,
-                            named ? txn_anomaly_name(anomaly) : "no order fits"))
+                            named ? txn_anomaly_name(anomaly) : "no valid order exists"))
         return;
     txn_explain(test->results.history.txns, result, &test->results.explanation);
     for (size_t i = 0; i < result->cycle_count; i++)
@@ -122,7 +124,7 @@ static bool judge_partly(struct maelstrom *test, const struct maelstrom_partial_
         maelstrom_doubt(test, CHECK_UNKNOWN,
                         "%s is checked only in part, as in Maelstrom; %s would prove it, but %s",
                         model->name, txn_model_name(model->stronger),
-                        result.verdict == CHECK_FAIL ? "does not hold" : "was not shown");
+                        result.verdict == CHECK_FAIL ? "does not hold" : "could not be verified");
     txn_result_free(&result);
     return holds;
 }
@@ -138,7 +140,7 @@ static void judge(struct maelstrom *test)
         if (!add_transaction(test, i) &&
             maelstrom_conclude(
                 test, CHECK_FAIL,
-                "%s did not answer with the steps that it was sent, their reads filled in",
+                "%s did not return the operations of the request with their reads filled in",
                 maelstrom_node_name(test, test->operations[i].node)))
             maelstrom_blame(test, i);
     for (enum txn_model model = 0; model < TXN_MODEL_COUNT; model++) {

@@ -38,14 +38,14 @@ static void print_usage(FILE *out)
         "       sever maelstrom serve\n\n"
         "Tests nodes that speak Maelstrom's protocol: JSON lines on standard input and "
         "output.\n"
-        "serve opens the results in a browser, as a file.\n\n%s\n"
+        "The serve command writes the results to an HTML file and opens it in a browser.\n\n%s\n"
         "workloads: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka,\n"
         "           txn-list-append, txn-rw-register\n"
-        "faults:    partition, one-way, kill, pause; and with values, as loss:5%% or delay:80ms:\n"
+        "faults:    partition, one-way, kill, pause, and these, which take values (loss:5%%):\n"
         "           %s\n"
         "           clock (clock:-1s, clock:freeze)\n"
         "exit:      0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 crashed\n"
-        "The manual is MAELSTROM.md.\n",
+        "See MAELSTROM.md for the manual.\n",
         text_get(&options), text_get(&faults));
     text_free(&faults);
     text_free(&options);
@@ -61,7 +61,7 @@ static void print_log(void *context, const char *line)
 static void print_progress(void *context, double seconds)
 {
     (void)context;
-    fprintf(stderr, "judging, for %.0f s now\n", seconds);
+    fprintf(stderr, "still checking the history after %.0f s\n", seconds);
 }
 
 static void *judge(void *argument)
@@ -82,7 +82,7 @@ static void save(const struct attempt *attempt, const char *name,
         FILE *file = fd < 0 ? NULL : memory_must(fdopen(fd, "w"));
         bool written = file && fwrite(content.data, content.length, 1, file) == 1;
         if ((file && fclose(file) != 0) || !written) {
-            command_print_line(stderr, "sever: %s/%s can't be written: %s", attempt->told, name,
+            command_print_line(stderr, "sever: can't write %s/%s: %s", attempt->told, name,
                                strerror(errno));
             if (file) /* a part of it could be mistaken for the whole */
                 unlinkat(attempt->folder, name, 0);
@@ -101,11 +101,11 @@ static void tell(const struct attempt *attempt, const struct maelstrom_options *
     text_clear(&out);
     plain_append(&out, text_get(&attempt->last_words), attempt->last_words.length, PLAIN_LINES);
     if (out.length)
-        fprintf(people, "\nthe end of its standard error:\n%s", text_get(&out));
+        fprintf(people, "\nthe last lines of its standard error:\n%s", text_get(&out));
     fputs("\n", people);
     command_print_line(people, "logs, messages and results are in %s", attempt->told);
     if (attempt->verdict != MAELSTROM_VALID)
-        fprintf(people, "for the same faults and requests again, add --seed %" PRIu64 "\n",
+        fprintf(people, "to reproduce the faults and requests, add --seed %" PRIu64 "\n",
                 options->seed);
     fflush(stdout);
     text_free(&out);
@@ -168,15 +168,16 @@ static char *find_program(const char *name, struct error *error)
     struct stat file;
     bool there = stat(name, &file) == 0 && S_ISREG(file.st_mode);
     if (!there && strchr(name, ' ')) {
-        error_set_at(error, -ENOENT, name,
-                     "there is no such file; arguments go last: --bin python3 -- /path/node.py");
+        error_set_at(
+            error, -ENOENT, name,
+            "there is no such file; put arguments last, as in --bin python3 -- /path/node.py");
         return NULL;
     }
     if (!there && !strchr(name, '/'))
         return process_find_program(name, error);
     if (!there || access(name, X_OK) < 0) {
         error_set_at(error, -EACCES, name, "%s",
-                     there ? "is not executable: chmod +x makes it so" : "there is no such file");
+                     there ? "is not executable: run chmod +x on it" : "there is no such file");
         return NULL;
     }
     char *here = name[0] == '/' ? NULL : getcwd(NULL, 0);
@@ -230,9 +231,10 @@ int maelstrom_command(int argc, char **argv)
     if (argc < 2 || strcmp(argv[1], "test") != 0) {
         bool asked = argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
         if (argc > 1 && !asked)
-            command_print_line(
-                stderr, "sever: maelstrom has the commands test, and serve without options; no %s",
-                argv[argc > 2 && strcmp(argv[1], "serve") == 0 ? 2 : 1]);
+            command_print_line(stderr,
+                               "sever: maelstrom does not accept %s: the commands are test and "
+                               "serve, and serve has no options",
+                               argv[argc > 2 && strcmp(argv[1], "serve") == 0 ? 2 : 1]);
         else
             print_usage(asked ? stdout : stderr);
         return asked ? 0 : MAELSTROM_BAD_ARGUMENTS;

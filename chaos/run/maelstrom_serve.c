@@ -98,7 +98,7 @@ int maelstrom_serve(struct error *error)
     glob_t found = {0};
     int code = glob(FOLDER_FRESH "/maelstrom-*/results.txt", 0, NULL, &found)
                    ? error_set_at(error, -ENOENT, FOLDER_FRESH,
-                                  "no results yet: `sever maelstrom test` leaves them there")
+                                  "no results yet: run `sever maelstrom test` first")
                    : write_page(&found, error);
     globfree(&found);
     if (code == 0) {

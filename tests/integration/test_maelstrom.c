@@ -54,7 +54,7 @@ static void the_right_examples_are_valid(void **state)
     (void)state;
     expect(0, "none twice",
            TEST "-w unique-ids --node-count 2 --nemesis pause --bin " NODES "ids.py");
-    expect(0, "none was lost",
+    expect(0, "are in every final read",
            TEST "-w broadcast --node-count 2 --time-limit 2 --recovery-time 3 --nemesis partition "
                 "--bin " NODES "broadcast.py");
     expect(0, "acknowledged sum",
@@ -75,7 +75,7 @@ static void histories_are_for_sever_check_too(void **state)
 static void a_failure_has_its_sentence_and_diagram(void **state)
 {
     (void)state;
-    expect(1, "\ninvalid: n",
+    expect(1, "\ninvalid: the final read on n",
            TEST "-w broadcast --node-count 2 --time-limit 2 --recovery-time 0.5 --nemesis "
                 "partition --bin " NODES "broadcast.py wrong");
     assert_shown("LOST (cut) {\"type\": \"gossip\"");
@@ -85,7 +85,7 @@ static void a_failure_has_its_sentence_and_diagram(void **state)
 static void a_killed_node_is_started_and_told_again(void **state)
 {
     (void)state;
-    expect(0, "kill ends: n0 starts again",
+    expect(0, "kill ends: n0 restarts",
            TEST "-w g-counter --concurrency 50 --nemesis kill --nemesis-interval 1000 "
                 "--recovery-time 0.01 --time-limit 3 --rate 20 --out kill --bin " NODES
                 "counter.py");
@@ -122,12 +122,12 @@ static void exit_codes_are_maelstroms(void **state)
     expect(2, "unknown: not tested",
            TEST "-w echo --rate 0 --time-limit 0.01 --bin " NODES "echo.py");
     expect(254, "no such file", TEST "--bin ./nothing");
-    expect(254, "arguments go last", TEST "--bin 'python3 node.py'");
+    expect(254, "put arguments last", TEST "--bin 'python3 node.py'");
     expect(254, "chmod +x", TEST "--bin " NODES "node.py");
     expect(254, "No such file", TEST "--bin sh --out no/where");
-    expect(254, "no demo", "\"$SEVER\" maelstrom demo");
-    expect(254, "no --port", "\"$SEVER\" maelstrom serve --port 80");
-    expect(255, "n0 ended before the test did: exit status 3",
+    expect(254, "does not accept demo", "\"$SEVER\" maelstrom demo");
+    expect(254, "does not accept --port", "\"$SEVER\" maelstrom serve --port 80");
+    expect(255, "n0 exited before the end of the test: exit status 3",
            TEST "--bin sh -- -c 'echo sorry >&2; exit 3'");
     assert_shown("standard error:\nsorry");
 }
@@ -143,7 +143,7 @@ static void results_are_shown_the_newest_first_and_as_text(void **state)
            "cd shown && mkdir sever-results/maelstrom-0 && cd sever-results/maelstrom-0 && "
            "echo '<script>' >results.txt && touch -d 2001-02-03 results.txt && cd ../.. && " SERVE);
     expect(0, "href=\"./maelstrom-1/messages.txt\"", "cat shown/sever-results/maelstrom.html");
-    const char *newer = strstr(text_get(&output), "texts came back");
+    const char *newer = strstr(text_get(&output), "were echoed correctly");
     assert_non_null(newer);
     assert_non_null(strstr(newer, "maelstrom-0, 2001-02-03"));
     assert_non_null(strstr(newer, "<pre>&lt;script&gt;"));
@@ -161,7 +161,7 @@ static void a_path_that_nodes_do_not_find_is_named(void **state)
 static void a_node_that_does_not_keep_up_is_named(void **state)
 {
     (void)state;
-    expect(2, "warning: n0 had yet to read 2 MiB",
+    expect(2, "warning: n0 had 2 MiB of unread",
            "printf '{\"src\":\"n0\",\"dest\":\"n0\",\"body\":{\"a\":\"%03000000d\"}}\\n"
            "{\"src\":\"n0\",\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}\\n' "
            "0 > flood && " TEST
@@ -204,7 +204,7 @@ static void the_manual_has_every_option_and_the_first_example(void **state)
 static void no_request_times_out_while_sever_is_held_up(void **state)
 {
     (void)state;
-    expect(0, "sever was held up",
+    expect(0, "sever was blocked",
            TEST "--concurrency 2n --rate 1000 --log-net-send --log-net-recv --out held --bin " NODES
                 "kv.py 2>&1 | (grep -q 'are up'; sleep 3; tail -n 30)");
     expect(1, "", "grep '\"answer\":null' held/operations.jsonl");

@@ -213,7 +213,7 @@ static void any_node_serves(void **state)
         {"CAS n 2 9", "1"},       {"CAS n 2 9", "0"},
         {"CAS gone x y", "0"},    {"GET gone", "(nil)"},
         {"DEL n key0 gone", "2"}, {"GET n", "(nil)"},
-        {"INCRBY by 1", "1"},     {"INCRBY by 2", "-ERR INCRBY increments by 1 only here"},
+        {"INCRBY by 1", "1"},     {"INCRBY by 2", "-ERR INCRBY supports only an increment of 1"},
         {"SET q \"5 6\"", "OK"},  {"GET q", "5 6"},
         {"APPEND q 7", "4"},      {"GET q", "5 67"},
         {"PING", "PONG"},         {"ECHO hey", "hey"},
@@ -393,7 +393,7 @@ static void a_torn_tail_is_cut_and_corruption_refused(void **state)
     change_log_file(victim, true, 5);
     start_node(victim);
     await_leader(7);
-    assert_true(log_has(victim, "torn tail of the log cut off"));
+    assert_true(log_has(victim, "truncated a torn write at the end of the log"));
     kill_node(victim, SIGTERM);
     change_log_file(victim, false, 500);
     start_node(victim);

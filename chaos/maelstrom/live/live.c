@@ -72,10 +72,9 @@ static void deliver(void *context, size_t index, const char *line, size_t length
     text_append_bytes(&self->nodes[index].unwritten, line, length);
     self->waiting_bytes += length;
     if (self->waiting_bytes > MAELSTROM_WAITING_BYTES_MAX)
-        maelstrom_crash(
-            self->test, MAELSTROM_NO_NODE,
-            "over %d MiB of messages wait to be read: do the nodes pass them on for ever?",
-            MAELSTROM_WAITING_BYTES_MAX >> 20);
+        maelstrom_crash(self->test, MAELSTROM_NO_NODE,
+                        "over %d MiB of messages are unread: do the nodes forward them in a loop?",
+                        MAELSTROM_WAITING_BYTES_MAX >> 20);
 }
 
 static void forget(struct live *self, struct node *node, size_t length)
@@ -200,7 +199,7 @@ static int start(struct live *self, struct node *node, struct error *error)
     text_append(&log, "%s/%s.log", self->setup->logs, node->name);
     if (pipe2(input, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ||
         fcntl(input[1], F_SETFL, O_NONBLOCK) < 0 || fcntl(output[0], F_SETFL, O_NONBLOCK) < 0) {
-        code = error_set(error, -errno, "can't make a pipe: %s", strerror(errno));
+        code = error_set(error, -errno, "can't create a pipe: %s", strerror(errno));
     } else {
         struct process_setup setup = {.arguments = self->setup->arguments,
                                       .environment =
@@ -227,7 +226,7 @@ static void look_at(struct live *self, size_t index)
     char status[64];
     struct node *node = &self->nodes[index];
     if (node->process.pid && !process_poll(&node->process))
-        maelstrom_crash(self->test, index, "%s ended before the test did: %s", node->name,
+        maelstrom_crash(self->test, index, "%s exited before the end of the test: %s", node->name,
                         process_describe_status(node->process.status, status, sizeof(status)));
 }
 
@@ -258,10 +257,11 @@ static void obey(void *context, size_t index, enum maelstrom_order order)
     else
         code = process_resume(&node->process, PAUSE_PATIENCE_NS, &error);
     if (code < 0)
-        maelstrom_crash(self->test, index, "%s: %s%s", node->name, error.message,
-                        code == -ENOEXEC || code == -ENOENT
-                            ? " (a script begins with #! and an interpreter that is installed)"
-                            : "");
+        maelstrom_crash(
+            self->test, index, "%s: %s%s", node->name, error.message,
+            code == -ENOEXEC || code == -ENOENT
+                ? " (a script must begin with #! and the path of an installed interpreter)"
+                : "");
 }
 
 static void shift(void *context, size_t index, const struct clock_rule *rule)
@@ -338,8 +338,8 @@ static void warn_of_unread(struct live *self, const struct node *node)
     size_t bytes = node->unwritten.length - node->written;
     if (bytes >= BEHIND_BYTES && !node->paused)
         maelstrom_warn(self->test,
-                       "%s had yet to read %zu MiB of messages at the end: is it stuck, or do the "
-                       "nodes pass on what is not new?",
+                       "%s had %zu MiB of unread messages at the end: is it stuck, or do the nodes "
+                       "forward values that they have already seen?",
                        node->name, bytes >> 20);
 }
 
@@ -366,8 +366,8 @@ struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
     play(&self);
     if (self.stalled_ns > TURN_NS)
         maelstrom_warn(self.test,
-                       "sever was held up for %.1f s (a pager, or a busy machine): the test's time "
-                       "stood still, but the nodes' timers ran on",
+                       "sever was blocked for %.1f s, perhaps by a pager or a busy machine: the "
+                       "test's clock stopped, but the nodes' timers kept running",
                        (double)self.stalled_ns / 1e9);
     if (maelstrom_crashed_node(self.test) != MAELSTROM_NO_NODE)
         warn_of_paths(&self);

@@ -392,7 +392,7 @@ static bool members_fit(const struct call *call, const struct cell *key, enum it
         bytes += member->name_length + member->value_length + ITEM_OF_ANSWER;
     if (bytes <= REPLICA_ANSWER_MAX)
         return true;
-    resp_write_error(call->reply, "ERR the answer would have %zu bytes, and may have %d", bytes,
+    resp_write_error(call->reply, "ERR the reply would have %zu bytes, but the limit is %d", bytes,
                      REPLICA_ANSWER_MAX);
     return false;
 }
@@ -560,7 +560,7 @@ bool replica_execute(struct replica *replica, const struct resp_command *command
         .output = output,
     };
     if (known->run == run_set && call.count > known->maximum)
-        resp_write_error(reply, "ERR syntax error: SET has no options here");
+        resp_write_error(reply, "ERR syntax error: SET options are not supported");
     else if (call.count < known->minimum || call.count > known->maximum)
         resp_write_error(reply, "ERR wrong number of arguments for '%s' command", known->name);
     else if (!names_fit(known, &call))

@@ -169,7 +169,7 @@ static void copy_ranges(struct arrival *arrival)
 static const char *take_digest(struct arrival *arrival)
 {
     if (arrival->left != 8)
-        return "a digest of impossible length";
+        return "a digest has an invalid length";
     arrival->peer->digest = take_number(arrival, 8);
     if (arrival->peer->digest == table_digest(&arrival->replica->table, 0, 0))
         copy_ranges(arrival);
@@ -184,7 +184,7 @@ static const char *take_items(struct arrival *arrival, uint64_t *changed)
         struct item item;
         size_t used = item_read(arrival->at, arrival->left, &item);
         if (used == 0)
-            return "an item that makes no sense";
+            return "an item is malformed";
         *changed += replica_merge(arrival->replica, &item, arrival->output);
         arrival->at += used;
         arrival->left -= used;
@@ -201,14 +201,14 @@ static const char *take_news(struct arrival *arrival)
 static const char *answer_ask(struct arrival *arrival)
 {
     if (arrival->left < 4 || arrival->left % 4 || arrival->left > 4 + 4 * WALK_NODES)
-        return "a question of impossible length";
+        return "a request has an invalid length";
     struct bytes *out = begin_message(arrival->output, arrival->number, MESSAGE_TELL);
     bytes_append_number(out, take_number(arrival, 4), 4);
     while (arrival->left) {
         uint32_t node = (uint32_t)take_number(arrival, 4);
         unsigned level = level_of(node);
         if (level >= LEAF_LEVEL || index_of(node) >= 1u << (4 * level))
-            return "a question about a range that is none";
+            return "a request names an invalid range";
         for (uint32_t i = 0; i < TABLE_FAN; i++)
             bytes_append_number(
                 out,
@@ -249,12 +249,12 @@ static const char *take_tell(struct arrival *arrival)
     struct walk *walk = &arrival->peer->walk;
     uint32_t asked[WALK_NODES], count = walk->asked;
     if (arrival->left < 4)
-        return "an answer of impossible length";
+        return "a response has an invalid length";
     if (!take_question(arrival))
         return NULL; /* late, or twice */
     if (level_of(walk->nodes[walk->count - 1]) == LEAF_LEVEL ||
         arrival->left != count * TABLE_FAN * 8)
-        return "an answer that doesn't fit the question";
+        return "a response does not match its request";
     for (uint32_t i = 0; i < count; i++)
         asked[i] = walk->nodes[--walk->count];
     walk->asked = 0;
@@ -299,7 +299,7 @@ static bool give_leaf(struct arrival *arrival, uint32_t leaf, uint64_t count, st
 static const char *answer_fetch(struct arrival *arrival)
 {
     if (arrival->left < 4)
-        return "a question of impossible length";
+        return "a request has an invalid length";
     struct bytes *out = begin_message(arrival->output, arrival->number, MESSAGE_GIVE);
     bytes_append_number(out, take_number(arrival, 4), 4);
     bytes_append_number(out, 1, 1);
@@ -307,11 +307,11 @@ static const char *answer_fetch(struct arrival *arrival)
     bool complete = true;
     while (arrival->left && complete) {
         if (arrival->left < FETCH_HEADER_BYTES)
-            return "a list of impossible length";
+            return "a list has an invalid length";
         uint32_t leaf = (uint32_t)take_number(arrival, 2);
         uint64_t count = take_number(arrival, 4);
         if (count > arrival->left / LISTED_BYTES)
-            return "a list that is longer than its message";
+            return "a list is longer than its message";
         complete = give_leaf(arrival, leaf, count, out);
         arrival->at += count * LISTED_BYTES;
         arrival->left -= count * LISTED_BYTES;
@@ -324,7 +324,7 @@ static const char *take_give(struct arrival *arrival)
 {
     struct walk *walk = &arrival->peer->walk;
     if (arrival->left < 5)
-        return "an answer of impossible length";
+        return "a response has an invalid length";
     bool answers = take_question(arrival);
     bool complete = take_number(arrival, 1);
     uint64_t repaired = 0;
@@ -352,7 +352,7 @@ const char *replica_receive(struct replica *replica, uint8_t peer, const uint8_t
     };
     assert(peer < replica->config.peer_count);
     if (length == 0 || message[0] == 0 || message[0] >= sizeof(take) / sizeof(take[0]))
-        return "a message of an unknown type";
+        return "the message type is unknown";
     size_t answers = output->message_count;
     struct arrival arrival = {
         .replica = replica,

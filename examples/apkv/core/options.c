@@ -11,24 +11,23 @@
 static const char usage[] =
     "usage: apkv --id NAME --data DIR [--peers NAME=HOST:PORT,...] [options]\n"
     "\n"
-    "A small replicated key-value server that always answers, with the Redis protocol for its\n"
-    "clients. Nodes that were apart agree again by themselves.\n"
+    "A small replicated key-value server that speaks the Redis protocol. It stays available\n"
+    "during a network partition and is eventually consistent.\n"
     "\n"
-    "  --id NAME                 name of this node\n"
-    "  --data DIR                where its data is kept; created if it isn't there\n"
-    "  --peers NAME=HOST:PORT,.. the cluster and where its nodes listen for each other;\n"
-    "                            this node may be among them\n"
-    "  --bind ADDRESS            address to listen on, and to dial peers from (127.0.0.1)\n"
-    "  -p, --port PORT           port for clients (6379; 0: any)\n"
-    "  --peer-port PORT          port for peers (port for clients + 10000)\n"
-    "  --gossip TIME             time between two comparisons with a peer (500ms)\n"
-    "  --clock hybrid|wall|vector  what tells which write is the last: a clock that never falls\n"
-    "                            behind what the node has seen, the machine's, or how many\n"
-    "                            writes of each node it has seen (hybrid)\n"
+    "  --id NAME                 name of this node (required)\n"
+    "  --data DIR                data directory, created if it is missing (required)\n"
+    "  --peers NAME=HOST:PORT,.. the nodes of the cluster and their peer addresses;\n"
+    "                            the list may include this node\n"
+    "  --bind ADDRESS            address to listen on, and to connect to peers from (127.0.0.1)\n"
+    "  -p, --port PORT           port for clients (6379; 0 selects a free port)\n"
+    "  --peer-port PORT          port for peers (client port + 10000)\n"
+    "  --gossip TIME             interval between anti-entropy rounds with a peer (500ms)\n"
+    "  --clock hybrid|wall|vector  the clock that orders writes: a hybrid logical clock,\n"
+    "                            the wall clock or a vector clock (hybrid)\n"
     "  --log-level LEVEL         error, warn, info or debug (info)\n"
     "  --help, --version\n"
     "\n"
-    "exit status: 0 stopped by a signal, 1 failed, 2 wrong usage\n";
+    "exit status: 0 stopped by a signal, 1 failed, 2 usage error\n";
 
 static_assert(NODES_MAX == REPLICA_PEERS_MAX + 1, "a replica has as many peers");
 
@@ -67,7 +66,7 @@ static int take_peers(struct apkv_options *options, struct error *error)
         if (strcmp(peer->name, options->common.id) == 0)
             continue;
         if (options->peer_count == REPLICA_PEERS_MAX)
-            return error_set_at(error, -EINVAL, "--peers", "a cluster may have %d nodes",
+            return error_set_at(error, -EINVAL, "--peers", "a cluster can have at most %d nodes",
                                 NODES_MAX);
         options->peers[options->peer_count++] = *peer;
     }
@@ -83,7 +82,7 @@ int apkv_options_parse(int argc, char **argv, struct apkv_options *options,
     if (code || *action == OPTIONS_SHOWED)
         return code;
     if (options->gossip_ns < 10 * NS_PER_MS || options->gossip_ns > 600 * NS_PER_S)
-        return error_set_at(error, -EINVAL, "--gossip", "write 10ms to 600s");
+        return error_set_at(error, -EINVAL, "--gossip", "must be between 10ms and 600s");
     code = command_line_set_ports(&options->common, error);
     return code ? code : take_peers(options, error);
 }

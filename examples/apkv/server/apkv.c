@@ -24,11 +24,11 @@ static int limit_clients(struct apkv *apkv, struct error *error)
 {
     long descriptors = listener_raise_limit();
     if (descriptors < 0)
-        return error_set(error, (int)descriptors, "can't raise the limit of open files: %s",
+        return error_set(error, (int)descriptors, "can't raise the open file limit: %s",
                          strerror((int)-descriptors));
     long left = descriptors - APKV_DESCRIPTORS_RESERVED;
     if (left < APKV_CLIENTS_MIN)
-        return error_set(error, -EMFILE, "the limit of open files is %ld: allow at least %d",
+        return error_set(error, -EMFILE, "the open file limit is %ld: raise it to at least %d",
                          descriptors, APKV_DESCRIPTORS_RESERVED + APKV_CLIENTS_MIN);
     apkv->clients_max = left < APKV_CLIENTS_MAX ? (uint32_t)left : APKV_CLIENTS_MAX;
     return 0;
@@ -39,7 +39,7 @@ static int open_replica(struct apkv *apkv, struct error *error)
     const struct apkv_options *options = apkv->options;
     while (apkv->identity == 0)
         if (getrandom(&apkv->identity, sizeof(apkv->identity), 0) != sizeof(apkv->identity))
-            return error_set(error, -errno, "no random numbers: %s", strerror(errno));
+            return error_set(error, -errno, "can't get random numbers: %s", strerror(errno));
     struct replica_config config = {
         .identity = apkv->identity,
         .peer_count = options->peer_count,
@@ -52,8 +52,8 @@ static int open_replica(struct apkv *apkv, struct error *error)
     if (code)
         return code;
     struct replica_status status = replica_get_status(apkv->replica, monotonic_now_ns());
-    log_info("%s: journal read: %zu keys; this is replica %016" PRIx64, options->common.id,
-             status.keys, apkv->identity);
+    log_info("%s: loaded %zu keys from the journal; the replica ID is %016" PRIx64,
+             options->common.id, status.keys, apkv->identity);
     return 0;
 }
 

@@ -73,7 +73,7 @@ static int open_log(struct journal *journal, uint32_t number, struct store **sto
     int code = store_open(log_path(journal, number, path), journal->node, "apkv", &visitor, store,
                           &report, error);
     if (!code && report.torn_at)
-        log_warn("%s: torn tail of %s cut off: %llu bytes", journal->node, path,
+        log_warn("%s: truncated a torn write at the end of %s: %llu bytes", journal->node, path,
                  (unsigned long long)report.torn_bytes);
     return code;
 }
@@ -91,8 +91,7 @@ static int make_directory(const char *directory, struct error *error)
     free(copy);
     if (fd >= 0)
         close(fd);
-    return code ? error_set(error, code, "can't make %s durable: %s", directory, strerror(-code))
-                : 0;
+    return code ? error_set(error, code, "can't sync %s: %s", directory, strerror(-code)) : 0;
 }
 
 static int compare_numbers(const void *a, const void *b)
@@ -255,7 +254,7 @@ static void end_copying(struct journal *journal)
     journal->numbers[0] = journal->numbers[journal->count - 1];
     journal->count = 1;
     journal->copying = false;
-    log_info("%s: journal renewed: %zu bytes", journal->node, journal->written);
+    log_info("%s: compacted the journal to %zu bytes", journal->node, journal->written);
 }
 
 static int copy_portion(struct journal *journal, const struct replica *replica, struct error *error)

@@ -57,7 +57,7 @@ struct apkv_peers {
 
 static const char *peer_name(const struct apkv *apkv, uint8_t peer)
 {
-    return peer == INCOMING_NOBODY ? "a stranger" : apkv->options->peers[peer].name;
+    return peer == INCOMING_NOBODY ? "an unknown node" : apkv->options->peers[peer].name;
 }
 
 /* ------------------------------------------------------------------------------- outgoing --- */
@@ -168,7 +168,7 @@ static void read_acknowledgements(struct outgoing *outgoing)
     bytes_commit(&outgoing->in, (size_t)got);
     for (;;) {
         size_t used;
-        const char *problem = "an unexpected frame";
+        const char *problem = "it sent an unexpected frame";
         int code = frame_read(bytes_get(&outgoing->in), bytes_length(&outgoing->in), &frame, &used,
                               &problem);
         if (code == 0)
@@ -222,7 +222,7 @@ static void dial(struct outgoing *outgoing)
     }
     if (loop_watch_add(apkv->loop, &outgoing->watch, fd, EPOLLOUT, outgoing_ready)) {
         close(fd);
-        redial(outgoing, "it can't be watched");
+        redial(outgoing, "the socket can't be polled");
         return;
     }
     outgoing->state = CONNECTING;
@@ -241,7 +241,7 @@ static void outgoing_timer(struct loop_timer *timer)
     uint64_t now = loop_now_ns(loop), patience = patience_ns(outgoing);
     bool owes = outgoing->state == CONNECTING || outgoing->queued > outgoing->acknowledged;
     if (owes && now >= outgoing->progress_ns + patience)
-        redial(outgoing, "nothing acknowledged");
+        redial(outgoing, "the peer did not acknowledge any data");
     else
         loop_timer_set(loop, timer, owes ? outgoing->progress_ns + patience : now + patience / 4);
 }
@@ -263,11 +263,11 @@ static bool take_hello(struct incoming *incoming, const struct frame *frame)
     while (peer < options->peer_count && strcmp(options->peers[peer].name, frame->name) != 0)
         peer++;
     if (frame->kind != FRAME_HELLO)
-        problem = "it didn't say hello";
+        problem = "it did not begin with a handshake";
     else if (frame->version != FRAME_VERSION || strcmp(frame->cluster, "apkv") != 0)
-        problem = "it is no apkv of this version";
+        problem = "it does not speak this version of apkv's protocol";
     else if (peer == options->peer_count)
-        problem = "its name is not that of a peer";
+        problem = "its name is not in --peers";
     if (problem) {
         log_warn("%s: connection from a node refused: %s", options->common.id, problem);
         return false;
@@ -316,7 +316,7 @@ static bool take_frame(struct incoming *incoming, struct frame *frame)
     if (incoming->node == INCOMING_NOBODY)
         return take_hello(incoming, frame);
     if (frame->kind != FRAME_PART) {
-        refuse_message(incoming, "an unexpected frame");
+        refuse_message(incoming, "it sent an unexpected frame");
         return false;
     }
     bytes_append(&incoming->parts, frame->part, frame->part_length);

@@ -39,7 +39,7 @@ static void answer_config(const struct asking *asking)
 {
     static const char *const settings[][2] = {{"save", ""}, {"appendonly", "yes"}};
     if (!resp_is_word(&asking->arguments[0], "GET")) {
-        resp_write_error(asking->reply, "ERR only CONFIG GET is known here");
+        resp_write_error(asking->reply, "ERR only CONFIG GET is supported");
         return;
     }
     for (size_t i = 0; asking->count == 2 && i < sizeof(settings) / sizeof(settings[0]); i++) {
@@ -72,7 +72,7 @@ static void answer_select(const struct asking *asking)
     if (database->length == 1 && database->bytes[0] == '0')
         resp_write_simple(asking->reply, "OK");
     else
-        resp_write_error(asking->reply, "ERR DB index is out of range: there is only 0");
+        resp_write_error(asking->reply, "ERR DB index is out of range: only database 0 exists");
 }
 
 /* --------------------------------------------------------------------------------- INFO --- */
@@ -152,7 +152,7 @@ static bool set_name(const struct asking *asking, const struct resp_argument *na
         plain = name->bytes[i] >= '!' && name->bytes[i] <= '~';
     if (!plain) {
         resp_write_error(asking->reply, "ERR Client names cannot contain spaces, newlines or "
-                                        "special characters, and have at most 255 bytes here");
+                                        "special characters, and can have at most 255 bytes");
         return false;
     }
     memcpy(session->name, name->bytes, name->length);

@@ -85,9 +85,9 @@ static int check(const struct command_line *line, const struct common_options *c
                  struct error *error)
 {
     if (!common->id[0])
-        return error_set_at(error, -EINVAL, "--id", "is needed: the name of this node");
+        return error_set_at(error, -EINVAL, "--id", "is required: give the name of this node");
     if (!common->data_directory || !*common->data_directory)
-        return error_set_at(error, -EINVAL, "--data", "is needed: a directory for the %s",
+        return error_set_at(error, -EINVAL, "--data", "is required: give a directory for the %s",
                             line->kept);
     return 0;
 }
@@ -121,7 +121,7 @@ static int parse_all(const struct command_line *line, int argc, char **argv,
         return 0;
     }
     if (!code && optind < argc)
-        return error_set_at(error, -EINVAL, argv[optind], "is not understood; see --help");
+        return error_set_at(error, -EINVAL, argv[optind], "is an unexpected argument; see --help");
     return code ? code : check(line, common, error);
 }
 
@@ -145,7 +145,7 @@ int command_line_set_ports(struct common_options *common, struct error *error)
         peer_port = client_port ? client_port + 10000 : 0;
     if (peer_port > 65535)
         return error_set_at(error, -EINVAL, "--peer-port",
-                            "is needed: the port for clients + 10000 is above 65535");
+                            "is required, because the client port + 10000 is above 65535");
     common->peer_address = common->client_address;
     address_set_port(&common->client_address, (uint16_t)client_port);
     address_set_port(&common->peer_address, (uint16_t)peer_port);

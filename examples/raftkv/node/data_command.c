@@ -23,11 +23,11 @@ const char *data_command_check(const struct data_command *known, const struct re
 {
     size_t count = command->count - 1;
     if (known->operation == KV_SET && count > known->maximum)
-        return "ERR syntax error: SET has no options here";
+        return "ERR syntax error: SET options are not supported";
     if (count < known->minimum || count > known->maximum)
         return "ERR wrong number of arguments for this command";
     if (known->operation == KV_INCR && count == 2 && !resp_is_word(&command->arguments[2], "1"))
-        return "ERR INCRBY increments by 1 only here";
+        return "ERR INCRBY supports only an increment of 1";
     size_t keys = known->keys ? known->keys : count;
     for (size_t i = 1; i <= keys; i++)
         if (command->arguments[i].length > KV_KEY_MAX)

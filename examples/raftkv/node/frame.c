@@ -204,20 +204,20 @@ int frame_read(const uint8_t *bytes, size_t length, struct frame *frame, size_t 
         return 0;
     size_t body = bytes_read_number(bytes, 4);
     if (body == 0 || body > FRAME_BODY_MAX) {
-        *problem = "a frame of impossible length";
+        *problem = "a frame has an invalid length";
         return -EBADMSG;
     }
     if (length - FRAME_HEADER_BYTES < body)
         return 0;
     if (bytes_read_number(bytes + 4, 4) != crc32c(0, bytes + FRAME_HEADER_BYTES, body)) {
-        *problem = "a damaged frame";
+        *problem = "a frame is corrupt";
         return -EBADMSG;
     }
     memset(&frame->message, 0, sizeof(frame->message));
     struct reader reader = {.at = bytes + FRAME_HEADER_BYTES, .left = body};
     if (!read_body(&reader, frame)) {
         raft_message_release(&frame->message);
-        *problem = "a frame that makes no sense";
+        *problem = "a frame is malformed";
         return -EBADMSG;
     }
     *used = FRAME_HEADER_BYTES + body;

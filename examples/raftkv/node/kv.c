@@ -284,7 +284,7 @@ static void get(struct kv *kv, const struct resp_argument *key, size_t room, str
     else if (item->value_length <= room)
         resp_write_bulk(reply, item->value, item->value_length);
     else
-        resp_write_error(reply, "ERR the answer of an EXEC has at most %d bytes",
+        resp_write_error(reply, "ERR the reply to EXEC can have at most %d bytes",
                          KV_EXEC_REPLY_MAX);
 }
 

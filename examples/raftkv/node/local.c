@@ -33,7 +33,7 @@ static void answer_config(struct node *node, struct session *session,
     (void)node;
     static const char *const settings[][2] = {{"save", ""}, {"appendonly", "yes"}};
     if (!resp_is_word(&command->arguments[1], "GET")) {
-        resp_write_error(reply, "ERR only CONFIG GET is known here");
+        resp_write_error(reply, "ERR only CONFIG GET is supported");
         return;
     }
     for (size_t i = 0; command->count == 3 && i < sizeof(settings) / sizeof(settings[0]); i++) {
@@ -72,7 +72,7 @@ static void answer_select(struct node *node, struct session *session,
     if (database->length == 1 && database->bytes[0] == '0')
         resp_write_simple(reply, "OK");
     else
-        resp_write_error(reply, "ERR DB index is out of range: there is only 0");
+        resp_write_error(reply, "ERR DB index is out of range: only database 0 exists");
 }
 
 /* "n1=connected,n2=down" */

@@ -160,10 +160,12 @@ static void log_transition(const struct node *node, const struct raft_transition
         node_log(node, LOG_LEVEL_INFO, "%s steps down in term %" PRIu64 ": no quorum for %s", self,
                  term, timeout);
     else if (transition->from == RAFT_LEADER)
-        node_log(node, LOG_LEVEL_INFO, "%s steps down: it heard of term %" PRIu64, self, term);
+        node_log(node, LOG_LEVEL_INFO, "%s steps down: it saw the higher term %" PRIu64, self,
+                 term);
     else if (transition->to == RAFT_PRE_CANDIDATE)
-        node_log(node, LOG_LEVEL_INFO, "%s hears no leader in term %" PRIu64 " and asks for votes",
-                 self, term);
+        node_log(node, LOG_LEVEL_INFO,
+                 "%s has not heard from a leader in term %" PRIu64 " and requests votes", self,
+                 term);
     else if (transition->to == RAFT_CANDIDATE)
         node_log(node, LOG_LEVEL_INFO, "%s is candidate in term %" PRIu64, self, term);
     else if (transition->leader != RAFT_NONE)

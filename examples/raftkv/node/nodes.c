@@ -22,9 +22,10 @@ int nodes_add(const struct node_option *node, struct node_option *nodes, uint8_t
 {
     for (uint8_t i = 0; i < *count; i++)
         if (strcmp(nodes[i].name, node->name) == 0)
-            return error_set_at(error, -EINVAL, "--peers", "node '%s' is there twice", node->name);
+            return error_set_at(error, -EINVAL, "--peers", "node '%s' is listed twice", node->name);
     if (*count == NODES_MAX)
-        return error_set_at(error, -EINVAL, "--peers", "a cluster may have %d nodes", NODES_MAX);
+        return error_set_at(error, -EINVAL, "--peers", "a cluster can have at most %d nodes",
+                            NODES_MAX);
     nodes[(*count)++] = *node;
     return 0;
 }
@@ -61,7 +62,7 @@ int nodes_parse(const char *text, struct node_option *nodes, uint8_t *count, str
             return code;
         text += length;
         if (*text == ',' && *++text == '\0')
-            return error_set_at(error, -EINVAL, "--peers", "nothing after the last comma");
+            return error_set_at(error, -EINVAL, "--peers", "the list ends with a comma");
     }
     return 0;
 }

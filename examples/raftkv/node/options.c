@@ -14,26 +14,26 @@
 static const char usage[] =
     "usage: raftkv --id NAME --data DIR [--peers NAME=HOST:PORT,...] [options]\n"
     "\n"
-    "A small replicated key-value server: Raft, and the Redis protocol for its clients.\n"
+    "A small replicated key-value server that uses Raft and speaks the Redis protocol.\n"
     "\n"
-    "  --id NAME                 name of this node\n"
-    "  --data DIR                where its log is kept; created if it isn't there\n"
-    "  --peers NAME=HOST:PORT,.. the cluster and where its nodes listen for each other;\n"
-    "                            this node may be among them\n"
-    "  --bind ADDRESS            address to listen on, and to dial peers from (127.0.0.1)\n"
-    "  -p, --port PORT           port for clients (6379; 0: any)\n"
-    "  --peer-port PORT          port for peers (port for clients + 10000)\n"
-    "  --election-timeout TIME   a follower waits 1 to 2 times this for its leader (300ms)\n"
-    "  --heartbeat TIME          at most half of the election timeout (50ms)\n"
+    "  --id NAME                 name of this node (required)\n"
+    "  --data DIR                data directory, created if it is missing (required)\n"
+    "  --peers NAME=HOST:PORT,.. the nodes of the cluster and their peer addresses;\n"
+    "                            the list may include this node\n"
+    "  --bind ADDRESS            address to listen on, and to connect to peers from (127.0.0.1)\n"
+    "  -p, --port PORT           port for clients (6379; 0 selects a free port)\n"
+    "  --peer-port PORT          port for peers (client port + 10000)\n"
+    "  --election-timeout TIME   a follower starts an election after 1 to 2 times this (300ms)\n"
+    "  --heartbeat TIME          heartbeat interval, at most half the timeout (50ms)\n"
     "  --on-minority ACTION      without a majority: refuse requests, or exit with 3 (refuse)\n"
-    "  --lease-reads DRIFT|off   the leader answers reads without asking the others: right\n"
-    "                            while no wall clock drifts by more, e.g. 500ppm or 10% (off)\n"
-    "  --work TIME               each read and write takes so long, one after the other (0)\n"
-    "  --bug NAME                switch on a defect; may be repeated; 'list' lists them\n"
+    "  --lease-reads DRIFT|off   serve reads under a leader lease, which is safe if no\n"
+    "                            wall clock drifts by more than DRIFT, e.g. 500ppm or 10% (off)\n"
+    "  --work TIME               simulated service time of each read and write (0)\n"
+    "  --bug NAME                enable a planted bug (repeatable); 'list' prints them\n"
     "  --log-level LEVEL         error, warn, info or debug (info)\n"
     "  --help, --version\n"
     "\n"
-    "exit status: 0 stopped by a signal, 1 failed, 2 wrong usage, 3 no majority (--on-minority "
+    "exit status: 0 stopped by a signal, 1 failed, 2 usage error, 3 no majority (--on-minority "
     "exit)\n";
 
 static_assert(NODES_MAX == (int)RAFT_NODES_MAX, "the Raft core takes as many nodes");
@@ -47,7 +47,7 @@ static int parse_bug(const char *name, struct raftkv_options *options, struct er
         return 0;
     for (unsigned bug = 0; raft_bug_name(bug); bug++)
         text_append(&known, " %s", raft_bug_name(bug));
-    error_set_at(error, -EINVAL, "--bug", "'%s' is not known; there are:%s", name,
+    error_set_at(error, -EINVAL, "--bug", "'%s' is not known; the bugs are:%s", name,
                  text_get(&known));
     text_free(&known);
     return -EINVAL;
@@ -94,7 +94,8 @@ static int parse_lease(const char *value, struct raftkv_options *options, struct
     if (options->lease_reads &&
         (units_parse_drift(value, &ppb, error) < 0 || ppb < 0 || ppb > RAFT_DRIFT_PPB_MAX))
         return error_set_at(error, -EINVAL, "--lease-reads",
-                            "'%s': write how much a clock may drift, 0ppm to 90%%, or off", value);
+                            "'%s': write the maximum clock drift, from 0ppm to 90%%, or off",
+                            value);
     options->drift_ppb = (uint32_t)ppb;
     return 0;
 }
@@ -148,13 +149,13 @@ static int check(struct raftkv_options *options, struct error *error)
 {
     if (options->election_timeout_ns < 10 * NS_PER_MS ||
         options->election_timeout_ns > 600 * NS_PER_S)
-        return error_set_at(error, -EINVAL, "--election-timeout", "write 10ms to 600s");
+        return error_set_at(error, -EINVAL, "--election-timeout", "must be between 10ms and 600s");
     if (options->heartbeat_ns < NS_PER_MS ||
         options->heartbeat_ns > options->election_timeout_ns / 2)
         return error_set_at(error, -EINVAL, "--heartbeat",
-                            "write 1ms to half of the election timeout");
+                            "must be between 1ms and half of the election timeout");
     if (options->work_ns > 60 * NS_PER_S)
-        return error_set_at(error, -EINVAL, "--work", "write at most 60s");
+        return error_set_at(error, -EINVAL, "--work", "must be at most 60s");
     int code = command_line_set_ports(&options->common, error);
     return code ? code : find_self(options, error);
 }

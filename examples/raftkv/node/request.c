@@ -266,7 +266,7 @@ static void refuse_no_quorum(struct node *node, struct request *request)
 static void refuse_early(struct node *node, struct request *request)
 {
     resp_write_error(&request->reply,
-                     "NOTDONE %s still applies its log: it is at index %" PRIu64 " of %" PRIu64,
+                     "NOTDONE %s is still applying its log: it is at index %" PRIu64 " of %" PRIu64,
                      node->options->common.id, node->applied_index, request->index);
     finish(node, request);
 }
@@ -399,7 +399,7 @@ void requests_note_proposal(struct node *node, const struct raft_proposal *propo
         hold_back(node);
         break;
     case RAFT_PROPOSAL_FULL:
-        resp_write_error(&request->reply, "NOTDONE the log is full: this form has no snapshots");
+        resp_write_error(&request->reply, "NOTDONE the log is full, and raftkv has no snapshots");
         finish(node, request);
         break;
     }
@@ -435,7 +435,7 @@ void requests_note_transition(struct node *node, const struct raft_transition *t
                 (transition->cause == RAFT_CAUSE_TIMEOUT && transition->from == RAFT_FOLLOWER);
     const char *why = transition->cause == RAFT_CAUSE_NO_QUORUM
                           ? "the leader lost its majority"
-                          : "the leader it was handed to fell silent";
+                          : "the leader that it was forwarded to stopped responding";
     node->ask_again_ns = 0;
     struct request *next;
     for (struct request *request = node->first_request; request; request = next) {
@@ -496,8 +496,7 @@ static bool settle_overwritten(struct node *node)
         if (request->kind != REQUEST_WRITE || request->state != REQUEST_ASKED)
             continue;
         if (request->index && request->index <= node->applied_index) {
-            resp_write_error(&request->reply,
-                             "NOTDONE another leader's entry took the place of the write");
+            resp_write_error(&request->reply, "NOTDONE another leader's entry replaced the write");
             finish(node, request);
         } else if (request->index == 0 || request->term < node->status.term) {
             open = true;
@@ -524,7 +523,7 @@ void requests_settle(struct node *node)
          request = next) {
         next = request->next;
         if (request->kind == REQUEST_WRITE && request->state == REQUEST_ASKED)
-            answer_unknown(node, request, "no answer in time");
+            answer_unknown(node, request, "the request timed out");
         else if (request->state == REQUEST_GRANTED)
             refuse_early(node, request);
         else

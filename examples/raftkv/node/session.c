@@ -29,7 +29,7 @@ static bool set_name(struct session *session, const struct resp_argument *name, 
         return false;
     }
     if (name->length >= sizeof(session->name)) {
-        resp_write_error(reply, "ERR Client names have at most %zu bytes here",
+        resp_write_error(reply, "ERR Client names can have at most %zu bytes",
                          sizeof(session->name) - 1);
         return false;
     }

@@ -25,7 +25,7 @@ int listener_open(struct listener *listener, struct loop *loop, const struct add
     int code = loop_watch_add(loop, &listener->watch, fd, EPOLLIN, ready);
     if (code) {
         close(fd);
-        return error_set(error, code, "can't watch the listener: %s", strerror(-code));
+        return error_set(error, code, "can't poll the listening socket: %s", strerror(-code));
     }
     listener->pause.fn = end_pause;
     return 0;
@@ -46,7 +46,7 @@ int listener_accept(struct listener *listener)
     int fd = socket_accept(listener->watch.fd, NULL);
     if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM) {
         struct loop *loop = listener->watch.loop;
-        log_warn("connections have to wait: %s", strerror(-fd));
+        log_warn("can't accept connections for now: %s", strerror(-fd));
         loop_watch_modify(&listener->watch, 0);
         loop_timer_set(loop, &listener->pause, loop_now_ns(loop) + LISTENER_PAUSE_MS * NS_PER_MS);
     }

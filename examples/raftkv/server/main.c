@@ -23,7 +23,7 @@ int main(int argc, char **argv)
              address_format(&options.common.peer_address, peers));
     for (unsigned bug = 0; raft_bug_name(bug); bug++)
         if (options.bugs & (1u << bug))
-            log_warn("%s runs with a defect on request: %s", options.common.id, raft_bug_name(bug));
+            log_warn("%s runs with a planted bug: %s", options.common.id, raft_bug_name(bug));
     int exit_code = server_run(&server);
     server_close(&server);
     return exit_code;

@@ -114,7 +114,7 @@ static void outgoing_timer(struct loop_timer *timer)
     bool owes = outgoing->state == NODE_LINK_CONNECTING || outgoing->sent > outgoing->acknowledged;
     uint64_t limit = outgoing->progress_ns + patience_ns(outgoing);
     if (owes && now >= limit) {
-        redial(outgoing, "nothing acknowledged");
+        redial(outgoing, "the peer did not acknowledge any data");
         return;
     }
     uint64_t next = owes ? limit : now + patience_ns(outgoing) / 4;
@@ -230,7 +230,7 @@ static void read_acknowledgements(struct outgoing *outgoing)
     bytes_commit(&outgoing->in, (size_t)got);
     for (;;) {
         size_t used;
-        const char *problem = "unexpected frame";
+        const char *problem = "it sent an unexpected frame";
         int code = frame_read(bytes_get(&outgoing->in), bytes_length(&outgoing->in), &frame, &used,
                               &problem);
         if (code == 0)
@@ -318,7 +318,7 @@ static void dial(struct outgoing *outgoing)
     }
     if (loop_watch_add(server->loop, &outgoing->watch, fd, EPOLLOUT, outgoing_ready)) {
         close(fd);
-        redial(outgoing, "it can't be watched");
+        redial(outgoing, "the socket can't be polled");
         return;
     }
     outgoing->state = NODE_LINK_CONNECTING;

@@ -17,13 +17,13 @@ static bool take_hello(struct incoming *incoming, const struct frame *frame)
            strcmp(server->options->common.nodes[node].name, frame->name) != 0)
         node++;
     if (frame->kind != FRAME_HELLO)
-        problem = "it didn't say hello";
+        problem = "it did not begin with a handshake";
     else if (frame->version != FRAME_VERSION)
-        problem = "it speaks another version";
+        problem = "it speaks another protocol version";
     else if (strcmp(frame->cluster, server->node.cluster) != 0)
         problem = "it belongs to another cluster";
     else if (node == server->options->common.node_count || node == server->options->self)
-        problem = "its name is not that of a peer";
+        problem = "its name is not in --peers";
     if (problem) {
         log_warn("%s: connection from a node refused: %s", server->options->common.id, problem);
         return false;
@@ -43,7 +43,7 @@ static void warn_of(struct incoming *incoming, const char *problem)
 static bool take_message(struct incoming *incoming, struct frame *frame)
 {
     if (frame->kind != FRAME_MESSAGE) {
-        warn_of(incoming, "an unexpected frame");
+        warn_of(incoming, "it sent an unexpected frame");
         return false;
     }
     node_receive(&server_of(incoming)->node, incoming->node, &frame->message);

@@ -90,7 +90,8 @@ static int open_store(struct server *server, struct error *error)
     if (code)
         return code;
     if (report.torn_at)
-        log_warn("%s: torn tail of the log cut off: %" PRIu64 " bytes at offset %" PRIu64,
+        log_warn("%s: truncated a torn write at the end of the log: %" PRIu64
+                 " bytes at offset %" PRIu64,
                  options->common.id, report.torn_bytes, report.torn_at);
     log_info("%s: log read: %" PRIu64 " entries in %" PRIu64 " batches", options->common.id,
              raft_last_index(server->node.raft), report.batches);
@@ -131,11 +132,11 @@ static int limit_clients(struct server *server, struct error *error)
 {
     long descriptors = listener_raise_limit();
     if (descriptors < 0)
-        return error_set(error, (int)descriptors, "can't raise the limit of open files: %s",
+        return error_set(error, (int)descriptors, "can't raise the open file limit: %s",
                          strerror((int)-descriptors));
     long left = descriptors - DESCRIPTORS_RESERVED;
     if (left < CLIENTS_MIN)
-        return error_set(error, -EMFILE, "the limit of open files is %ld: allow at least %d",
+        return error_set(error, -EMFILE, "the open file limit is %ld: raise it to at least %d",
                          descriptors, DESCRIPTORS_RESERVED + CLIENTS_MIN);
     server->clients_max = left < CLIENTS_MAX ? (uint32_t)left : CLIENTS_MAX;
     return 0;
@@ -147,7 +148,7 @@ int server_open(struct server *server, const struct raftkv_options *options, str
     server->options = options;
     uint64_t random[2];
     if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random))
-        return error_set(error, -errno, "no random numbers: %s", strerror(errno));
+        return error_set(error, -errno, "can't get random numbers: %s", strerror(errno));
     int code = limit_clients(server, error);
     if (!code)
         code = open_node(server, random[0], random[1], error);

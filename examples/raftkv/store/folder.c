@@ -111,7 +111,7 @@ int folder_open(struct folder *folder, struct error *error)
                    ? error_set(error, -EBUSY, "%s is in use by another process", folder->path)
                    : fail(error, -errno, "can't lock", folder->path);
     if (fsync(folder->fd))
-        return fail(error, -errno, "can't make durable", folder->path);
+        return fail(error, -errno, "can't sync", folder->path);
     return check_identity(folder, error);
 }
 

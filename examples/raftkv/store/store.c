@@ -89,11 +89,11 @@ static int open_log(struct store *store, struct error *error)
     const char *directory = store->folder.path;
     store->log_fd = openat(store->folder.fd, "log", O_RDWR | O_CLOEXEC);
     if (store->log_fd < 0 && errno == ENOENT && store->folder.identified)
-        return error_set(error, -ENOENT,
-                         "%s is gone, though %s/identity is there: without it this node would "
-                         "forget what it has acknowledged. Put the log back; if the node never "
-                         "ran, remove %s",
-                         store->path, directory, directory);
+        return error_set(
+            error, -ENOENT,
+            "%s is missing, although %s/identity exists. Without its log, this node would forget "
+            "what it has acknowledged. Restore the log or, if the node never ran, remove %s",
+            store->path, directory, directory);
     if (store->log_fd < 0 && errno == ENOENT) {
         int code = create_log(store);
         if (code)
@@ -111,7 +111,7 @@ static int cut_tail(struct store *store, size_t at, size_t size, struct store_re
     report->torn_at = at;
     report->torn_bytes = size - at;
     if (ftruncate(store->log_fd, (off_t)at) || fsync(store->log_fd))
-        return fail(error, -errno, "can't cut the torn tail of", store->path);
+        return fail(error, -errno, "can't truncate the torn write at the end of", store->path);
     return 0;
 }
 
@@ -123,7 +123,7 @@ static int make_durable(const struct store *store, const uint8_t *bytes, size_t 
     int code = write_at(store->log_fd, bytes + last, store->end - last, last);
     if (!code && fsync(store->log_fd))
         code = -errno;
-    return code ? fail(error, code, "can't make durable", store->path) : 0;
+    return code ? fail(error, code, "can't sync", store->path) : 0;
 }
 
 static int play_log(struct store *store, const uint8_t *bytes, size_t size,
@@ -146,7 +146,7 @@ static int play_log(struct store *store, const uint8_t *bytes, size_t size,
                 search_later_batch(bytes + at + 1, size - at - 1, store->salt, store->sequence);
             if (later < size)
                 return error_set(error, -EBADMSG,
-                                 "%s: offset %zu: batch %llu is damaged, and a good one follows "
+                                 "%s: offset %zu: batch %llu is damaged, but a valid one follows "
                                  "at offset %zu: acknowledged data is lost",
                                  store->path, at, (unsigned long long)store->sequence + 1, later);
             int code = cut_tail(store, at, size, report, error);
@@ -159,7 +159,7 @@ static int play_log(struct store *store, const uint8_t *bytes, size_t size,
             code = batch_play(bytes + at + BATCH_HEADER_BYTES, header.body, visitor,
                               &store->last_index);
         if (code)
-            return error_set(error, code, "%s: offset %zu: batch %llu makes no sense here",
+            return error_set(error, code, "%s: offset %zu: batch %llu is invalid at this position",
                              store->path, at, (unsigned long long)header.sequence);
         store->sequence = header.sequence;
         report->batches++;
@@ -199,7 +199,7 @@ static int identify(struct store *store, struct error *error)
     if (store->sequence == 0)
         return folder_identify(folder, error);
     return error_set(error, -EPERM,
-                     "%s/identity is gone, so whose log this is can't be told: put it back (three "
+                     "%s/identity is missing, so the log's owner is unknown: restore it (three "
                      "lines: 'raftkv 1', 'node %s', 'cluster %s')",
                      folder->path, folder->node, folder->cluster);
 }
@@ -291,7 +291,7 @@ int store_sync(struct store *store, struct error *error)
     if (code) {
         int cut = ftruncate(store->log_fd, (off_t)store->end);
         (void)cut; /* if it can't be cut, the next start writes it anew */
-        return fail(error, code, "can't make durable", store->path);
+        return fail(error, code, "can't sync", store->path);
     }
     store->sequence++;
     store->end += body->length;

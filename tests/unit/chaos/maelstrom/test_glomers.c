@@ -21,7 +21,7 @@ static void ids_must_not_repeat(void **state)
     right_and_wrong("-w unique-ids --time-limit 3 --rate 1000 --node-count 3 --availability total "
                     "--nemesis partition",
                     "had been given before");
-    assert_shown("partition touched no message; the nodes sent each other none");
+    assert_shown("partition affected no message, because the nodes sent none to each other");
     assert_in_range(rig.test->operation_count, 2900, 3100);
 }
 
@@ -40,7 +40,7 @@ static void a_broadcast_that_does_not_try_again_fails_with_every_seed(void **sta
     (void)state;
     const char *line = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
     for (int seed = 0; seed < 20; seed++) {
-        expect(MAELSTROM_VALID, "none was lost", "%s --bin right --seed %d", line, seed);
+        expect(MAELSTROM_VALID, "are in every final read", "%s --bin right --seed %d", line, seed);
         expect(MAELSTROM_INVALID, "LOST (cut) {\"type\":\"gossip\"", "%s --bin wrong --seed %d",
                line, seed);
         assert_shown("== partition begins: ");
@@ -66,7 +66,7 @@ static void a_counter_needs_compare_and_set(void **state)
 {
     (void)state;
     right_and_wrong("-w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition",
-                    "but the acknowledged additions make");
+                    "but the acknowledged additions sum to");
 }
 
 static void logs_must_agree(void **state)
@@ -91,7 +91,7 @@ static void transactions_need_isolation_and_availability(void **state)
     expect(MAELSTROM_VALID, "are read-committed", "%s read-committed %s --bin alone", line, cut);
     expect(MAELSTROM_INVALID, "not read-committed: G", "%s read-committed %s --bin wrong", line,
            cut);
-    expect(MAELSTROM_INVALID, "--availability asks for 100 %", "%s read-committed %s --bin right",
+    expect(MAELSTROM_INVALID, "--availability requires 100 %", "%s read-committed %s --bin right",
            line, cut);
 }
 

@@ -163,18 +163,18 @@ static void a_malformed_line_is_named_and_the_node_goes_on(void **state)
     (void)state;
     const char *rows[][2] = {
         {"hello \033[2J",
-         "line 1 of n1 is not one JSON object (logs go to standard error): hello \\x1b[2J"},
+         "line 1 of n1 is not one JSON object (write logs to standard error): hello \\x1b[2J"},
         {"{\"src\":\"n1\",\"dest\":\"n9\",\"body\":{}}", "line 1 of n1 has no \"dest\""},
         {"{\"src\":\"n1\",\"dest\":\"c99\",\"body\":{}}", "has no \"dest\""},
         {"{'src': 'n1'}", "json.dumps"},
         {"{", "without indentation"},
-        {"{}{}", "one whole message a line"},
+        {"{}{}", "one complete message per line"},
         {"{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{\"in_reply_to\":1}}", "swap the request's"},
         {"{\"src\":null,\"dest\":\"n2\",\"body\":{}}", "has no \"src\""},
         {"{\"src\":\"n1\",\"dest\":\"n2\",\"body\":3}", "has no \"body\""},
-        {"{\"src\":\"n1\",\"dest\":\"n2\",\"type\":3}", "has more than"},
+        {"{\"src\":\"n1\",\"dest\":\"n2\",\"type\":3}", "has fields other than"},
         {"{\"src\":\"n1\",\"dest\":\"c0\",\"body\":{}}", "to c0 has no \"in_reply_to\""},
-        {"{\"src\":\"n1\",\"dest\":\"lin-kv\",\"body\":{}}", "lin-kv has no such request"},
+        {"{\"src\":\"n1\",\"dest\":\"lin-kv\",\"body\":{}}", "lin-kv does not support the request"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         rig_begin("-w echo --bin right --time-limit 5");
@@ -209,8 +209,8 @@ static void ids_made_of_the_wall_clock_repeat_when_it_goes_back(void **state)
     expect(MAELSTROM_VALID, "", "%s clock --bin right", ids);
     expect(MAELSTROM_INVALID, "given before", "%s clock --bin timestamps", ids);
     expect(MAELSTROM_INVALID, "given before", "%s clock:+1s:drift=1%% --bin timestamps", ids);
-    expect(MAELSTROM_UNKNOWN, "nothing met clock", "%s clock --bin right --rate 0.001 -w echo",
-           ids);
+    expect(MAELSTROM_UNKNOWN, "but clock had no effect",
+           "%s clock --bin right --rate 0.001 -w echo", ids);
 }
 
 int main(void)

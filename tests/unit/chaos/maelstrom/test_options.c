@@ -29,7 +29,7 @@ static void what_is_wrong_is_named(void **state)
     (void)state;
     const char *rows[][2] = {
         {"-w echo", "--bin ./node"},
-        {"-w ecko", "--workload: 'ecko' is none of echo, "},
+        {"-w ecko", "--workload: 'ecko' is not one of echo, "},
         {"--rate", "missing"},
         {"--rate nan", "--rate: "},
         {"--latency 10ms", "without a unit"},
@@ -44,13 +44,13 @@ static void what_is_wrong_is_named(void **state)
         {"--consistency-models best", "serializable"},
         {"--nemesis fire", "write partition"},
         {"--nemesis slow-close", "connections"},
-        {"--nemesis loss:5%:6%", "too many"},
+        {"--nemesis loss:5%:6%", "extra value"},
         {"--nemesis loss:match=tcp", "no parameter 'match'"},
         {"--nemesis loss:link=n1->n9", "n9"},
         {"--nemesis trace:missing", "no such file"},
         {"--nemesis clock:", "clock:: "},
-        {"--nemesis clock:reset", "true time"},
-        {"--fast", "behind --"},
+        {"--nemesis clock:reset", "does not change the clock"},
+        {"--fast", "after --"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         char told[1024];

@@ -15,7 +15,7 @@ static void no_workload_passes_without_answers_or_requests(void **state)
         expect(MAELSTROM_VALID, "", "-w %s --bin right" SMALL, names[i]);
         expect(MAELSTROM_UNKNOWN, "not tested", "-w %s --bin right --rate 0", names[i]);
         lie = (struct lie){"read", "", 0, SIZE_MAX};
-        expect(MAELSTROM_INVALID, "and got no answer", "-w %s --bin silent" SMALL, names[i]);
+        expect(MAELSTROM_INVALID, "and received no response", "-w %s --bin silent" SMALL, names[i]);
     }
 }
 
@@ -62,23 +62,23 @@ static void errors_are_definite_or_open_by_their_code(void **state)
     lie = (struct lie){"generate", ERROR(11), 0, 100};
     expect(MAELSTROM_VALID, "", "-w unique-ids --availability 0.7" ALONE);
     lie = (struct lie){"generate", ERROR(11), 0, 100};
-    expect(MAELSTROM_INVALID, "asks for 90 %", "-w unique-ids --availability 0.9" ALONE);
+    expect(MAELSTROM_INVALID, "requires 90 %", "-w unique-ids --availability 0.9" ALONE);
 }
 
 static void an_answer_of_the_wrong_shape_does_not_count(void **state)
 {
     (void)state;
     lie = (struct lie){"broadcast", "\"message\":1", 0, SIZE_MAX};
-    expect(MAELSTROM_INVALID, "answer to broadcast must not have \"message\"",
+    expect(MAELSTROM_INVALID, "response to broadcast must not have \"message\"",
            "-w broadcast" ALONE);
     lie = (struct lie){"read", "\"value\":1.5", 0, 1};
-    expect(MAELSTROM_VALID, "must have a whole number as \"value\"", "-w g-counter" ALONE);
+    expect(MAELSTROM_VALID, "must have an integer as \"value\"", "-w g-counter" ALONE);
     lie = (struct lie){"init", ERROR(10), 0, 1};
-    expect(MAELSTROM_CRASHED, "n0's answer to init is not of type \"init_ok\"", "-w echo" ALONE);
+    expect(MAELSTROM_CRASHED, "n0's response to init is not of type \"init_ok\"", "-w echo" ALONE);
     lie = (struct lie){"init", "", 0, 1};
     expect(MAELSTROM_CRASHED, "flush standard output", "-w echo" ALONE);
     lie = (struct lie){"topology", "", 0, 1};
-    expect(MAELSTROM_CRASHED, "n0 did not answer topology within 10 s", "-w broadcast" ALONE);
+    expect(MAELSTROM_CRASHED, "n0 did not respond to topology within 10 s", "-w broadcast" ALONE);
 }
 
 static void a_set_may_be_stale_but_not_at_the_end(void **state)
@@ -90,11 +90,11 @@ static void a_set_may_be_stale_but_not_at_the_end(void **state)
     lie = (struct lie){"read", "\"value\":[200]", 5, 1};
     expect(MAELSTROM_INVALID, "read 200, which no client had sent", "-w g-set" ALONE);
     lie = (struct lie){"add", "\"msg_id\":1", 7, 1};
-    expect(MAELSTROM_INVALID, "n0 lacks 7 at the end", "-w g-set" ALONE);
+    expect(MAELSTROM_INVALID, "the final read on n0 lacks 7,", "-w g-set" ALONE);
     lie = (struct lie){"add", ERROR(13), 7, 1};
     expect(MAELSTROM_VALID, "", "-w g-set" ALONE);
     lie = (struct lie){"read", ERROR(11), 50, SIZE_MAX};
-    expect(MAELSTROM_UNKNOWN, "no last read of n0", "-w g-set" ALONE);
+    expect(MAELSTROM_UNKNOWN, "no final read on n0", "-w g-set" ALONE);
     expect(MAELSTROM_INVALID, "n0 lacks",
            "-w g-set --bin wrong --nemesis loss:100%%:link=n1->n0" SMALL);
 }
@@ -132,13 +132,14 @@ static void polls_may_be_short_but_must_go_on_from_their_offset(void **state)
     lie = (struct lie){"poll", "\"msgs\":{}", 50, SIZE_MAX};
     expect(MAELSTROM_INVALID, "no poll found message", "-w kafka" ALONE);
     lie = (struct lie){"poll", "", 50, SIZE_MAX};
-    expect(MAELSTROM_UNKNOWN, "did not get to its end", "-w kafka" ALONE);
-    assert_shown("the last polls of n0 lack the end of log");
+    expect(MAELSTROM_UNKNOWN, "did not reach the end of the log", "-w kafka" ALONE);
+    assert_shown("the final polls on n0 miss the end of log");
     lie = (struct lie){"list_committed_offsets", "\"offsets\":{\"0\":999}", 0, SIZE_MAX};
-    expect(MAELSTROM_VALID, "no client had got to", "-w kafka --max-writes-per-key 500" ALONE);
-    assert_null(strstr(rig.screen.data, "lack the end"));
+    expect(MAELSTROM_VALID, "no client had reached", "-w kafka --max-writes-per-key 500" ALONE);
+    assert_null(strstr(rig.screen.data, "miss the end"));
     lie = (struct lie){"send", "\"offset\":-1", 9, 1};
-    expect(MAELSTROM_INVALID, "in front of its earlier one", "-w kafka --key-count 1" ALONE);
+    expect(MAELSTROM_INVALID, "before that client's earlier message",
+           "-w kafka --key-count 1" ALONE);
     lie = (struct lie){"poll", "\"msgs\":{\"x\":[[0,1]]}", 9, 1};
     expect(MAELSTROM_INVALID, "never sent", "-w kafka" ALONE);
 }
@@ -152,12 +153,12 @@ static void transactions_are_held_to_each_model_that_is_named(void **state)
     expect(MAELSTROM_INVALID, "not strict-serializable",
            "-w txn-list-append --bin wrong --node-count 1 --concurrency 10n --rate 1000 "
            "--time-limit 1");
-    expect(MAELSTROM_VALID, "was read as 0, which nobody writes",
+    expect(MAELSTROM_VALID, "was read as 0, which no client writes",
            "-w txn-rw-register --bin zeroes" SMALL);
     expect(MAELSTROM_UNKNOWN, "not tested",
            "-w txn-rw-register --bin forgets --consistency-models read-uncommitted" SMALL);
     lie = (struct lie){"txn", "\"txn\":[]", 9, 1};
-    expect(MAELSTROM_INVALID, "did not answer with the steps", "-w txn-list-append" ALONE);
+    expect(MAELSTROM_INVALID, "did not return the operations", "-w txn-list-append" ALONE);
 }
 
 static void a_fault_that_missed_all_messages_tested_nothing(void **state)
@@ -167,8 +168,8 @@ static void a_fault_that_missed_all_messages_tested_nothing(void **state)
     rig_begin("-w echo --bin right --nemesis partition" SMALL);
     maelstrom_take_line(rig.test, 0, line, strlen(line));
     assert_int_equal(rig_finish(), MAELSTROM_UNKNOWN);
-    assert_shown("n0 sent to n1 as \"c2\"");
-    expect(MAELSTROM_UNKNOWN, "loss:0.0001% touched no message",
+    assert_shown("n0 sent a message to n1 as \"c2\"");
+    expect(MAELSTROM_UNKNOWN, "loss:0.0001% affected no message",
            "-w g-set --bin wrong --nemesis loss:0.0001%%" SMALL);
 }
 
@@ -185,9 +186,10 @@ static void a_fault_excuses_only_the_silence_that_it_caused(void **state)
                "-w echo --nemesis pause --seed %d" ALONE " --node-count 3", seed);
     }
     lie = (struct lie){"generate", "", 2, SIZE_MAX};
-    expect(MAELSTROM_UNKNOWN, "n0 answered no request from", "-w unique-ids --nemesis pause" ALONE);
+    expect(MAELSTROM_UNKNOWN, "n0 responded to no request after",
+           "-w unique-ids --nemesis pause" ALONE);
     lie = (struct lie){"generate", "", 2, SIZE_MAX};
-    expect(MAELSTROM_VALID, "warning: n0 answered no request from", "-w unique-ids" ALONE);
+    expect(MAELSTROM_VALID, "warning: n0 responded to no request after", "-w unique-ids" ALONE);
 }
 
 static void a_store_must_outlive_a_kill(void **state)
@@ -211,7 +213,7 @@ static void what_maelstrom_lets_pass_does_not_under_other_faults(void **state)
     expect(MAELSTROM_UNKNOWN, "only 1 of 5 nodes", "--bin alone --concurrency 1 --nemesis loss");
     expect(MAELSTROM_UNKNOWN, "had been committed", "-w kafka --nemesis pause" ALONE);
     lie = (struct lie){"read", "\"value\":[0,0]", 50, 1};
-    expect(MAELSTROM_INVALID, "has 0 twice", "-w g-set --nemesis duplicate" ALONE);
+    expect(MAELSTROM_INVALID, "contains 0 twice", "-w g-set --nemesis duplicate" ALONE);
     lie = (struct lie){"list_committed_offsets", ERROR(10), 0, SIZE_MAX};
     expect(MAELSTROM_VALID, "warning: no list_committed_offsets succeeded", "-w kafka" ALONE);
     lie = (struct lie){"list_committed_offsets", ERROR(10), 0, SIZE_MAX};

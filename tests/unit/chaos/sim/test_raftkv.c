@@ -359,7 +359,7 @@ static void what_makes_no_sense_is_refused(void **state)
     static const struct {
         const char *arguments[8], *place, *hint;
     } mistakes[] = {
-        {{"--data", "d"}, "--id", "needed"},
+        {{"--data", "d"}, "--id", "required"},
         {{"--id", "a", "--data", "d"}, "--id", "{name}"}, /* on b */
         {{"--id", "d", "--data", "d"}, "--id", "not a node"},
         {{"--id", "b", "--data", "d", "--peers", "e=10.0.0.1:1"}, "--peers", "not a node"},

@@ -91,7 +91,7 @@ static void what_cannot_be_done_says_so(void **state)
     (void)state;
     static const char *const lines[][2] = {
         {"GET", "wrong number of arguments for 'GET'"},
-        {"SET k v EX 10", "SET has no options here"},
+        {"SET k v EX 10", "SET options are not supported"},
         {"HSET h f", "wrong number of arguments"},
         {"HSET h f 1 g", "wrong number of arguments"},
         {"INCRBY n x", "not an integer"},
@@ -190,8 +190,7 @@ static void an_answer_has_a_limit(void **state)
         run_with_value(words, value, length, &reply);
         assert_memory_equal(bytes_get(&reply), ":1", 2);
     }
-    assert_memory_equal(cluster_ask(&cluster, 0, "HGETALL h"), "-ERR the answer would have 671",
-                        30);
+    assert_memory_equal(cluster_ask(&cluster, 0, "HGETALL h"), "-ERR the reply would have 671", 29);
     expect(0, "HLEN h", ":64");
     bytes_free(&reply);
     free(value);

@@ -172,19 +172,19 @@ static void what_makes_no_sense_is_refused(void **state)
         size_t length;
         const char *problem;
     } messages[] = {
-        {"", 0, "unknown type"},
-        {"\0", 1, "unknown type"},
-        {"\7", 1, "unknown type"},
+        {"", 0, "type is unknown"},
+        {"\0", 1, "type is unknown"},
+        {"\7", 1, "type is unknown"},
         {"\1abc", 4, "digest"},
         {"\2abc", 4, "item"},
-        {"\3\0\0\0", 4, "question"},
-        {"\3\0\0\0\0\0\0\0", 8, "question"},
-        {"\3\0\0\0\0\0\0\0\4", 9, "a range that is none"},
-        {"\3\0\0\0\0\20\0\0\1", 9, "a range that is none"},
-        {"\4\0", 2, "answer"},
+        {"\3\0\0\0", 4, "request"},
+        {"\3\0\0\0\0\0\0\0", 8, "request"},
+        {"\3\0\0\0\0\0\0\0\4", 9, "an invalid range"},
+        {"\3\0\0\0\0\20\0\0\1", 9, "an invalid range"},
+        {"\4\0", 2, "response"},
         {"\5\0\0\0\0\0", 6, "list"},
         {"\5\0\0\0\0\0\0\1\0\0\0", 11, "longer than its message"},
-        {"\6\0\0\0\0", 5, "answer"},
+        {"\6\0\0\0\0", 5, "response"},
         {"\6\0\0\0\0\1x", 7, "item"},
     };
     cluster_start(&cluster, 2, REPLICA_CLOCK_HYBRID);

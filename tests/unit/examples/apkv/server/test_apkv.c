@@ -284,8 +284,8 @@ static void nonsense_is_dropped_and_told(void **state)
     int file = open(log, O_RDONLY | O_CLOEXEC);
     assert_compare(read(file, line, sizeof(line) - 1), >, 0);
     close(file);
-    assert_non_null(strstr(line, "message from n2 dropped: a message of an unknown type"));
-    assert_non_null(strstr(line, "refused: its name is not that of a peer"));
+    assert_non_null(strstr(line, "message from n2 dropped: the message type is unknown"));
+    assert_non_null(strstr(line, "refused: its name is not in --peers"));
 }
 
 /* A client that sends more than it reads gets every answer in the end, in order. */

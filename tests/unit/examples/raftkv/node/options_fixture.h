@@ -58,8 +58,8 @@ static void common_mistakes_say_where_and_what(void **state)
 {
     (void)state;
     static const struct mistake mistakes[] = {
-        {"--data d", "--id", "needed"},
-        {"--id n1", "--data", "needed"},
+        {"--data d", "--id", "required"},
+        {"--id n1", "--data", "required"},
         {"--id n1 --data d --peers n2", "--peers", "NAME=HOST:PORT"},
         {"--id n1 --data d --peers n2=", "--peers", ""},
         {"--id n1 --data d --peers n2=127.0.0.1:1,", "--peers", "comma"},

@@ -354,7 +354,7 @@ static void the_answer_of_an_exec_has_a_bound(void **state)
     add(&exec, KV_SET, "done 1");
     encode(&exec, &encoded);
     assert_true(kv_apply(kv, bytes_get(&encoded), bytes_length(&encoded), &reply));
-    static const char end[] = "-ERR the answer of an EXEC has at most 4259840 bytes\r\n+OK\r\n";
+    static const char end[] = "-ERR the reply to EXEC can have at most 4259840 bytes\r\n+OK\r\n";
     size_t length = bytes_length(&reply), tail = sizeof(end) - 1;
     assert_in_range(length, 3 * VALUE, KV_EXEC_REPLY_MAX + RESP_ARGUMENTS_MAX * tail);
     assert_memory_equal(bytes_get(&reply) + length - tail, end, tail);

@@ -194,7 +194,7 @@ static void parts_become_a_message_or_end_the_connection(void **state)
     bytes.data[bytes.end - 1] ^= 1;
     send_parts(peer, &bytes);
     await_end(fixture, peer, said, sizeof(said));
-    assert_non_null(strstr(said, "connection from n2 closed: a damaged frame"));
+    assert_non_null(strstr(said, "connection from n2 closed: a frame is corrupt"));
     bytes_free(&bytes);
     close(peer);
 }
@@ -207,7 +207,7 @@ static void a_second_hello_ends_the_connection(void **state)
     say_hello(fixture, peer, "n2");
     say_hello(fixture, peer, "n3");
     await_end(fixture, peer, said, sizeof(said));
-    assert_non_null(strstr(said, "connection from n2 closed: an unexpected frame"));
+    assert_non_null(strstr(said, "connection from n2 closed: it sent an unexpected frame"));
     close(peer);
 }
 

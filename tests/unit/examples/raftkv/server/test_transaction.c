@@ -374,7 +374,7 @@ static void pipelined_transactions_wait_for_room(void **state)
         expect_line(fixture, "*5");
         for (unsigned read = 0; read < READS - 1; read++)
             expect_line(fixture, "$1048576");
-        expect_line(fixture, "-ERR the answer");
+        expect_line(fixture, "-ERR the reply ");
     }
     free(value);
 }

@@ -458,7 +458,7 @@ static void a_failing_write_is_an_error(void **state)
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
     assert_int_equal(sigaction(SIGXFSZ, &old, NULL), 0);
     assert_int_equal(code, -EFBIG);
-    assert_non_null(strstr(fixture->error.message, "can't make durable"));
+    assert_non_null(strstr(fixture->error.message, "can't sync"));
     reopen(fixture);
     assert_int_equal(fixture->replica.last, 4);
     assert_int_equal(log_size(fixture), size); /* what was written of it is cut off at once */
@@ -475,12 +475,12 @@ static void what_the_disk_refused_is_never_believed(void **state)
         add(fixture, 5, 3, "lost?");
         disk.sync_error = EIO;
         assert_int_equal(store_sync(fixture->store, &fixture->error), -EIO);
-        assert_non_null(strstr(fixture->error.message, "can't make durable"));
+        assert_non_null(strstr(fixture->error.message, "can't sync"));
         store_close(fixture->store);
         fixture->store = NULL;
         assert_int_equal(open_store(fixture), -EIO); /* the disk still fails */
         assert_null(fixture->store);
-        assert_non_null(strstr(fixture->error.message, "can't make durable"));
+        assert_non_null(strstr(fixture->error.message, "can't sync"));
         disk.sync_error = disk.cut_error = 0;
         assert_int_equal(open_store(fixture), 0);
         uint64_t told = fixture->replica.last;
@@ -523,7 +523,7 @@ static void a_lost_log_is_refused(void **state)
     remove_file(fixture, "log");
     for (unsigned turn = 0; turn < 2; turn++) { /* and refusing makes none */
         assert_int_equal(open_store(fixture), -ENOENT);
-        assert_non_null(strstr(fixture->error.message, "/log is gone"));
+        assert_non_null(strstr(fixture->error.message, "/log is missing"));
     }
     remove_file(fixture, "identity");
     assert_int_equal(open_store(fixture), 0); /* a new node */
@@ -559,7 +559,7 @@ static void a_lost_identity_is_refused(void **state)
     fixture->store = NULL;
     remove_file(fixture, "identity");
     assert_int_equal(open_store(fixture), -EPERM);
-    assert_non_null(strstr(fixture->error.message, "identity is gone"));
+    assert_non_null(strstr(fixture->error.message, "identity is missing"));
 }
 
 /* ------------------------------------------------------------------------------ the format --- */
