@@ -4,6 +4,9 @@
  * has to answer. In a cluster with read-only replicas, each node has to answer and some node has to
  * acknowledge a write, because a failover may move the writable role.
  *
+ * Writes can also be rare. A node that was sent none in time, and let none fail, is treated like a
+ * replica.
+ *
  * The cluster is blamed only for operations that were sent to it. If the deadline passed while no
  * operation was in flight, for example while a client's program restarted, the verdict is unknown.
  */
@@ -20,16 +23,17 @@ struct service {      /* what is expected to recover */
 
 struct recovery {
     struct service service;
+    size_t failed;     /* operations after the last heal that did not succeed */
     size_t tried;      /* operations that began after the last heal */
     uint64_t first_ns; /* when the first one succeeded, or HISTORY_NEVER */
     uint64_t last_ns;  /* when the latest one did */
-    bool overdue; /* before the first success, an operation waited or failed past the deadline */
     uint64_t failing_from_ns,
         failing_until_ns; /* the failures since last_ns; 0 if there are none */
     /* The worst relapse: a gap between two successes that was longer than allowed and had failures
      * in it. It is proven if the failures alone span more than the allowed time. */
     uint64_t gap_ns, gap_from_ns;
     bool gap_proven;
+    bool overdue; /* before the first success, an operation waited or failed past the deadline */
 };
 
 static bool is_attempt(const struct judge *judge, struct service service,
@@ -83,6 +87,7 @@ static struct recovery find_recovery(const struct judge *judge, struct service s
                             operation->settled_ns > deadline_ns &&
                             (!succeeded || operation->invoke_ns <= deadline_ns);
         if (!succeeded) {
+            recovery.failed++;
             note_failure(&recovery, operation, end_ns);
             continue;
         }
@@ -224,6 +229,12 @@ static void judge_services(struct judge *judge, uint64_t healed_ns, uint64_t end
     }
     for (size_t i = 0; i < count; i++) {
         recoveries[i] = find_recovery(judge, services[i], healed_ns, end_ns);
+        if (i < live && services[i].writes && !recoveries[i].failed && !recoveries[i].overdue &&
+            recoveries[i].first_ns - healed_ns > judge->expectation->within_ns) {
+            services[i].writes = false;
+            recoveries[i] = find_recovery(judge, services[i], healed_ns, end_ns);
+            count = live + 1; /* Some node must acknowledge a write instead. */
+        }
         if (recoveries[i].first_ns >= recoveries[slowest].first_ns)
             slowest = i;
     }

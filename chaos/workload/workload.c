@@ -177,7 +177,7 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
 {
     struct workload *workload = self->workload;
     struct history_operation operation = {.process = *process, .client = self->client.index};
-    unsigned key;
+    unsigned key = 0;
     follow_node(self);
     (attempt->number > 1 ? workload_choose_again
                          : workload_choose)(&self->client, &workload->parameters, &operation, &key);

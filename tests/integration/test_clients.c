@@ -18,8 +18,7 @@ static const char split[] =
     "duration: " SPLIT_DURATION "\n"
     "workload: {kind: register, clients: 3, keys: 2, rate: 60, timeout: 5s}\n"
     "timeline:\n"
-    "  - {at: 500ms, isolate: n1}\n"
-    "  - {at: " SPLIT_HEALED ", heal: all}\n"
+    "  - {at: 1500ms, isolate: n1}\n" /* Slow clients need time for their first answers. */
     "expect:\n"
     "  - linearizable\n"
     "  - minority stops within " SPLIT_STOPS "\n";

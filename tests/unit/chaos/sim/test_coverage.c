@@ -215,6 +215,10 @@ static void recovery_means_that_writes_are_acknowledged(void **state)
                        "acknowledged no write in the 2.00 s after the last heal");
     assert_changed_run(text, refuse, (struct selection){"n2", WRITES, 1, 6}, CHECK_FAIL,
                        "n2 acknowledged no write");
+    /* Writes may be too rare to reach every node in time, but one of them must be acknowledged. */
+    assert_changed_run(text, never_send, (struct selection){"n2", WRITES, 4, 6}, CHECK_PASS, "3");
+    assert_changed_run(text, never_send, (struct selection){NULL, WRITES, 4, 6}, CHECK_UNKNOWN,
+                       "no write was sent to the cluster");
     /* A replica that never accepted writes does not have to accept them after the heal. */
     assert_changed_run(text, refuse, (struct selection){"n2", WRITES, 0, 6}, CHECK_PASS, "all 3");
     assert_run(RAFTKV "workload: {kind: register, clients: 3, mix: {read: 1}}\n" SPLIT RECOVERS,
