@@ -19,6 +19,7 @@ struct account {
     size_t reads;             /* of the whole bank that have it */
     size_t last_txn;          /* that read it, counted from 1 */
     size_t largest_read;
+    uint64_t first_change; /* when a transfer was first acknowledged, or 0 */
 };
 
 struct bank {
@@ -28,6 +29,7 @@ struct bank {
     __int128 total;
     size_t transfers;           /* that were acknowledged */
     uint64_t first_transfer;    /* when the first of them began */
+    uint64_t last_read;         /* when the last read of the whole bank began */
     size_t reads, tested;       /* of the whole bank; those that could have seen a transfer */
     size_t partial, unbalanced; /* reads and transfers that prevent a pass */
     size_t wrong, invalid;      /* reads with another total; with a negative or nil balance */
@@ -61,6 +63,9 @@ static void note_transfer(struct bank *bank, size_t index)
         account->credits += amount > 0 ? amount : 0;
         account->debits -= amount < 0 ? amount : 0;
         sum += amount;
+        if (amount && txn->outcome == HISTORY_OK &&
+            (!account->first_change || txn->end < account->first_change))
+            account->first_change = txn->end;
     }
     bank->unbalanced += sum != 0;
     if (txn->outcome == HISTORY_OK &&
@@ -123,6 +128,7 @@ static void check_total(struct bank *bank, size_t index)
         bank->most = sum;
         bank->most_read = index;
     }
+    bank->last_read = txn->invoke > bank->last_read ? txn->invoke : bank->last_read;
     bank->wrong += sum != bank->total;
     bank->tested += bank->transfers > 0 && txn->end >= bank->first_transfer;
 }
@@ -135,6 +141,18 @@ static const struct account *find_unexplained(const struct bank *bank)
         bool explained = account->named && (account->largest <= account->credits ||
                                             account->largest <= account->debits);
         if (account->reads > 0 && account->reads < bank->reads && !explained)
+            return account;
+    }
+    return NULL;
+}
+
+/* Returns an account that no read found, although money had been moved and not back, or NULL. */
+static const struct account *find_unread(const struct bank *bank)
+{
+    for (size_t i = 0; i < bank->txns->key_count; i++) {
+        const struct account *account = &bank->accounts[i];
+        if (account->reads == 0 && account->first_change &&
+            account->first_change < bank->last_read && account->credits != account->debits)
             return account;
     }
     return NULL;
@@ -223,6 +241,10 @@ static void conclude(struct judge *judge, const struct bank *bank)
                        CHECK_PLURAL(bank->partial));
     } else if (why_untested(bank)) {
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
+    } else if ((account = find_unread(bank))) {
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not checked: no read found account %.64s, although a transfer changed it",
+                       txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else {
         judge_conclude(
             judge, CHECK_PASS, "%zu read%s found a total of %" PRId64 " during %zu transfer%s",

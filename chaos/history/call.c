@@ -3,7 +3,8 @@
  *
  * Tests add fields of their own to operations. A field can change what an operation asks for only
  * if its invocation has it, and it can tell operations apart only if its value varies. Such a field
- * might name a register or a table, so it is refused. Any other unknown field is an annotation.
+ * might name a register or a table, so it is refused. Any other unknown field is an annotation,
+ * unless an :ok has it and its name suggests a key or a result.
  *
  * The order of the events is the order in real time. Older versions of Jepsen read the clock before
  * they append to the history, so their :time values are slightly out of order. That is recorded in
@@ -15,6 +16,7 @@
 #include <string.h>
 
 #include "chaos/history/flight.h"
+#include "chaos/history/jepsen.h"
 #include "chaos/history/names.h"
 
 #define NAMED_PROCESS UINT32_C(0x80000000) /* Named processes count from here while reading. */
@@ -28,6 +30,7 @@ struct pairing {
     size_t events;
     uint64_t position; /* of the current event */
     double time;       /* of the current event, or NAN */
+    int64_t epoch;     /* The first :time. A double cannot hold nanoseconds since 1970. */
     int64_t index;     /* The highest :index so far. */
     double latest_invoke, latest_end;
     size_t untimed_line;                        /* A client's event without :time, or 0. */
@@ -70,12 +73,13 @@ static int take_time(struct pairing *pairing, const struct event *event)
         return 0;
     }
     if (event->time.type == EDN_INTEGER) {
-        pairing->time = (double)edn_integer(event->time);
+        pairing->epoch = pairing->calls->count == 0 ? edn_integer(event->time) : pairing->epoch;
+        pairing->time = (double)((__int128)edn_integer(event->time) - pairing->epoch);
         return 0;
     }
     if (event->time.length < sizeof(digits))
         memcpy(digits, event->time.at, event->time.length);
-    pairing->time = strtod(digits, &end);
+    pairing->time = strtod(digits, &end) - (double)pairing->epoch;
     if (end == digits || *end || !isfinite(pairing->time))
         return REFUSE(":time must be a number; to rely on the order of the events alone, use "
                       "--ignore-field time");
@@ -110,9 +114,26 @@ static const struct event_field *find_difference(const struct event_field *field
     return NULL;
 }
 
+/* Returns a field that the first invocation lacks and that seems to hold a key or a result. */
+static const struct event_field *find_meaningful(const struct pairing *pairing,
+                                                 const struct event *event)
+{
+    static const char *const names[] = {
+        "k",   "keys",    "reg",      "register", "object",  "obj",      "table",
+        "row", "counter", "set",      "queue",    "lock",    "account",  "v",
+        "val", "values",  "result",   "read",     "success", "success?", "ok",
+        "ok?", "swapped", "swapped?", "applied",  "applied?"};
+    for (size_t i = 0; i < event->unknown_count; i++)
+        for (size_t j = 0; j < sizeof(names) / sizeof(names[0]); j++)
+            if (edn_is_named(event->unknown[i].name, names[j]) &&
+                find_difference(&event->unknown[i], 1, pairing->first, pairing->first_count, true))
+                return &event->unknown[i];
+    return NULL;
+}
+
 static int check_unknown_fields(struct pairing *pairing, const struct event *event, bool begins)
 {
-    if (pairing->calls->count == 0) {
+    if (pairing->first_line == 0) {
         pairing->first_line = event->line;
         for (size_t i = 0; i < event->unknown_count; i++)
             pairing->first[pairing->first_count++] = event->unknown[i];
@@ -123,6 +144,8 @@ static int check_unknown_fields(struct pairing *pairing, const struct event *eve
     if (!field && begins)
         field = find_difference(pairing->first, pairing->first_count, event->unknown,
                                 event->unknown_count, true);
+    if (!field && edn_is_named(event->type, "ok"))
+        field = find_meaningful(pairing, event);
     if (!field && event->value.type == EDN_ABSENT && edn_is_named(event->type, "ok") &&
         event->unknown_count > pairing->first_count)
         field = &event->unknown[event->unknown_count - 1]; /* It may hold the result. */
@@ -131,6 +154,19 @@ static int check_unknown_fields(struct pairing *pairing, const struct event *eve
     return REFUSE("the unknown field :%.*s differs between operations, so it may change their "
                   "meaning; if it does not, use --ignore-field %.*s",
                   EVENT_QUOTE(field->name), EVENT_QUOTE(field->name));
+}
+
+static int take_fields(void *context, const struct event *event)
+{
+    bool invoke = edn_is_named(event->type, "invoke");
+    bool has_result = edn_is_named(event->type, "ok") && event->value.type != EDN_ABSENT;
+    return invoke || has_result ? check_unknown_fields(context, event, invoke) : 0;
+}
+
+int calls_check_fields(const struct event_source *source)
+{
+    struct pairing pairing = {.source = source};
+    return event_read_all(source, take_fields, &pairing);
 }
 
 /* ---- Pairing --------------------------------------------------------------------------------- */
@@ -227,20 +263,35 @@ static int pair(struct pairing *pairing, const struct event *event, uint32_t pro
     return invoke ? 0 : end_call(pairing, event, call);
 }
 
+static bool has_client_function(const struct event *event)
+{
+    if (edn_is_named(event->function, "transfer")) /* A nemesis may transfer leadership. */
+        return edn_member(event->value, "amount").type != EDN_ABSENT;
+    return jepsen_knows(event->function, event->value);
+}
+
 /* A nemesis changes no data, unless the test has used it as a client. */
 static int take_nemesis_event(struct pairing *pairing, const struct event *event)
 {
-    static const char *const functions[] = {"read", "write",  "cas", "txn",     "get",
-                                            "put",  "append", "add", "enqueue", "dequeue"};
-    bool is_client = edn_is_named(event->function, "transfer") && /* It may transfer leadership. */
-                     edn_member(event->value, "amount").type != EDN_ABSENT;
-    for (size_t i = 0; i < sizeof(functions) / sizeof(functions[0]); i++)
-        is_client |= edn_is_named(event->function, functions[i]);
-    if (is_client && edn_is_named(event->type, "ok"))
+    if (edn_is_named(event->type, "ok") && has_client_function(event))
         return REFUSE("the nemesis performs %.*s, which is an operation of a client",
                       EVENT_QUOTE(event->function));
     pairing->calls->nemesis_events++;
     return 0;
+}
+
+/* A nemesis may have any name, or the number -1. It is recognized by an :info that has no
+ * invocation and no function of a client. */
+static bool is_fault(struct pairing *pairing, const struct event *event)
+{
+    uint32_t process = 0;
+    if (!edn_is_named(event->type, "info") || edn_is_nothing(event->function) ||
+        has_client_function(event))
+        return false;
+    if (event->process.type == EDN_INTEGER)
+        return edn_integer(event->process) == -1;
+    return edn_name(event->process).length > 0 && take_process(pairing, event, &process) == 0 &&
+           process >= NAMED_PROCESS && *flight_find(&pairing->flight, process) == FLIGHT_NONE;
 }
 
 static int take_event(void *context, const struct event *event)
@@ -249,7 +300,7 @@ static int take_event(void *context, const struct event *event)
     uint32_t process = 0;
     if (take_position(pairing, event))
         return -EINVAL;
-    if (event_is_nemesis(event->process))
+    if (event_is_nemesis(event->process) || is_fault(pairing, event))
         return take_nemesis_event(pairing, event);
     bool invoke = edn_is_named(event->type, "invoke");
     if (!invoke && !edn_is_named(event->type, "ok") && !edn_is_named(event->type, "fail") &&

@@ -39,6 +39,8 @@ struct calls {
 
 /* Returns 0 or -EINVAL. The caller frees calls->items in either case. */
 int calls_read(const struct event_source *source, struct calls *calls);
+/* Applies only the rule about unknown fields, for Sever's own format. Returns 0 or -EINVAL. */
+int calls_check_fields(const struct event_source *source);
 /* Renumbers the positions so that they follow :time instead of the order of the events. */
 void calls_renumber_by_time(struct calls *calls);
 /* Sorts by part, and then by invocation. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/history/event.h"
+#include "chaos/history/jepsen.h"
 
 struct span {
     const char *at, *end;
@@ -69,16 +70,20 @@ static bool resembles_event(struct span span)
 {
     struct edn_reader reader = {.at = span.at, .end = span.end};
     struct edn map;
-    if (span.at < span.end && (*span.at == '{' || *span.at == '#') && edn_read(&reader, &map) &&
-        edn_member(map, "type").type && edn_member(map, "process").type)
+    reader.at += span.at < span.end && *span.at == '[';
+    if (reader.at < span.end && (*reader.at == '{' || *reader.at == '#') &&
+        edn_read(&reader, &map) && edn_member(map, "type").type && edn_member(map, "process").type)
         return true;
     const char *begin = span.at;
     struct edn first = take_word(&span), second = take_word(&span), third = take_word(&span);
     if (first.at == begin && is_keyword(first) && is_type(first) && is_keyword(second))
         return true; /* It lacks only the process. */
+    if (first.at == begin && edn_is_named(second, "invoke") && jepsen_knows(third, (struct edn){0}))
+        return true; /* It lacks only the colons. */
     for (; third.length > 0; first = second, second = third, third = take_word(&span))
-        if (isdigit((unsigned char)first.at[first.length - 1]) && is_keyword(second) &&
-            is_type(second) && is_keyword(third))
+        if (is_keyword(second) && is_type(second) && is_keyword(third) &&
+            (isdigit((unsigned char)first.at[first.length - 1]) ||
+             jepsen_knows(third, (struct edn){0})))
             return true;
     return false;
 }
@@ -101,6 +106,15 @@ static bool find_message(struct span line, struct span *message)
         return true;
     }
     return false;
+}
+
+/* Whether a message of those loggers begins with a number, a string or a keyword that is no
+ * type. */
+static bool may_begin_with_process(struct span message)
+{
+    struct edn word = take_word(&message);
+    return word.length > 0 && (isdigit((unsigned char)*word.at) || *word.at == '"' ||
+                               (is_keyword(word) && !is_type(word)));
 }
 
 static struct span take_line(struct span *text)
@@ -159,8 +173,7 @@ int event_read_lines(const struct event_source *source, event_fn take, void *con
             continue;
         bool is_event = begins_with_event(line), is_cut = whole.end == text.end;
         if (!is_event && log && find_message(line, &message)) {
-            is_event = is_cut || begins_with_event(message) ||
-                       (message.at < message.end && isdigit((unsigned char)*message.at));
+            is_event = is_cut || begins_with_event(message) || may_begin_with_process(message);
             line = message;
         } else if (!is_event) {
             line.at = whole.at; /* An indented map is a part of a longer message. */

@@ -136,6 +136,14 @@ static int read_own_format(struct history_file *file, unsigned kinds)
         return -EINVAL;
     if (history->count == 0)
         return event_refuse(source, 1, "the file contains no operations");
+    if (history->annotated && calls_check_fields(source))
+        return -EINVAL;
+    for (size_t i = 0; i < source->ignored_count; i++)
+        if (!strcmp(source->ignored_fields[i], "key") ||
+            !strcmp(source->ignored_fields[i], "error"))
+            return event_refuse(source, 1,
+                                "the field \"%s\" of Sever's own format cannot be ignored",
+                                source->ignored_fields[i]);
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         if (!(kinds & kinds_of(operation)))
@@ -227,7 +235,7 @@ static int build_from_calls(struct history_file *file, struct history_part *part
     if (file->kind == HISTORY_KIND_STRINGS)
         jepsen_build_strings(file, calls, count, &part->strings);
     else
-        jepsen_build_history(file, calls, count, &part->history);
+        part->unverified = jepsen_build_history(file, calls, count, &part->history);
     return 0;
 }
 

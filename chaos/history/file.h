@@ -53,6 +53,7 @@ struct history_part {        /* The kind of the file says which history is fille
     struct txn_history txns; /* transactions and banks */
     struct kv_history strings;
     struct history history; /* all other kinds */
+    size_t unverified;      /* Acknowledged changes to a set or queue that lack their final read. */
 };
 
 struct history_file {

@@ -10,7 +10,7 @@
  * failed cas line says that the value was not the expected one and has "value" as called, unless
  * it has an "error": then it was refused and did not happen. "client" stands on the invoke line
  * where it differs from "process"; "error" where the server gave a reason, or an ok read found what
- * no client writes. Members of other names
+ * no client writes. Members of other names set `annotated` and
  * are ignored, blank lines skipped.
  *
  * A transaction has "f":"txn" and what it did as value, as txn.h tells, and no key.
@@ -129,6 +129,7 @@ struct history {
     size_t element_count, element_capacity;
     struct reads_latest *latest; /* belongs to reads_record (reads.h) */
     struct txn_history *txns;    /* of every HISTORY_TXN (txn.h); NULL: there are none */
+    bool annotated;              /* The file has fields that history_parse does not know. */
     bool begun;                  /* see history_begin_with */
     int64_t initial;             /* likewise */
     const char *counted;         /* "line", say, where times are its numbers; NULL: they are ns */

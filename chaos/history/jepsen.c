@@ -51,6 +51,14 @@ static bool is_transaction(struct edn value)
     return edn_is_named(name, "r") || edn_is_named(name, "w") || edn_is_named(name, "append");
 }
 
+bool jepsen_knows(struct edn function, struct edn value)
+{
+    for (size_t i = 0; i < sizeof(functions) / sizeof(functions[0]); i++)
+        if (edn_is_named(function, functions[i].name))
+            return true;
+    return is_transaction(value);
+}
+
 /* A list of micro-operations is a transaction by any name: tests for long forks call it :read. */
 static int find_function(struct history_file *file, struct call *call)
 {
@@ -89,6 +97,8 @@ static enum shape shape_of(const struct call *call)
         return PLAIN;
     if (!edn_split(call->argument, 2, pair))
         return PLAIN;
+    if (call->function == transaction && is_transaction(pair[1]))
+        return KEYED;
     if (call->function == transaction)
         return first_of(pair[0]).type == EDN_WORD || first_of(pair[0]).type == EDN_STRING ? PLAIN
                                                                                           : KEYED;

@@ -15,10 +15,13 @@ struct jepsen_function {
 /* Determines the kind of the file, and the function, key and part of each call. The key of
  * jepsen.independent is moved from the values to call->key. Returns 0 or -EINVAL. */
 int jepsen_classify(struct history_file *file, unsigned kinds);
+/* Returns true if this :f and :value belong to an operation that Sever can check. */
+bool jepsen_knows(struct edn function, struct edn value);
 
-/* Each of these converts the calls of one part. Those that can fail return 0 or -EINVAL. */
-void jepsen_build_history(struct history_file *file, const struct call *calls, size_t count,
-                          struct history *history);
+/* Each of these converts the calls of one part. The first returns the number of acknowledged
+ * changes that lack their final read, and the last two return 0 or -EINVAL. */
+size_t jepsen_build_history(struct history_file *file, const struct call *calls, size_t count,
+                            struct history *history);
 void jepsen_build_strings(struct history_file *file, const struct call *calls, size_t count,
                           struct kv_history *strings);
 int jepsen_build_bank(struct history_file *file, const struct call *calls, size_t count,

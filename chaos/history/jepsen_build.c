@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/history/jepsen.h"
+#include "chaos/history/tally.h"
 
 static const char *key_of(struct history_file *file, const struct call *call)
 {
@@ -43,6 +44,15 @@ static int64_t add_list(struct history_file *file, struct history *history, stru
     return at;
 }
 
+/* A drain that was interrupted may still list what it took. */
+static bool has_result(const struct call *call)
+{
+    return !call->function->has_argument &&
+           (call->outcome == HISTORY_OK ||
+            (call->function->function == HISTORY_LIST && call->outcome == HISTORY_UNKNOWN &&
+             call->result.type == EDN_LIST));
+}
+
 static void set_values(struct history_file *file, const struct call *call, struct history *history,
                        struct history_operation *operation)
 {
@@ -56,7 +66,7 @@ static void set_values(struct history_file *file, const struct call *call, struc
         operation->value = number_of(file, pair[1]);
     } else if (call->function->has_argument) {
         operation->value = number_of(file, call->argument);
-    } else if (call->outcome == HISTORY_OK && operation->function == HISTORY_LIST) {
+    } else if (has_result(call) && operation->function == HISTORY_LIST) {
         operation->expected = add_list(file, history, call->result);
     } else if (call->outcome == HISTORY_OK) {
         operation->value = number_of(file, call->result);
@@ -85,45 +95,126 @@ static struct history_operation convert(struct history_file *file, const struct 
     return operation;
 }
 
-static void add_to_final(struct history *history, const struct history_operation *read)
+struct ending {
+    const struct call *last; /* The read of a set or drain of a queue that was invoked last. */
+    uint64_t observed;       /* When the last observation ended. */
+    uint64_t changing;       /* When the last change began. */
+    uint64_t settled;        /* When the last change was acknowledged. */
+};
+
+static struct ending find_ending(const struct call *calls, size_t count)
 {
-    struct history_final *final = &history->final;
-    size_t count;
-    const int64_t *list = history_list(history, read, &count);
-    final->values = memory_resize(final->values, final->count + count + 1, sizeof(*list));
-    memcpy(final->values + final->count, list, count * sizeof(*list));
-    final->count += count;
-    final->at_ns = read->return_ns > final->at_ns ? read->return_ns : final->at_ns;
-    final->read = true;
+    struct ending ending = {0};
+    for (const struct call *call = calls; call < calls + count; call++) {
+        bool ok = call->outcome == HISTORY_OK;
+        if (call->function->has_argument) {
+            ending.changing = call->invoke;
+            ending.settled = ok && call->end > ending.settled ? call->end : ending.settled;
+        } else if (has_result(call)) {
+            ending.last = ok && call->function->function != HISTORY_DEQUEUE ? call : ending.last;
+            ending.observed = call->end > ending.observed ? call->end : ending.observed;
+        }
+    }
+    return ending;
 }
 
-/* Finds the last read of a set or drain of a queue, and when the last observation ended. */
-static const struct call *find_final(const struct call *calls, size_t count, uint64_t *observed)
+/* The messages of a drain that was interrupted, or that enqueues followed, count as dequeued. */
+static void add_to_final(struct history *history, const struct call *call,
+                         const struct history_operation *read, const struct ending *ending)
 {
-    const struct call *last = NULL;
-    for (const struct call *call = calls; call < calls + count; call++) {
-        if (call->function->has_argument || call->outcome != HISTORY_OK)
-            continue;
-        last = call->function->function == HISTORY_DEQUEUE ? last : call;
-        *observed = call->end > *observed ? call->end : *observed;
+    struct history_final *final = &history->final;
+    struct history_operation dequeue = *read;
+    size_t count;
+    dequeue.outcome = HISTORY_OK;
+    dequeue.return_ns = call->end;
+    const int64_t *list = history_list(history, &dequeue, &count);
+    dequeue.function = HISTORY_DEQUEUE;
+    dequeue.expected = 0;
+    bool ok = call->outcome == HISTORY_OK;
+    bool early = call->function->function == HISTORY_LIST && (!ok || call->end < ending->changing);
+    final->values = memory_resize(final->values, final->count + count + 1, sizeof(*list));
+    for (size_t i = 0; i < count; i++) {
+        dequeue.value = list[i];
+        if (early)
+            history_add(history, &dequeue);
+        else
+            final->values[final->count++] = list[i];
     }
-    return last;
+    final->at_ns = ok && call->end > final->at_ns ? call->end : final->at_ns;
+    final->read |= ok;
+}
+
+/* Tests often read the set on all nodes at once after the last change. A read that ends after the
+ * final read is final too, so an acknowledged element that one of them lacks is taken out of the
+ * final read. */
+static void intersect_final_reads(struct history *history, const struct ending *ending)
+{
+    struct history_final *final = &history->final;
+    struct tally added = {0}, removed = {0}, found = {0};
+    int64_t reads = 0;
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        size_t count;
+        if (operation->function == HISTORY_REMOVE && operation->outcome != HISTORY_FAIL)
+            tally_add(&removed, operation->value, 1);
+        if (operation->function == HISTORY_ADD && operation->outcome == HISTORY_OK)
+            tally_add(&added, operation->value, 1);
+        if (operation->function != HISTORY_LIST || operation->outcome != HISTORY_OK ||
+            operation->invoke_ns < ending->settled || operation->return_ns < ending->last->end)
+            continue;
+        const int64_t *list = history_list(history, operation, &count);
+        for (reads++; count > 0; count--)
+            tally_add(&found, list[count - 1], 1);
+    }
+    size_t kept = 0;
+    for (size_t i = 0; i < final->count; i++) {
+        int64_t element = final->values[i];
+        if (tally_get(&found, element) >= reads || !tally_get(&added, element) ||
+            tally_get(&removed, element))
+            final->values[kept++] = element;
+    }
+    final->count = kept;
+    tally_free(&added);
+    tally_free(&removed);
+    tally_free(&found);
+}
+
+/* Counts the acknowledged changes that began after the final read. For a set they matter only if a
+ * later read was attempted, and for a queue only if the message was not dequeued. */
+static size_t count_unverified(struct history_file *file, const struct call *calls, size_t count,
+                               const struct ending *ending)
+{
+    struct tally dequeued = {0};
+    size_t unverified = 0;
+    bool matters = file->kind == HISTORY_KIND_QUEUE;
+    for (const struct call *call = calls; call < calls + count; call++) {
+        bool ok = call->outcome == HISTORY_OK;
+        matters |= !call->function->has_argument && call->invoke > ending->settled;
+        if (ok && call->function->function == HISTORY_DEQUEUE && call->end > ending->last->end)
+            tally_add(&dequeued, number_of(file, call->result), 1);
+    }
+    for (const struct call *call = ending->last + 1; matters && call < calls + count; call++)
+        unverified += call->outcome == HISTORY_OK && call->function->has_argument &&
+                      call->invoke > ending->last->end &&
+                      tally_add(&dequeued, number_of(file, call->argument), -1) < 0;
+    tally_free(&dequeued);
+    return unverified;
 }
 
 /* The final read of a set is the one that was invoked last. That of a queue consists of all drains.
  * It may or may not reflect a change that was acknowledged after it began, and nothing is known
  * about a change that began after the last observation. */
-void jepsen_build_history(struct history_file *file, const struct call *calls, size_t count,
-                          struct history *history)
+size_t jepsen_build_history(struct history_file *file, const struct call *calls, size_t count,
+                            struct history *history)
 {
-    uint64_t observed = 0;
     bool has_elements = file->kind & (HISTORY_KIND_SET | HISTORY_KIND_QUEUE);
-    const struct call *last = has_elements ? find_final(calls, count, &observed) : NULL;
+    struct ending ending = has_elements ? find_ending(calls, count) : (struct ending){0};
+    const struct call *last = ending.last;
     history->counted = file->calls.lines ? "line" : "event";
     for (const struct call *call = calls; call < calls + count; call++) {
         bool changes = call->function->has_argument && call->outcome != HISTORY_FAIL;
         bool drains = call->function->function == HISTORY_LIST;
-        if (last && changes && call->invoke > observed) {
+        if (last && changes && call->invoke > ending.observed) {
             file->counts.after_last_read++;
             continue;
         }
@@ -134,12 +225,15 @@ void jepsen_build_history(struct history_file *file, const struct call *calls, s
         }
         if (!drains)
             history_add(history, &operation);
-        if (call == last || (drains && call->outcome == HISTORY_OK))
-            add_to_final(history, &operation);
+        if (call == last || (drains && has_result(call)))
+            add_to_final(history, call, &operation, &ending);
         if (drains && call->outcome == HISTORY_UNKNOWN) /* It may have taken every element. */
             history->final.unanswered = count;
         history_count(&file->counts, call->outcome, call->function->function == HISTORY_READ);
     }
+    if (last && file->kind == HISTORY_KIND_SET)
+        intersect_final_reads(history, &ending);
+    return last ? count_unverified(file, calls, count, &ending) : 0;
 }
 
 /* ---- Strings --------------------------------------------------------------------------------- */

@@ -344,6 +344,16 @@ static int on_final(struct parser *parser, const json_t *line, uint64_t time_ns)
     return read_string(parser, line, "node", "", HISTORY_NODE_MAX, final->node);
 }
 
+static bool has_unknown_field(const json_t *line)
+{
+    static const char *const names[] = {"time_ns", "process", "type",   "f",     "key",
+                                        "value",   "node",    "client", "error", "difference"};
+    size_t known = 0;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        known += json_object_get(line, names[i]) != NULL;
+    return json_object_size(line) > known;
+}
+
 static int on_line(struct parser *parser, const json_t *line)
 {
     uint64_t time_ns = 0, process = 0;
@@ -360,6 +370,7 @@ static int on_line(struct parser *parser, const json_t *line)
         return refuse(parser, "time runs backwards: %llu after %llu", (unsigned long long)time_ns,
                       (unsigned long long)parser->time_ns);
     parser->time_ns = time_ns;
+    parser->history->annotated |= has_unknown_field(line);
     if (final)
         return on_final(parser, line, time_ns);
     if (parser->history->final.read)

@@ -15,6 +15,7 @@ struct builder {
     struct txn_history *txns;
     unsigned types;
     size_t line;
+    bool lacks_result; /* A read of the current transaction has no result. */
     int64_t *elements; /* of the list that is being read */
     size_t element_capacity;
 };
@@ -115,6 +116,9 @@ static int add_step(struct builder *builder, const struct call *call, struct edn
         return refuse_mismatch(builder, call);
     if (!step.writes && call->outcome != HISTORY_FAIL && take_read(builder, done.value, &operation))
         return -EINVAL;
+    builder->lacks_result |= /* An empty list may be a placeholder that the completion repeats. */
+        !step.writes && operation.length == 0 &&
+        (edn_is_nothing(done.value) || edn_equal(done.value, step.value));
     operation.key = txn_key(builder->txns, names_key(&builder->file->txn_keys, step.key, true));
     txn_add(builder->txns, &operation);
     return 0;
@@ -133,11 +137,14 @@ static int add_txn(struct builder *builder, const struct call *call)
                                            .end = ended ? call->end : HISTORY_NEVER,
                                            .process = call->process,
                                            .outcome = call->outcome});
+    builder->lacks_result = false;
     for (struct edn list; edn_read(&called, &list);)
         if (add_step(builder, call, list, listed ? &completed : NULL))
             return -EINVAL;
     if (listed && edn_skip(&completed))
         return refuse_mismatch(builder, call);
+    builder->txns->txns[builder->txns->count - 1].reads_known =
+        call->outcome == HISTORY_UNKNOWN && !builder->lacks_result;
     history_count(&builder->file->counts, call->outcome, false);
     return 0;
 }

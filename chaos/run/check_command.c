@@ -1,7 +1,6 @@
 /* `sever check`: the command line. chaos/doc/HISTORIES.md is its reference. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/run/check_finding.h"
@@ -20,7 +19,7 @@ static void print_usage(FILE *out)
           "  --model NAME         the consistency model for transactions or registers, such as\n"
           "                       linearizable, serializable, snapshot-isolation or\n"
           "                       read-committed (default: strict-serializable)\n"
-          "  --initial N          the initial value of each register, counter or account\n"
+          "  --initial VALUE      the initial value of each register, counter or account\n"
           "  --negative-balances  allow the accounts of a bank to go below zero\n"
           "  --ignore-field NAME  ignore this field of Jepsen's operations; may be repeated\n"
           "  --time TIME          the time limit for each file, such as 5m; also --timeout\n"
@@ -47,12 +46,21 @@ static int parse_limit(const char *name, const char *text, struct check_options 
 static int parse_initial(const char *name, const char *text, struct check_options *options,
                          struct error *error)
 {
-    char *end;
-    errno = 0;
-    options->initial = strtoll(text, &end, 10);
+    struct edn_reader reader = {.at = text, .end = text + strlen(text)};
+    struct edn value;
+    bool whole = edn_read(&reader, &value) && reader.at == reader.end;
     options->has_initial = true;
-    if (errno || end == text || *end || options->initial <= NAMES_FIRST_NUMBER)
-        return error_set(error, -EINVAL, "%s must be an integer, not '%s'", name, text);
+    options->initial_value = (struct edn){0};
+    if (whole && value.type == EDN_INTEGER && edn_integer(value) > NAMES_FIRST_NUMBER)
+        options->initial = edn_integer(value);
+    else if (whole && (value.type == EDN_STRING || *value.at == ':' || strcmp(text, "true") == 0 ||
+                       strcmp(text, "false") == 0))
+        options->initial_value = value;
+    else
+        return error_set(error, -EINVAL,
+                         "%s must be an integer, not '%s'; registers may also start with true, "
+                         "false, a :keyword or a string such as '\"a\"'",
+                         name, text);
     return 0;
 }
 

@@ -1,4 +1,5 @@
 /* `sever check` on one file or directory: reads it, and combines the findings of its parts. */
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -133,8 +134,18 @@ static int read_cobra(const char *directory, struct history_file *file, struct e
     return code;
 }
 
-void check_file(const struct check_job *job, struct check_finding *finding)
+/* A line of history.txt that was cut inside its last number is still a valid line. */
+static bool may_be_truncated(const struct history_file *file)
 {
+    return file->calls.lines && isdigit((unsigned char)file->source.text[file->source.length - 1]);
+}
+
+void check_file(const struct check_job *given, struct check_finding *finding)
+{
+    struct check_options options = *given->options;
+    struct check_job own = *given, *job = &own;
+    own.options = &options;
+    bool has_value = options.initial_value.type != EDN_ABSENT;
     struct history_file file = {0};
     struct text path = {0};
     char *content = NULL;
@@ -148,7 +159,10 @@ void check_file(const struct check_job *job, struct check_finding *finding)
                      : read_cobra(job->path, &file, &finding->error);
     source.text = content;
     if (code == 0 && found)
-        code = history_file_read(&source, HISTORY_KIND_ANY, &file);
+        code = history_file_read(
+            &source, HISTORY_KIND_ANY & ~(has_value ? (unsigned)HISTORY_KIND_STRINGS : 0), &file);
+    if (has_value)
+        options.initial = names_number(&file.values, options.initial_value);
     if (code == 0 && file.calls.count == 0) { /* Only calls refer to the text. */
         free(content);
         content = NULL;
@@ -160,6 +174,9 @@ void check_file(const struct check_job *job, struct check_finding *finding)
     if (file.calls.conflict_line &&
         (finding->outcome == REPORT_PASS || finding->outcome == REPORT_FAIL))
         check_by_time(job, &file, finding);
+    if (finding->outcome == REPORT_FAIL && may_be_truncated(&file))
+        text_append(&finding->why, "  The last line has no newline. If the file was truncated, its "
+                                   "last number may be incomplete.\n");
     names_restore(&file.values, &finding->summary);
     names_restore(&file.values, &finding->reason);
     names_restore(&file.values, &finding->why);

@@ -14,6 +14,7 @@ struct check_options {
     enum txn_model model;
     bool has_initial;
     int64_t initial;
+    struct edn initial_value; /* If it is not absent, it is no integer, and replaces `initial`. */
     bool negative_balances;
     const char *ignored_fields[CHECK_IGNORED_MAX];
     size_t ignored_count;

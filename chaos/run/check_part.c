@@ -30,14 +30,17 @@ static const char *find_inapplicable(const struct check_options *options,
 {
     unsigned with_models = HISTORY_KIND_REGISTERS | HISTORY_KIND_TRANSACTIONS;
     unsigned with_initial = with_models | HISTORY_KIND_COUNTER | HISTORY_KIND_BANK;
-    if (options->model ==
-        TXN_STRICT_SERIALIZABLE) /* For single operations it is linearizability. */
+    if (options->initial_value.type != EDN_ABSENT)
+        with_initial = file->calls.count > 0 ? with_models : 0;
+    /* For single operations, strict serializability is linearizability. */
+    if (options->model == TXN_STRICT_SERIALIZABLE)
         with_models |= HISTORY_KIND_STRINGS | HISTORY_KIND_LOCK;
     if (options->model_name && !(kind & with_models))
         return "--model";
     if (options->has_initial &&
         (!(kind & with_initial) || txns->lists || (file->defines_initial && options->initial != 0)))
-        return "--initial";
+        return options->initial_value.type == EDN_ABSENT ? "--initial"
+                                                         : "an --initial that is not an integer";
     return options->negative_balances && kind != HISTORY_KIND_BANK ? "--negative-balances" : NULL;
 }
 
@@ -205,8 +208,9 @@ static void check_strings(const struct check_job *job, const struct kv_history *
 /* ---- The other kinds ------------------------------------------------------------------------- */
 
 static void check_other(const struct check_options *options, unsigned kind,
-                        const struct history *history, struct check_finding *finding)
+                        const struct history_part *part, struct check_finding *finding)
 {
+    const struct history *history = &part->history;
     static const struct {
         enum history_kind kind;
         const char *model;
@@ -225,6 +229,12 @@ static void check_other(const struct check_options *options, unsigned kind,
             continue;
         model = checkers[i].model;
         checkers[i].check(history, &result);
+    }
+    if (result.verdict != CHECK_FAIL && part->unverified > 0) {
+        result.verdict = CHECK_UNKNOWN;
+        snprintf(result.summary, sizeof(result.summary),
+                 "no %s succeeded after the last %zu acknowledged change%s",
+                 kind == HISTORY_KIND_SET ? "read" : "drain", CHECK_PLURAL(part->unverified));
     }
     check_finding_set_result(finding, &result, "operations", history->count, model);
 }
@@ -248,6 +258,6 @@ void check_part(const struct check_job *job, const struct history_file *file,
     } else if (kind == HISTORY_KIND_STRINGS) {
         check_strings(job, &part->strings, finding);
     } else {
-        check_other(job->options, kind, &part->history, finding);
+        check_other(job->options, kind, part, finding);
     }
 }

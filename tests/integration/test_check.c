@@ -236,6 +236,7 @@ static void registers_may_begin_with_a_value(void **state)
     expect(NULL, "begun.txt", FAIL, "start with this value, use --initial 0.\n");
     expect("--initial=0", "begun.txt", PASS, "pass: 3 operations");
     expect("--initial=3", "begun.txt", FAIL, "read 0, and nobody ever wrote 0.\n");
+    expect("--initial=:empty", "begun.txt", FAIL, "read 0, and nobody ever wrote 0.\n");
     expect("--initial=x", "begun.txt", CANNOT_RUN, "--initial must be an integer, not 'x'");
     write_history("stale.txt", "0 :invoke :write 3\n0 :ok :write 3\n"
                                "1 :invoke :read nil\n1 :ok :read 0\n");

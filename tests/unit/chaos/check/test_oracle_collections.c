@@ -1,5 +1,5 @@
-/* Compares the checkers of sets, queues, counters, banks, ids, logs and echoes with oracles that
- * try every order, subset or assignment. */
+/* Compares the checkers of sets, queues, counters, banks, ids, logs and echoes, and those of
+ * oracle_expectations.h, with oracles that try every order, subset or assignment. */
 #include "tests/unit/chaos/check/lib_oracle.h"
 
 #include <stdio.h>
@@ -7,6 +7,7 @@
 
 #include "chaos/check/collections.h"
 #include "chaos/history/txn.h"
+#include "tests/unit/chaos/check/oracle_expectations.h"
 #include "tests/unit/chaos/check/oracle_sets.h"
 #include "tests/unit/chaos/check/oracle_streams.h"
 
@@ -143,6 +144,25 @@ static int64_t total_of(const struct bank_operation *read)
     return total;
 }
 
+/* Returns whether no read has the account, although one began after its balance had changed. */
+static bool is_unread(const struct bank_operation *all, size_t count, size_t account)
+{
+    bool due = false;
+    int64_t change = 0;
+    for (const struct bank_operation *one = all; one < all + count; one++) {
+        if (one->values[account] == ABSENT)
+            continue;
+        if (is_bank_read(one))
+            return false;
+        if (!one->transfers || one->operation->outcome == HISTORY_FAIL)
+            continue;
+        change += one->values[account];
+        for (const struct bank_operation *read = all; read < all + count; read++)
+            due |= is_bank_read(read) && read->operation->invoke_ns > one->operation->return_ns;
+    }
+    return due && change != 0;
+}
+
 static enum check_verdict judge_bank(const struct bank_operation *all, size_t count,
                                      const struct check_bank_rules *rules)
 {
@@ -165,6 +185,8 @@ static enum check_verdict judge_bank(const struct bank_operation *all, size_t co
                          !transfers_explain(all, count, k, read->values[k]);
         }
     }
+    for (size_t k = 0; k < ACCOUNTS; k++)
+        compared &= !is_unread(all, count, k);
     return verdict_of(wrong, seen && compared);
 }
 
@@ -239,6 +261,9 @@ AGREES(counter)
 AGREES(bank)
 AGREES(ids)
 AGREES(echo)
+AGREES(behind)
+AGREES(order)
+AGREES(waits)
 
 /* Whatever a history says otherwise, it cannot pass with an operation that nobody checks. */
 static void a_foreign_operation_is_never_ignored(void **state)
@@ -276,6 +301,9 @@ int main(void)
         cmocka_unit_test(bank_agrees_with_its_oracle),
         cmocka_unit_test(ids_agrees_with_its_oracle),
         cmocka_unit_test(echo_agrees_with_its_oracle),
+        cmocka_unit_test(behind_agrees_with_its_oracle),
+        cmocka_unit_test(order_agrees_with_its_oracle),
+        cmocka_unit_test(waits_agrees_with_its_oracle),
         cmocka_unit_test(a_foreign_operation_is_never_ignored),
     };
     return cmocka_run_group_tests_name("oracle_collections", tests, NULL, NULL);

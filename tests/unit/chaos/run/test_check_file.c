@@ -254,6 +254,132 @@ static void options_apply_or_are_refused(void **state)
     CHECK(examples);
 }
 
+#define EVENT(process, type, rest) #process " :" type " :" rest "\n"
+#define OWN(time, type, f, value, rest)                                                            \
+    "{\"time_ns\":" #time ",\"process\":0,\"type\":\"" type "\",\"f\":\"" f                        \
+    "\",\"key\":\"k\",\"value\":" value rest "}\n"
+#define OWN_TABLES(first, second)                                                                  \
+    OWN(1, "invoke", "write", "1", ",\"table\":" #first)                                           \
+    OWN(2, "ok", "write", "1", "")                                                                 \
+    OWN(3, "invoke", "read", "null", ",\"table\":" #second) OWN(4, "ok", "read", "1", "")
+#define ANNOTATED(first, second)                                                                   \
+    MAPS(0, ":f :write :value 1", ":f :write :value 1 " first)                                     \
+    MAPS(0, ":f :read", ":f :read :value 1 " second)
+#define GOOD DO("write", "1") READ("1")
+#define GOOD_LOG                                                                                   \
+    "INFO jepsen.print: 0 :invoke :write 1\nINFO jepsen.print: 0 :ok :write 1\n"                   \
+    "INFO jepsen.print: 0 :invoke :read nil\nINFO jepsen.print: 0 :ok :read 1\n"
+#define AFTER_ERROR GOOD BY(2, "fail", "read", "nil", "nil :refused")
+
+static void nothing_that_may_matter_is_skipped(void **state)
+{
+    (void)state;
+    static const struct example examples[] = {
+        {OWN_TABLES(1, 2), REFUSED, ":table differs", {0}},
+        {OWN_TABLES(1, 1), PASS, NULL, {0}},
+        {OWN_TABLES(1, 2), PASS, NULL, {.ignored_fields = {"table"}, .ignored_count = 1}},
+        {OWN_TABLES(1, 1), REFUSED, "cannot be", {.ignored_fields = {"key"}, .ignored_count = 1}},
+        {ANNOTATED(":register :a", ":register :b"), REFUSED, ":register differs", {0}},
+        {ANNOTATED("", ":result 7"), REFUSED, ":result differs", {0}},
+        {ANNOTATED(":commit-ts 4", ":commit-ts 5"), PASS, NULL, {0}},
+        {DO("add", "1") BY(nemesis, "ok", "remove", "1", "1") READ("#{1}"),
+         REFUSED,
+         "nemesis",
+         {0}},
+        {GOOD EVENT(chaos, "info", "start nil"), PASS, NULL, {0}},
+        {GOOD EVENT(-1, "info", "start nil"), PASS, NULL, {0}},
+        {GOOD EVENT(chaos, "info", "write 2"), REFUSED, "no invocation", {0}},
+        {WRITE_AT(1700000000000000030, 1700000000000000040)
+             READ_AT(1700000000000000001, 1700000000000000002, "1"),
+         REFUSED,
+         "fail by :time",
+         {0}},
+        {AFTER_ERROR "c1 invoke read nil\nc1 ok read 7\n", REFUSED, "looks like an event", {0}},
+        {AFTER_ERROR "[" MAP(1, "invoke", ":f :read"), REFUSED, "looks like an event", {0}},
+        {GOOD_LOG "INFO my.logger: \"a\" :invoke :read nil\n", REFUSED, "looks like an event", {0}},
+        {GOOD_LOG "INFO jepsen.print: :a :call :read nil\n", REFUSED, "the type must be", {0}},
+        {DO("write", "12") "0 :invoke :read nil\n0 :ok :read 1", FAIL, "was truncated", {0}},
+    };
+    CHECK(examples);
+}
+
+static void a_pass_needs_a_final_read_of_everything(void **state)
+{
+    (void)state;
+    static const struct example examples[] = {
+        {DO("add", "1") DO("add", "2") EVENT(1, "invoke", "read nil") READ("#{1 2}")
+             EVENT(1, "ok", "read #{1}"),
+         FAIL,
+         "1 of 2",
+         {0}},
+        {DO("add", "1") EVENT(1, "invoke", "read nil") DO("add", "2") READ("#{1 2}")
+             EVENT(1, "ok", "read #{1}"),
+         PASS,
+         NULL,
+         {0}},
+        {DO("add", "1") READ("#{1}") DO("add", "2") OPEN(1, "read", "nil"),
+         UNKNOWN,
+         "no read succeeded",
+         {0}},
+        {DO("enqueue", "1") GOT("drain", "[1]") DO("enqueue", "2"),
+         UNKNOWN,
+         "no drain succeeded",
+         {0}},
+        {DO("enqueue", "1") GOT("drain", "[1]") DO("enqueue", "2") GOT("dequeue", "nil"),
+         UNKNOWN,
+         NULL,
+         {0}},
+        {DO("enqueue", "1") GOT("drain", "[1]") DO("enqueue", "2") GOT("dequeue", "2"),
+         PASS,
+         NULL,
+         {0}},
+        {DO("enqueue", "1") GOT("drain", "[1]") DO("enqueue", "2") GOT("drain", "[2]"),
+         PASS,
+         NULL,
+         {0}},
+        {DO("enqueue", "1") GOT("drain", "[1 2]") DO("enqueue", "2") GOT("drain", "[]"),
+         FAIL,
+         NULL,
+         {0}},
+        {DO("enqueue", "1") BY(1, "info", "drain", "nil", "[1 99]"), FAIL, "unexpected", {0}},
+        {READ("{7 5, 8 5}") DO("transfer", MOVE) READ("{7 5, 8 5}"), UNKNOWN, "account 0", {0}},
+        {READ("{}") DO("transfer", MOVE) READ("{}"), UNKNOWN, "account 0", {0}},
+    };
+    CHECK(examples);
+}
+
+#define INITIAL(kind, text)                                                                        \
+    {                                                                                              \
+        .has_initial = true, .initial_value = { text, sizeof(text) - 1, kind, false }              \
+    }
+#define OPEN_READER(called)                                                                        \
+    WRITES(0, "[[:append :y 1] [:append :z 1]]")                                                   \
+    BY(1, "info", "txn", "[[:r :y " called "] [:r :z nil] [:append :x 1]]",                        \
+       "[[:r :y []] [:r :z [1]] [:append :x 1]]")                                                  \
+    TXN(2, "[[:r :x nil]]", "[[:r :x [1]]]")
+
+static void values_need_not_be_integers(void **state)
+{
+    (void)state;
+    static const struct example examples[] = {
+        {READ("\"a\"") DO("write", "\"b\"") READ("\"b\""), PASS, NULL,
+         INITIAL(EDN_STRING, "\"a\"")},
+        {GOT("get", "\"a\"") DO("put", "\"b\"") GOT("get", "\"a\""), FAIL, NULL,
+         INITIAL(EDN_STRING, "\"a\"")},
+        {TXN(0, "[[:r :x nil] [:w :x :b]]", "[[:r :x :a] [:w :x :b]]")
+             TXN(0, "[[:r :x nil]]", "[[:r :x :b]]"),
+         PASS, NULL, INITIAL(EDN_WORD, ":a")},
+        {DO("add", "1") READ("1"), REFUSED, "not an integer", INITIAL(EDN_WORD, ":a")},
+        {WRITES(0, "[[:a 2] [[:w 1 5]]]") TXN(0, "[[:a 2] [[:r 1 nil]]]", "[[:a 2] [[:r 1 5]]]"),
+         PASS,
+         NULL,
+         {0}},
+        {OPEN_READER("nil"), FAIL, NULL, {.model_name = "read-atomic"}},
+        {OPEN_READER("[]"), PASS, NULL, {.model_name = "read-atomic"}},
+    };
+    CHECK(examples);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -263,6 +389,9 @@ int main(void)
         cmocka_unit_test(banks),
         cmocka_unit_test(transactions),
         cmocka_unit_test(options_apply_or_are_refused),
+        cmocka_unit_test(nothing_that_may_matter_is_skipped),
+        cmocka_unit_test(a_pass_needs_a_final_read_of_everything),
+        cmocka_unit_test(values_need_not_be_integers),
     };
     return cmocka_run_group_tests_name("run/check_file", tests, NULL, NULL);
 }
