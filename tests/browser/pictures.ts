@@ -25,8 +25,8 @@ test('split-brain.png', async () => {
 
 test('report.png', async () => {
   const out = join(folder, 'run');
-  const experiment = join(source, 'examples/split-brain/three.yaml');
+  const experiment = 'examples/split-brain/three.yaml';
   const words = ['sim', experiment, '--out', out, '--', '--bug', 'half-quorum'];
-  assert.equal(spawnSync(program('sever'), words).status, 1);
-  await save(await open(join(out, 'report.html')), 'report.png', 760);
+  assert.equal(spawnSync(program('sever'), words, {cwd: source}).status, 1);
+  await save(await open(join(out, 'report.html')), 'report.png', 790);
 });

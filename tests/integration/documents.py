@@ -1,0 +1,104 @@
+"""Holds the Markdown documents to the product.
+
+documents.py links           checks every relative link and anchor in the source tree
+documents.py run FILE DIR    runs the commands of a document in the directory DIR
+
+`run` executes each line of the `sh` code blocks, except those that build or install something.
+A line must exit with 0, unless its comment says "exits with N". If the comment says "prints TEXT",
+the line is repeated until it prints that text. `sever wrap` keeps running until the next heading,
+as in a second terminal. A code block with `title=PATH` is saved as that file."""
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import time
+
+SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
+FENCE = re.compile(r'^```(\w*)(?: title=(\S+))?\n(.*?)^```$|^#+ ', re.M | re.S)
+PATIENCE_S = 60
+
+
+def prose(path):
+    return re.sub(r'^```.*?^```$', '', path.read_text(), flags=re.M | re.S)
+
+
+def anchors(path):
+    return {re.sub(r'[^\w -]', '', heading.lower()).replace(' ', '-')
+            for heading in re.findall(r'^#+ (.*)$', prose(path), re.M)}
+
+
+def check_links():
+    documents = [SOURCE / 'README.md']
+    for top in '.github', 'chaos', 'ctl', 'examples', 'proxy', 'tests':
+        documents += (SOURCE / top).rglob('*.md')
+    links = [(document, link) for document in documents
+             for link in re.findall(r'\]\(([^ ):]+)\)', prose(document))]
+    broken = []
+    for document, link in links:
+        name, _, anchor = link.partition('#')
+        target = document.parent / name if name else document
+        if not target.exists() or anchor and anchor not in anchors(target):
+            broken.append(f'{document.relative_to(SOURCE)}: the link {link} is broken')
+    assert not broken, '\n'.join(broken)
+    print(len(links), 'links are intact')
+
+
+def start_wrap(command):
+    process = subprocess.Popen(['bash', '-c', 'exec ' + command], stdout=subprocess.PIPE, text=True)
+    for line in process.stdout:
+        if found := re.search(r"export SEVER_URL='?([^'\n]*)", line):
+            os.environ['SEVER_URL'] = found[1]
+            return process
+    sys.exit(f'{command}: it printed no SEVER_URL')
+
+
+def stop_wrap(process):
+    if process:
+        process.send_signal(signal.SIGTERM)
+        process.communicate()
+        assert process.returncode == 0, f'sever wrap exited with {process.returncode}'
+
+
+def run_command(command):
+    print('$', command, flush=True)
+    status = re.search(r'#.*exits with (\d+)', command)
+    text = re.search(r'# prints (.*)', command)
+    deadline = time.monotonic() + PATIENCE_S
+    while True:
+        done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True)
+        if text[1] in done.stdout if text else done.returncode == int(status[1] if status else 0):
+            return
+        if not text or time.monotonic() > deadline:
+            sys.exit(f'{command}\n{done.stdout}\nIt exited with {done.returncode}.')
+        time.sleep(0.1)
+
+
+def run_document(name, directory):
+    os.chdir(directory)
+    os.symlink(SOURCE / 'examples', 'examples')
+    wrap, count = None, 0
+    for block in FENCE.finditer((SOURCE / name).read_text()):
+        language, title, body = block.groups()
+        if body is None:
+            wrap = stop_wrap(wrap)
+        elif title:
+            pathlib.Path(title).write_text(body)
+        elif language == 'sh':
+            for command in body.replace('\\\n', '').splitlines():
+                if command.startswith('sever wrap'):
+                    wrap = start_wrap(command)
+                elif not re.match(r'make|sudo|export PATH', command):
+                    run_command(command)
+                    count += 1
+    stop_wrap(wrap)
+    assert count > 0, f'{name} has no commands'
+    print(count, 'commands behaved as described')
+
+
+if sys.argv[1] == 'links':
+    check_links()
+else:
+    run_document(*sys.argv[2:])
