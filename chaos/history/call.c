@@ -131,7 +131,9 @@ static const struct event_field *find_meaningful(const struct pairing *pairing,
     return NULL;
 }
 
-static int check_unknown_fields(struct pairing *pairing, const struct event *event, bool begins)
+/* begins: the event begins a call. asks: the call has no argument, so it expects a result. */
+static int check_unknown_fields(struct pairing *pairing, const struct event *event, bool begins,
+                                bool asks)
 {
     if (pairing->first_line == 0) {
         pairing->first_line = event->line;
@@ -146,7 +148,7 @@ static int check_unknown_fields(struct pairing *pairing, const struct event *eve
                                 event->unknown_count, true);
     if (!field && edn_is_named(event->type, "ok"))
         field = find_meaningful(pairing, event);
-    if (!field && event->value.type == EDN_ABSENT && edn_is_named(event->type, "ok") &&
+    if (!field && asks && event->value.type == EDN_ABSENT && edn_is_named(event->type, "ok") &&
         event->unknown_count > pairing->first_count)
         field = &event->unknown[event->unknown_count - 1]; /* It may hold the result. */
     if (!field)
@@ -160,7 +162,7 @@ static int take_fields(void *context, const struct event *event)
 {
     bool invoke = edn_is_named(event->type, "invoke");
     bool has_result = edn_is_named(event->type, "ok") && event->value.type != EDN_ABSENT;
-    return invoke || has_result ? check_unknown_fields(context, event, invoke) : 0;
+    return invoke || has_result ? check_unknown_fields(context, event, invoke, false) : 0;
 }
 
 int calls_check_fields(const struct event_source *source)
@@ -254,7 +256,7 @@ static int pair(struct pairing *pairing, const struct event *event, uint32_t pro
         return REFUSE("the :time is earlier than that of the same process's event on line %zu; to "
                       "rely on the order of the events alone, use --ignore-field time",
                       open ? call->line : call->end_line);
-    if (check_unknown_fields(pairing, event, !open))
+    if (check_unknown_fields(pairing, event, !open, !open || edn_is_nothing(call->argument)))
         return -EINVAL;
     if (!open)
         call = begin_call(pairing, event, process);

@@ -15,7 +15,7 @@ struct builder {
     struct txn_history *txns;
     unsigned types;
     size_t line;
-    bool lacks_result; /* A read of the current transaction has no result. */
+    bool reads_known;  /* As in struct txn, for the current transaction. */
     int64_t *elements; /* of the list that is being read */
     size_t element_capacity;
 };
@@ -116,12 +116,21 @@ static int add_step(struct builder *builder, const struct call *call, struct edn
         return refuse_mismatch(builder, call);
     if (!step.writes && call->outcome != HISTORY_FAIL && take_read(builder, done.value, &operation))
         return -EINVAL;
-    builder->lacks_result |= /* An empty list may be a placeholder that the completion repeats. */
-        !step.writes && operation.length == 0 &&
-        (edn_is_nothing(done.value) || edn_equal(done.value, step.value));
+    if (!step.writes && builder->reads_known && edn_is_nothing(done.value))
+        return 0; /* It has no result, and must not count as a read of the empty list. */
     operation.key = txn_key(builder->txns, names_key(&builder->file->txn_keys, step.key, true));
     txn_add(builder->txns, &operation);
     return 0;
+}
+
+static bool has_empty_list(struct edn steps)
+{
+    struct edn_reader reader = edn_elements(steps);
+    struct edn step, parts[3];
+    while (edn_read(&reader, &step))
+        if (edn_split(step, 3, parts) && parts[2].type == EDN_LIST && edn_split(parts[2], 0, NULL))
+            return true;
+    return false;
 }
 
 static int add_txn(struct builder *builder, const struct call *call)
@@ -132,19 +141,20 @@ static int add_txn(struct builder *builder, const struct call *call)
     builder->line = call->argument.type == EDN_LIST ? call->end_line : call->line;
     if (call->argument.type != EDN_LIST || (ok && !listed))
         return REFUSE("the value of a transaction must be a list of micro-operations");
+    /* An empty list in an :info is a result, unless the invocation has it as a placeholder. */
+    builder->reads_known = call->outcome == HISTORY_UNKNOWN && has_empty_list(call->result) &&
+                           !has_empty_list(call->argument);
     bool ended = call->outcome != HISTORY_UNKNOWN && !uninvoked;
     txn_begin(builder->txns, &(struct txn){.invoke = call->invoke,
                                            .end = ended ? call->end : HISTORY_NEVER,
                                            .process = call->process,
-                                           .outcome = call->outcome});
-    builder->lacks_result = false;
+                                           .outcome = call->outcome,
+                                           .reads_known = builder->reads_known});
     for (struct edn list; edn_read(&called, &list);)
         if (add_step(builder, call, list, listed ? &completed : NULL))
             return -EINVAL;
     if (listed && edn_skip(&completed))
         return refuse_mismatch(builder, call);
-    builder->txns->txns[builder->txns->count - 1].reads_known =
-        call->outcome == HISTORY_UNKNOWN && !builder->lacks_result;
     history_count(&builder->file->counts, call->outcome, false);
     return 0;
 }

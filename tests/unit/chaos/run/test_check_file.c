@@ -263,7 +263,7 @@ static void options_apply_or_are_refused(void **state)
     OWN(2, "ok", "write", "1", "")                                                                 \
     OWN(3, "invoke", "read", "null", ",\"table\":" #second) OWN(4, "ok", "read", "1", "")
 #define ANNOTATED(first, second)                                                                   \
-    MAPS(0, ":f :write :value 1", ":f :write :value 1 " first)                                     \
+    MAPS(0, ":f :write :value 1", ":f :write " first)                                              \
     MAPS(0, ":f :read", ":f :read :value 1 " second)
 #define GOOD DO("write", "1") READ("1")
 #define GOOD_LOG                                                                                   \
@@ -354,8 +354,8 @@ static void a_pass_needs_a_final_read_of_everything(void **state)
     }
 #define OPEN_READER(called)                                                                        \
     WRITES(0, "[[:append :y 1] [:append :z 1]]")                                                   \
-    BY(1, "info", "txn", "[[:r :y " called "] [:r :z nil] [:append :x 1]]",                        \
-       "[[:r :y []] [:r :z [1]] [:append :x 1]]")                                                  \
+    BY(1, "info", "txn", "[[:r :y " called "] [:r :z nil] [:r :z nil] [:append :x 1]]",            \
+       "[[:r :y []] [:r :z [1]] [:r :z nil] [:append :x 1]]")                                      \
     TXN(2, "[[:r :x nil]]", "[[:r :x [1]]]")
 
 static void values_need_not_be_integers(void **state)
