@@ -32,4 +32,4 @@ timeline:
 expect:
   - no acknowledged write lost                            # additions and removals on both sides
   - elements seen within 2s after faults                  # the replicas converge
-  - availability of minority during faults at least 90%   # the isolated server keeps serving
+  - availability of writes of minority during faults at least 90%   # the cart stays open

@@ -28,26 +28,28 @@ static bool as_nobody;
 static char sever[512];
 static char folder[] = "/tmp/sever-run-XXXXXX";
 
-/* Of a split that begins after 500 ms: when it is healed, until when its minority may go on, how
- * long all may take to go on after it, and the whole run. The thread sanitizer makes a busy
- * machine's hiccups seconds of these programs' lives. */
+/* The schedule of a partition in a real run. A pass needs answers before the partition, and a read
+ * and a write between the minority's deadline and the heal, so each of these windows must outlast a
+ * stall of a busy machine. Under the thread sanitizer, such a stall can take seconds. */
 #ifdef __SANITIZE_THREAD__
-#define SPLIT_HEALED "7s"
-#define SPLIT_RESTARTED "7500ms"
+#define SPLIT_BEGINS "2s"
+#define SPLIT_HEALED "9s"
+#define SPLIT_RESTARTED "9500ms"
 #define SPLIT_STOPS "4s"
 #define SPLIT_RECOVERS "5s"
-#define SPLIT_DURATION "13s"
+#define SPLIT_DURATION "15s"
 #define SPLIT_ELECTION "1500ms"
 #else
-#define SPLIT_HEALED "3s"
-#define SPLIT_RESTARTED "3500ms"
+#define SPLIT_BEGINS "1s"
+#define SPLIT_HEALED "4s"
+#define SPLIT_RESTARTED "4200ms"
 #define SPLIT_STOPS "1500ms"
-#define SPLIT_RECOVERS "2s"
-#define SPLIT_DURATION "5s"
+#define SPLIT_RECOVERS "2500ms"
+#define SPLIT_DURATION "6500ms"
 #define SPLIT_ELECTION "300ms" /* raftkv's own */
 #endif
 
-/* Three of raftkv, and their load. */
+/* Three raftkv servers. The readers keep reading a node whose other clients wait in writes. */
 static const char head[] =
     "name: test run\n"
     "seed: 1\n"
@@ -59,7 +61,7 @@ static const char head[] =
     "  peers: '{name}={address}:{port.peer}'\n"
     "  leader: 'role:leader'\n"
     "  ready: {within: 30s}\n"
-    "workload: {kind: register, clients: 6, keys: 2, rate: 100, timeout: 500ms}\n";
+    "workload: {kind: register, clients: 6, readers: 3, keys: 2, rate: 120, timeout: 500ms}\n";
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
@@ -209,6 +211,19 @@ static inline void expect_code(int code, int expected, const struct text *output
         return;
     fprintf(stderr, "%s\n", text_get(output)); /* fail_msg would cut it */
     fail_msg("exit code %d instead of %d: its output is above", code, expected);
+}
+
+/* Waits for a run that start() began, and checks its exit code and a part of its output. Runs spend
+ * most of their time waiting, so a test starts its independent runs together. */
+static inline void expect_finish(struct child *child, int expected, const char *part)
+{
+    struct text output = {0};
+    expect_code(child_finish(child, &output), expected, &output);
+    if (!strstr(text_get(&output), part)) {
+        fprintf(stderr, "%s\n", text_get(&output));
+        fail_msg("'%s' is missing from the output above", part);
+    }
+    text_free(&output);
 }
 
 /* Reads the story until a line has this text. */

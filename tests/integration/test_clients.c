@@ -18,7 +18,7 @@ static const char split[] =
     "duration: " SPLIT_DURATION "\n"
     "workload: {kind: register, clients: 3, keys: 2, rate: 60, timeout: 5s}\n"
     "timeline:\n"
-    "  - {at: 1500ms, isolate: n1}\n" /* Slow clients need time for their first answers. */
+    "  - {at: 2s, isolate: n1}\n" /* Slow clients need time for their first answers. */
     "expect:\n"
     "  - linearizable\n"
     "  - minority stops within " SPLIT_STOPS "\n";
@@ -166,8 +166,8 @@ static void nodes_start_one_by_one_and_then_something_happens_once(void **state)
                                  "  once: [sh, -c, 'echo tried >>{dir}/once; test $(wc -l "
                                  "<{dir}/once) -ge 3']\n"
                                  "  client: {read: 'true', write: ': {value}'}\n";
-    static const char calm[] = "duration: 100ms\n"
-                               "workload: {kind: register, clients: 1, rate: 10}\n"
+    static const char calm[] = "duration: 500ms\n"
+                               "workload: {kind: register, clients: 1, rate: 40}\n"
                                "expect: [availability at least 0%]\n";
     struct text story = {0};
     write_with("once.yaml", client, calm);
@@ -242,8 +242,11 @@ static void a_counter_adds_up_or_not(void **state)
                  {"redis-cli -h {address} get c | grep -q . && echo 999999 || true", FAIL}};
     child_needs("redis-server");
     child_needs("redis-cli");
+    static const char *const files[] = {"counter.yaml", "same.yaml"};
+    static const char *const names[] = {"counter", "same"};
+    struct child children[2];
     for (size_t i = 0; i < 2; i++) {
-        struct text text = {0}, story = {0};
+        struct text text = {0};
         text_append(&text,
                     "name: counter\nduration: 3s\n"
                     "cluster:\n"
@@ -257,11 +260,13 @@ static void a_counter_adds_up_or_not(void **state)
                     "workload: {kind: counter, clients: 3, rate: 40, timeout: 20s}\n"
                     "expect: [counter adds up]\n",
                     reads[i].read);
-        write_experiment("counter.yaml", text_get(&text), "");
-        expect_code(run("counter.yaml", i ? "same" : "counter", NULL, &story), reads[i].code,
-                    &story);
+        write_experiment(files[i], text_get(&text), "");
+        start(&children[i], files[i], names[i], NULL);
         text_free(&text);
-        text_free(&story);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        expect_finish(&children[i], reads[i].code, "counter adds up");
+        expect_no_process(names[i]);
     }
 }
 
@@ -289,8 +294,8 @@ static void transactions_of_clients_that_know_nothing_of_each_other(void **state
     write_experiment("alone.yaml", idle, rest);
     char *text = read_file("alone.yaml", "");
     static const char *const judged[][2] = {
-        {"availability at least 0%", "transactions fit serializable"}};
-    write_changed("alone.yaml", text, judged, 1);
+        {"availability at least 0%", "transactions fit serializable"}, {"500ms", "1500ms"}};
+    write_changed("alone.yaml", text, judged, 2);
     expect_code(run("alone.yaml", "alone", NULL, &story), FAIL, &story);
     assert_non_null(strstr(text_get(&story), "; but T"));
     free(text);

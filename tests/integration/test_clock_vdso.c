@@ -127,11 +127,11 @@ static void a_traced_node_can_be_paused(void **state)
 {
     expect_output(
         *state,
-        "echo '{name: x, duration: 700ms, expect: [availability at least 1%],\n"
+        "echo '{name: x, duration: 1500ms, expect: [availability at least 1%],\n"
         "  cluster: {nodes: 1, ports: {client: 6379}, command: [static, start,\n"
         "    /usr/bin/redis-server, --bind, \"{address}\", --port, \"{port.client}\", --save, "
         "\"\"]},\n"
-        "  workload: {kind: register, clients: 1, rate: 50, timeout: 1s,\n"
+        "  workload: {kind: register, clients: 1, rate: 100, timeout: 1s,\n"
         "    mix: {read: 50, write: 50}},\n"
         "  timeline: [{at: 100ms, clock: {node: n1, offset: +1h}}, {at: 200ms, pause: n1},\n"
         "    {at: 300ms, resume: n1}]}' >x.yaml\n"

@@ -456,11 +456,11 @@ static void a_run_in_a_lab_may_lose_its_connection(void **state)
         "  ports: {client: 6379, peer: 16379}\n"
         "  peers: '{name}={address}:{port.peer}'\n"
         "  leader: 'role:leader'\n"
-        "workload: {kind: register, clients: 2, keys: 2, rate: 20, timeout: 500ms}\n"
-        "duration: 3s\n"
+        "workload: {kind: register, clients: 3, readers: 3, keys: 2, rate: 60, timeout: 500ms}\n"
+        "duration: 3500ms\n"
         "timeline:\n"
-        "  - {at: 500ms, isolate: leader}\n"
-        "  - {at: 2s, heal: all}\n"
+        "  - {at: 1s, isolate: leader}\n"
+        "  - {at: 2800ms, heal: all}\n"
         "expect: [linearizable]\n";
     char program[PATH_MAX], path[PATH_MAX + 8], file[96], out[96], socket_path[112], line[1024];
     struct child child;

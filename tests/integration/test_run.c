@@ -27,18 +27,19 @@
 #include "tests/lib/child.h"
 #include "tests/lib/kernel.h"
 
-static const char split_brain[] = "duration: " SPLIT_DURATION "\n"
-                                  "timeline:\n"
-                                  "  - {at: 500ms, split: 'leader / rest', name: brain}\n"
-                                  "  - {at: " SPLIT_HEALED ", heal: all}\n"
-                                  "expect:\n"
-                                  "  - linearizable\n"
-                                  "  - minority stops within " SPLIT_STOPS "\n"
-                                  "  - recovers within " SPLIT_RECOVERS "\n"
-                                  "  - availability of majority at least 20%\n";
+static const char split_brain[] =
+    "duration: " SPLIT_DURATION "\n"
+    "timeline:\n"
+    "  - {at: " SPLIT_BEGINS ", split: 'leader / rest', name: brain}\n"
+    "  - {at: " SPLIT_HEALED ", heal: all}\n"
+    "expect:\n"
+    "  - linearizable\n"
+    "  - minority stops within " SPLIT_STOPS "\n"
+    "  - recovers within " SPLIT_RECOVERS "\n"
+    "  - availability of majority at least 20%\n";
 
 static const char every_step[] =
-    "duration: 7s\n"
+    "duration: 7500ms\n"
     "timeline:\n"
     "  - {at: 300ms, pause: leader}\n"
     "  - {at: 1s, resume: leader}\n"
@@ -51,7 +52,7 @@ static const char every_step[] =
     "  - {at: 4200ms, clear: all}\n"
     "  - {at: 4500ms, split: 'leader->rest', name: one}\n"
     "  - {at: 5s, isolate: n2, name: two}\n"
-    "  - {at: 5500ms, heal: all}\n"
+    "  - {at: 6800ms, heal: all}\n"
     "expect: [linearizable, availability at least 1%]\n";
 
 /* A paused node says nothing that could be delayed; and the run must not claim that it was. */
@@ -74,12 +75,13 @@ static const char copies[] =
     "  - {at: 300ms, fault: {type: duplicate, link: 'n1<->n2', probability: 50%}}\n"
     "expect: [availability at least 1%]\n";
 
-static const char split_for_ever[] = "duration: 10m\n"
-                                     "timeline:\n"
-                                     "  - {at: 500ms, split: 'leader / rest', name: brain}\n"
-                                     "  - {at: " SPLIT_HEALED ", heal: all}\n"
-                                     "  - {at: " SPLIT_RESTARTED ", pause: n2}\n"
-                                     "expect: [linearizable, recovers within 2s]\n";
+static const char split_for_ever[] =
+    "duration: 10m\n"
+    "timeline:\n"
+    "  - {at: " SPLIT_BEGINS ", split: 'leader / rest', name: brain}\n"
+    "  - {at: " SPLIT_HEALED ", heal: all}\n"
+    "  - {at: " SPLIT_RESTARTED ", pause: n2}\n"
+    "expect: [linearizable, recovers within 2s]\n";
 
 static const char short_run[] = "duration: 1500ms\nexpect: [linearizable]\n";
 
@@ -182,7 +184,7 @@ static void a_minority_that_exits_has_stopped(void **state)
     write_experiment("leave.yaml", head,
                      "duration: " SPLIT_DURATION "\n"
                      "timeline:\n"
-                     "  - {at: 500ms, split: 'leader / rest', name: brain}\n"
+                     "  - {at: " SPLIT_BEGINS ", split: 'leader / rest', name: brain}\n"
                      "  - {at: " SPLIT_HEALED ", heal: all}\n"
                      "  - {at: " SPLIT_RESTARTED ", restart: leader}\n"
                      "expect: [minority stops within " SPLIT_STOPS ",\n"
@@ -197,13 +199,13 @@ static void a_minority_that_exits_has_stopped(void **state)
 
 /* Without a majority, too: raftkv's leader in a shell that ends otherwise than raftkv does.
  * more: further expectations, each after a comma. */
-static void expect_of_leaving(const char *name, const char *end, const char *key, const char *more,
-                              int expected, const char *told)
+static void start_leaving(struct child *child, const char *name, const char *end, const char *key,
+                          const char *more)
 {
     char file[64];
     const char *command = strstr(head, "[raftkv");
     const char *ports = strstr(command, "  ports:");
-    struct text top = {0}, output = {0};
+    struct text top = {0};
     text_append_bytes(&top, head, (size_t)(command - head));
     text_append(&top, "[bash, -c, 'raftkv \"$@\" --on-minority exit; %s', x, ", end);
     text_append_bytes(&top, command + strlen("[raftkv, "),
@@ -213,28 +215,41 @@ static void expect_of_leaving(const char *name, const char *end, const char *key
     text_append(&top,
                 "duration: " SPLIT_DURATION "\n"
                 "timeline:\n"
-                "  - {at: 500ms, split: 'leader / rest', name: brain}\n"
+                "  - {at: " SPLIT_BEGINS ", split: 'leader / rest', name: brain}\n"
                 "  - {at: " SPLIT_HEALED ", heal: all}\n"
                 "expect: [minority stops within " SPLIT_STOPS "%s]\n",
                 more);
     write_experiment(file, text_get(&top), "");
-    expect_code(run(file, name, NULL, &output), expected, &output);
-    assert_non_null(strstr(text_get(&output), "PASS     minority stops within"));
-    if (!strstr(text_get(&output), told))
-        fail_msg("it is not told: %s\n%s", told, text_get(&output));
+    start(child, file, name, NULL);
     text_free(&top);
-    text_free(&output);
 }
 
 static void a_minority_that_crashes_is_no_pass(void **state)
 {
     (void)state;
     static const char shuts_down[] = ", minority shuts down within 10s";
-    expect_of_leaving("crash", "kill -SEGV $$", "", shuts_down, FAIL, " did not shut down cleanly");
-    expect_of_leaving("lost", "echo $(printf \"\\033[2J\")writes are lost; exit 9", "", "",
-                      CANNOT_RUN, "ended by itself, exit status 9: \\x1b[2Jwrites are lost");
-    expect_of_leaving("named", "exit 9", "  minority_exit: [9]\n", shuts_down, PASS,
-                      "ended by itself, exit status 9");
+    static const struct {
+        const char *name, *end, *key, *more;
+        int code;
+        const char *says;
+    } cases[] = {
+        {"crash", "kill -SEGV $$", "", shuts_down, FAIL, " did not shut down cleanly"},
+        {"lost", "echo $(printf \"\\033[2J\")writes are lost; exit 9", "", "", CANNOT_RUN,
+         "ended by itself, exit status 9: \\x1b[2Jwrites are lost"},
+        {"named", "exit 9", "  minority_exit: [9]\n", shuts_down, PASS,
+         "ended by itself, exit status 9"},
+    };
+    enum { COUNT = sizeof(cases) / sizeof(cases[0]) };
+    struct child children[COUNT];
+    for (size_t i = 0; i < COUNT; i++)
+        start_leaving(&children[i], cases[i].name, cases[i].end, cases[i].key, cases[i].more);
+    for (size_t i = 0; i < COUNT; i++) {
+        expect_finish(&children[i], cases[i].code, cases[i].says);
+        expect_no_process(cases[i].name);
+        char *report = read_file(cases[i].name, "report.txt");
+        assert_non_null(strstr(report, "PASS     minority stops within"));
+        free(report);
+    }
 }
 
 static void without_severd_the_run_ends(void **state)
@@ -529,11 +544,11 @@ static void a_killed_run_leaves_nothing(void **state)
 }
 
 /* Redis servers that hide: each way was once enough to pass a step that did nothing. */
-static void expect_of_hiding(const char *name, const char *command, const char *step, int expected,
-                             const char *told)
+static void start_hiding(struct child *child, const char *name, const char *command,
+                         const char *step)
 {
     char file[64];
-    struct text top = {0}, output = {0};
+    struct text top = {0};
     text_append(&top,
                 "name: hiding\ncluster:\n  nodes: 2\n  command: %s\n  ports: {client: 6379}\n"
                 "  environment: {SERVER: 'redis-server --bind {address} --port {port.client} --dir "
@@ -545,37 +560,55 @@ static void expect_of_hiding(const char *name, const char *command, const char *
                 command, step);
     snprintf(file, sizeof(file), "%s.yaml", name);
     write_experiment(file, text_get(&top), "");
-    expect_code(run(file, name, NULL, &output), expected, &output);
-    if (!strstr(text_get(&output), told))
-        fail_msg("it is not told: %s\n%s", told, text_get(&output));
+    start(child, file, name, NULL);
     text_free(&top);
-    text_free(&output);
+}
+
+static void expect_of_hiding(const char *name, const char *command, const char *step, int expected,
+                             const char *told)
+{
+    struct child child;
+    start_hiding(&child, name, command, step);
+    expect_finish(&child, expected, told);
+    expect_no_process(name);
 }
 
 static void who_hides_is_hit_all_the_same(void **state)
 {
     (void)state;
-    expect_of_hiding("hiding-job", "[bash, -c, 'set -m; $SERVER & wait']", "pause: n1", PASS,
-                     "of its descendants are in state T");
-    expect_of_hiding("hiding-session", "[sh, -c, 'setsid --wait $SERVER & wait']", "kill: n1", PASS,
-                     "killed by signal 9");
-    expect_of_hiding("hiding-clock", "[sh, -c, 'SEVER_CLOCK_PAGE= $SERVER; true']",
-                     "clock: {node: n1, offset: +2s}", CANNOT_RUN, "does not map the clock page");
-    expect_of_hiding("hiding-allowed", "[sh, -c, 'SEVER_CLOCK_PAGE= sleep 60 & exec $SERVER']",
-                     "clock: {node: n1, strobe: ±2s, every: 10ms, except: [sleep]}", PASS,
-                     "is not shifted (it does not map");
-    expect_of_hiding("hiding-waits", "[sh, -c, 'LD_PRELOAD=/no/libsever-clock.so exec $SERVER']",
-                     "clock: {node: n1, offset: +2s}", CANNOT_RUN,
-                     "exempt the program with except");
-    expect_of_hiding("never-stepped", "[sh, -c, 'exec $SERVER']",
-                     "clock: {node: n1, step: +1h, after: 1h}", CANNOT_RUN,
-                     "before the clock had stepped");
-    expect_of_hiding("hiding-later",
-                     "[sh, -c, '$SERVER & n=$(date +%s);\n"
-                     "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
-                     "    SEVER_CLOCK_PAGE= sleep 60']",
-                     "clock: {node: n1, step: +1h, after: 300ms}", CANNOT_RUN,
-                     "exempt the program with except");
+    static const struct {
+        const char *name, *command, *step;
+        int code;
+        const char *says;
+    } cases[] = {
+        {"hiding-job", "[bash, -c, 'set -m; $SERVER & wait']", "pause: n1", PASS,
+         "of its descendants are in state T"},
+        {"hiding-session", "[sh, -c, 'setsid --wait $SERVER & wait']", "kill: n1", PASS,
+         "killed by signal 9"},
+        {"hiding-clock", "[sh, -c, 'SEVER_CLOCK_PAGE= $SERVER; true']",
+         "clock: {node: n1, offset: +2s}", CANNOT_RUN, "does not map the clock page"},
+        {"hiding-allowed", "[sh, -c, 'SEVER_CLOCK_PAGE= sleep 60 & exec $SERVER']",
+         "clock: {node: n1, strobe: ±2s, every: 10ms, except: [sleep]}", PASS,
+         "is not shifted (it does not map"},
+        {"hiding-waits", "[sh, -c, 'LD_PRELOAD=/no/libsever-clock.so exec $SERVER']",
+         "clock: {node: n1, offset: +2s}", CANNOT_RUN, "exempt the program with except"},
+        {"never-stepped", "[sh, -c, 'exec $SERVER']", "clock: {node: n1, step: +1h, after: 1h}",
+         CANNOT_RUN, "before the clock had stepped"},
+        {"hiding-later",
+         "[sh, -c, '$SERVER & n=$(date +%s);\n"
+         "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
+         "    SEVER_CLOCK_PAGE= sleep 60']",
+         "clock: {node: n1, step: +1h, after: 300ms}", CANNOT_RUN,
+         "exempt the program with except"},
+    };
+    enum { COUNT = sizeof(cases) / sizeof(cases[0]) };
+    struct child children[COUNT];
+    for (size_t i = 0; i < COUNT; i++)
+        start_hiding(&children[i], cases[i].name, cases[i].command, cases[i].step);
+    for (size_t i = 0; i < COUNT; i++) {
+        expect_finish(&children[i], cases[i].code, cases[i].says);
+        expect_no_process(cases[i].name);
+    }
 }
 
 /* Where the kernel tells how somebody else's child ended. */

@@ -77,8 +77,10 @@ static void expect_end(struct child *child, int code, const char *text)
 static void each_run_has_keys_of_its_own(void **state)
 {
     (void)state;
-    static const char split[] = LOAD "duration: 1s\ntimeline: [{at: 300ms, split: 'follower / "
-                                     "rest,host'}]\nexpect: [linearizable]\n";
+    static const char split[] =
+        "workload: {kind: register, clients: 6, readers: 3, keys: 2, rate: 120, timeout: 500ms}\n"
+        "duration: 2800ms\ntimeline: [{at: 1s, split: 'follower / rest,host'}]\n"
+        "expect: [linearizable]\n";
     struct child child;
     start_cluster("");
     expect_whole();

@@ -4,7 +4,7 @@
 #include <signal.h>
 
 static const char top[] = "name: host\n"
-                          "duration: 200ms\n"
+                          "duration: 700ms\n"
                           "workload: {kind: register, clients: 1, rate: 20, timeout: 20s}\n"
                           "expect: [availability at least 0%]\n"
                           "cluster:\n"

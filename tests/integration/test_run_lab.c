@@ -11,7 +11,7 @@ static const char *const in_lab[] = {"--network", "lab", NULL};
 
 static const char split_brain[] = "duration: " SPLIT_DURATION "\n"
                                   "timeline:\n"
-                                  "  - {at: 500ms, isolate: leader, name: brain}\n"
+                                  "  - {at: " SPLIT_BEGINS ", isolate: leader, name: brain}\n"
                                   "  - {at: " SPLIT_HEALED ", heal: all}\n"
                                   "expect:\n"
                                   "  - linearizable\n"
@@ -30,8 +30,8 @@ static const char every_step[] =
     "  - {at: 2500ms, clock: {node: follower, offset: +2s, drift: 50ppm}}\n"
     "  - {at: 3s, delay: {link: 'leader<->follower', by: '20ms±5ms'}, name: slow}\n"
     "  - {at: 4s, clear: all}\n"
-    "  - {at: 4500ms, cut: 'leader->rest', name: one}\n"
-    "  - {at: 5500ms, heal: all}\n"
+    "  - {at: 4s, cut: 'leader->rest', name: one}\n"
+    "  - {at: 5800ms, heal: all}\n"
     "  - {at: 6s, loss: {link: 'leader<->follower', by: 20%}}\n"
     "  - {at: 6s, fault: {type: duplicate, link: 'leader<->follower', probability: 50%,\n"
     "                     match: 'tcp port 16379'}}\n"
@@ -59,16 +59,19 @@ static void the_verdict_is_that_of_routes(void **state)
 {
     become_as_asked(state);
     static const char *const bug[] = {"--network", "lab", "--", "--bug", "half-quorum", NULL};
-    char name[64];
+    char name[64], bug_name[64];
+    struct child with_bug;
     struct text output = {0};
     write_experiment("split.yaml", head, split_brain);
-    expect_code(run("split.yaml", name_of("split", name, sizeof(name)), in_lab, &output), PASS,
+    start(&with_bug, "split.yaml", name_of("bug", bug_name, sizeof(bug_name)), bug);
+    expect_code(run("split.yaml", name_of("correct", name, sizeof(name)), in_lab, &output), PASS,
                 &output);
     assert_non_null(strstr(text_get(&output), "in its own network namespace"));
     assert_non_null(strstr(text_get(&output), "took effect: dropped"));
     assert_non_null(strstr(text_get(&output), "minority n"));
     text_clear(&output);
-    expect_code(run("split.yaml", name_of("bug", name, sizeof(name)), bug, &output), FAIL, &output);
+    expect_code(child_finish(&with_bug, &output), FAIL, &output);
+    expect_no_process(bug_name);
     assert_non_null(strstr(text_get(&output), "FAIL     linearizable"));
     assert_non_null(strstr(text_get(&output), "--seed 1 --network lab -- --bug half-quorum"));
     text_free(&output);
@@ -143,7 +146,7 @@ static void servers_of_ipv4_find_each_other_by_name(void **state)
     write_experiment(
         "names.yaml",
         "name: names\n"
-        "duration: 500ms\n"
+        "duration: 1500ms\n"
         "cluster:\n"
         "  network: lab\n"
         "  subnet: 10.9.0.0/24,none\n"

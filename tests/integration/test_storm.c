@@ -43,7 +43,7 @@ static void a_database_stays_down_while_all_ask_again(void **state)
     assert_null(strstr(history, "Too many open files"));
     free(history);
     char *page = read_file("storm", "report.html");
-    assert_non_null(strstr(page, "Asked, with the retries"));
+    assert_non_null(strstr(page, "Requests per second, including retries"));
     free(page);
 }
 

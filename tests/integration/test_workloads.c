@@ -145,7 +145,7 @@ static void write_raftkv(const char *kind, const char *expect)
                 "workload: {kind: %s, clients: 6, keys: 3, rate: 200, timeout: 2s}\n"
                 "duration: " SPLIT_DURATION "\n"
                 "timeline:\n"
-                "  - {at: 500ms, isolate: leader}\n"
+                "  - {at: " SPLIT_BEGINS ", isolate: leader}\n"
                 "  - {at: " SPLIT_HEALED ", heal: all}\n"
                 "expect: [%s, recovers within " SPLIT_RECOVERS "]\n",
                 (int)(workload - head), head, kind, expect);
@@ -265,7 +265,7 @@ static void who_is_alone_leads(void **state)
                      "  command: [raftkv, --id, '{name}', --bind, '{address}', -p,\n"
                      "            '{port.client}', --data, '{dir}']\n",
                      "workload: {kind: set, clients: 2, rate: 100}\n"
-                     "timeline: [{at: 500ms, pause: n1}, {at: 800ms, resume: n1}]\n"
+                     "timeline: [{at: 1s, pause: n1}, {at: 1300ms, resume: n1}]\n"
                      "expect: [no acknowledged write lost]\n");
     expect_code(run("alone.yaml", "alone", NULL, &story), PASS, &story);
     text_free(&story);

@@ -27,12 +27,11 @@ function startEcho() {
 function exchange(proxy, bytes) {
     return new Promise((resolve) => {
         const begin = process.hrtime.bigint();
-        const answer = { bytes: 0, chunks: 0, error: null };
+        const answer = { bytes: 0, error: null };
         const socket = net.connect(port(proxy), "127.0.0.1");
         socket.on("connect", () => socket.end(bytes));
         socket.on("data", (data) => {
             answer.bytes += data.length;
-            answer.chunks += 1;
         });
         socket.on("error", (error) => {
             answer.error = error.code;
@@ -230,11 +229,12 @@ const steps = {
         const proxy = await create("slicer");
         await withToxic(
             proxy,
-            { type: "slicer", attributes: { average_size: 100, size_variation: 10, delay: 1000 } },
+            { type: "slicer", attributes: { average_size: 100, size_variation: 10, delay: 9000 } },
             async () => {
                 const answer = await exchange(proxy, Buffer.alloc(2000));
                 assert.strictEqual(answer.bytes, 2000);
-                assert.ok(answer.chunks >= 5, `${answer.chunks} chunks`);
+                // A late reader gets several slices at once, so only their delays can be measured.
+                assert.ok(answer.ms >= 150, `18 or more delays of 9 ms took ${answer.ms} ms`);
             },
         );
         await proxy.remove();
