@@ -135,8 +135,8 @@ static void commands_speak_of_logs_and_banks(void **state)
     text_free(&story);
 }
 
-/* raftkv, whose leader is isolated. */
-static void write_raftkv(const char *kind, const char *expect)
+/* Writes an experiment that isolates the leader of raftkv. */
+static void write_raftkv(const char *file, const char *kind, const char *expect)
 {
     const char *workload = strstr(head, "workload:");
     struct text text = {0};
@@ -149,7 +149,7 @@ static void write_raftkv(const char *kind, const char *expect)
                 "  - {at: " SPLIT_HEALED ", heal: all}\n"
                 "expect: [%s, recovers within " SPLIT_RECOVERS "]\n",
                 (int)(workload - head), head, kind, expect);
-    write_experiment("raftkv.yaml", text_get(&text), "");
+    write_experiment(file, text_get(&text), "");
     text_free(&text);
 }
 
@@ -159,29 +159,19 @@ static const char *const half[] = {"--", "--bug", "half-quorum", NULL};
 static void transactions_of_raftkv_have_one_order(void **state)
 {
     (void)state;
-    static const struct {
-        const char *kind, *expect;
-        const char *why; /* a half fails; NULL: that is not tried */
-    } judged[] = {
-        {"list-append", "transactions fit strict-serializable", "T1"},
-        {"bank", "balances add up", NULL},
-        {"long-fork", "transactions fit snapshot-isolation", NULL},
-    };
-    for (size_t i = 0; i < sizeof(judged) / sizeof(judged[0]); i++) {
-        struct text story = {0};
-        char right[32], wrong[32];
-        snprintf(right, sizeof(right), "raftkv-%s", judged[i].kind);
-        snprintf(wrong, sizeof(wrong), "%s-half", judged[i].kind);
-        write_raftkv(judged[i].kind, judged[i].expect);
-        expect_code(run("raftkv.yaml", right, NULL, &story), PASS, &story);
-        text_clear(&story);
-        if (judged[i].why) {
-            expect_code(run("raftkv.yaml", wrong, half, &story), FAIL, &story);
-            if (!strstr(text_get(&story), judged[i].why))
-                fail_msg("'%s' is not in\n%s", judged[i].why, text_get(&story));
-        }
-        text_free(&story);
-    }
+    struct child lists, lists_with_bug, bank, forks;
+    write_raftkv("lists.yaml", "list-append", "transactions fit strict-serializable");
+    start(&lists, "lists.yaml", "raftkv-lists", NULL);
+    start(&lists_with_bug, "lists.yaml", "raftkv-half", half);
+    expect_finish(&lists, PASS, "PASS     transactions fit strict-serializable");
+    expect_finish(&lists_with_bug, FAIL, "T1");
+    write_raftkv("accounts.yaml", "bank", "balances add up");
+    write_raftkv("forks.yaml", "long-fork", "transactions fit snapshot-isolation");
+    start(&bank, "accounts.yaml", "raftkv-bank", NULL);
+    start(&forks, "forks.yaml", "raftkv-fork", NULL);
+    expect_finish(&bank, PASS, "PASS     balances add up");
+    expect_finish(&forks, PASS, "PASS     transactions fit snapshot-isolation");
+    expect_no_process("raftkv-");
 }
 
 /* Under virtual time: on a busy machine another anomaly may have the shorter circle. */
@@ -191,7 +181,7 @@ static void two_leaders_make_a_long_fork(void **state)
     char file[256], out[256];
     struct child child;
     struct text story = {0};
-    write_raftkv("long-fork", "transactions fit snapshot-isolation");
+    write_raftkv("raftkv.yaml", "long-fork", "transactions fit snapshot-isolation");
     start_program(&child,
                   (const char *[]){sever, "sim", path_of(file, sizeof(file), "raftkv.yaml", ""),
                                    "--out", path_of(out, sizeof(out), "fork", ""), half[0], half[1],
@@ -206,14 +196,18 @@ static void two_leaders_make_a_long_fork(void **state)
 static void strings_of_raftkv_are_judged_as_sever_check_does(void **state)
 {
     (void)state;
-    write_raftkv("kv", "linearizable");
+    static const char *const names[] = {"strings-right", "strings-half"};
+    struct child runs[2];
+    write_raftkv("raftkv.yaml", "kv", "linearizable");
+    for (int wrong = 0; wrong < 2; wrong++)
+        start(&runs[wrong], "raftkv.yaml", names[wrong], wrong ? half : NULL);
     for (int wrong = 0; wrong < 2; wrong++) {
-        const char *name = wrong ? "strings-half" : "strings";
+        const char *name = names[wrong];
         char path[256];
         struct child check;
         struct text story = {0}, checked = {0};
-        expect_code(run("raftkv.yaml", name, wrong ? half : NULL, &story), wrong ? FAIL : PASS,
-                    &story);
+        expect_code(child_finish(&runs[wrong], &story), wrong ? FAIL : PASS, &story);
+        expect_no_process(name);
         start_program(
             &check, (const char *const[]){
                         sever, "check", path_of(path, sizeof(path), name, "history.jsonl"), NULL});
