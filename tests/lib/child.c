@@ -66,8 +66,11 @@ void child_start(struct child *child, const char *const argv[], const char *cons
     pid_t pid = fork();
     assert_compare(pid, >=, 0);
     if (pid == 0) {
+        /* A test that runs in the background or under nohup inherits ignored signals. */
+        static const int signals[] = {SIGPIPE, SIGINT, SIGQUIT, SIGHUP};
         struct sigaction standard = {.sa_handler = SIG_DFL};
-        sigaction(SIGPIPE, &standard, NULL);
+        for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+            sigaction(signals[i], &standard, NULL);
         become(argv, environment, input[0], output[1]);
     }
     close(input[0]);
