@@ -168,6 +168,22 @@ bool coverage_convergence_was_read(struct coverage *coverage)
                         total, plural(total));
 }
 
+bool coverage_service_had_begun(struct coverage *coverage)
+{
+    const struct judge *judge = &coverage->judge;
+    bool writes = workload_has_writes(coverage->workload);
+    uint64_t healed_ns = judge_last_heal_ns(judge);
+    for (size_t i = 0; i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (operation->return_ns < healed_ns &&
+            (writes ? judge_is_acknowledged_write(judge, operation) : judge_is_answered(operation)))
+            return true;
+    }
+    return coverage_missing(
+        coverage, "no %s before the last heal, so there was no service to lose; %s",
+        writes ? "write was acknowledged" : "operation was answered", START_LATER);
+}
+
 bool coverage_service_was_resumed(struct coverage *coverage)
 {
     const struct judge *judge = &coverage->judge;

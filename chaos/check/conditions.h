@@ -30,6 +30,8 @@ coverage_condition coverage_fault_was_exercised;
 coverage_condition coverage_convergence_was_read;
 /* Enough operations of the side and the phase were sent to give their share a meaning. */
 coverage_condition coverage_share_has_a_sample;
+/* Before the last heal, a write was acknowledged (any answer counts if there are no writes). */
+coverage_condition coverage_service_had_begun;
 /* The cluster worked before the last fault ended, and it was asked again afterwards. */
 coverage_condition coverage_service_was_resumed;
 /* A partition outlasted the deadline, and a write was pending between the deadline and the heal. */

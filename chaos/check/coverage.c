@@ -60,7 +60,8 @@ static const struct row writes_wait = {{coverage_write_was_held},
                                        "make the workload's 'timeout' longer than the partition"};
 static const struct row steps_down = {{coverage_leader_was_lost},
                                       "isolate the leader, and " LONGER_FAULT};
-static const struct row new_leader = {{coverage_leader_was_lost}, LONGER_FAULT};
+static const struct row new_leader = {{coverage_leader_was_lost},
+                                      "leave a majority, and " LONGER_FAULT};
 static const struct row terms = {{coverage_terms_were_reported},
                                  "add a fault, and leave time before and after it"};
 
@@ -95,12 +96,16 @@ enum check_verdict check_coverage(const struct experiment_expectation *expectati
     assert(row->conditions[0]);
     bool needs_advice = verdict == CHECK_UNKNOWN && row->advice &&
                         strncmp(summary, untested, strlen(untested)) == 0;
-    if (verdict != CHECK_PASS && !needs_advice)
+    /* A cluster that never served cannot be blamed for not serving again. */
+    bool may_be_unjust = verdict == CHECK_FAIL && row == &recovers;
+    if (verdict != CHECK_PASS && !needs_advice && !may_be_unjust)
         return verdict;
 
     struct coverage coverage = {.judge = judge_begin(expectation, run->history, run->timeline),
                                 .workload = run->workload};
-    bool covered = true;
+    bool covered = !may_be_unjust || coverage_service_had_begun(&coverage);
+    if (may_be_unjust && covered)
+        return verdict;
     for (size_t i = 0; covered && i < CONDITIONS_MAX && row->conditions[i]; i++)
         covered = row->conditions[i](&coverage);
     size_t length = strlen(summary);

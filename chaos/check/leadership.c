@@ -94,8 +94,57 @@ static bool is_election(const struct judge *judge, const struct episode *episode
     return false;
 }
 
+/* Returns when the leader gave up its role, or HISTORY_NEVER. A leader that exits by itself has
+ * stepped down. If the timeline kills or pauses it, the episode ends there. */
+static uint64_t find_resignation(const struct judge *judge, struct episode *episode)
+{
+    uint64_t exited_ns = HISTORY_NEVER;
+    for (size_t i = 0; i < judge->timeline->count; i++) {
+        const struct check_period *period = &judge->timeline->periods[i];
+        if (period->begin_ns <= episode->begin_ns || period->begin_ns >= episode->end_ns ||
+            period->alive[episode->node])
+            continue;
+        episode->end_ns = period->begin_ns;
+        if (period->exit[episode->node] != CHECK_EXIT_NONE)
+            exited_ns = period->begin_ns;
+    }
+    uint64_t resigned_ns = find_role(judge, episode, is_resignation);
+    return resigned_ns < exited_ns ? resigned_ns : exited_ns;
+}
+
+/* The survivor of a pair counts as a majority, because such clusters have an outside arbiter. */
+static bool has_majority(const struct check_timeline *timeline, const struct check_period *period)
+{
+    size_t able = 0;
+    for (size_t node = 0; node < timeline->node_count; node++)
+        able += !is_lost(period, node);
+    return period->partitioned || timeline->node_count == 2 ? able > 0
+                                                            : 2 * able > timeline->node_count;
+}
+
+/* Whether the other nodes were expected to elect a leader by the deadline. They were not if they
+ * lacked a majority at some time before it, or already had a leader in a later term. */
+static bool is_election_due(const struct judge *judge, const struct episode *episode)
+{
+    const struct check_timeline *timeline = judge->timeline;
+    uint64_t term = role_at(judge, episode->node, episode->begin_ns)->term;
+    for (size_t node = 0; node < timeline->node_count; node++) {
+        const struct check_role *role = role_at(judge, node, episode->begin_ns);
+        if (term > 0 && role && role->leads && role->term > term)
+            return false;
+    }
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        if (period->end_ns > episode->begin_ns && period->begin_ns < episode->end_ns &&
+            period->begin_ns < episode->begin_ns + judge->expectation->within_ns &&
+            !has_majority(timeline, period))
+            return false;
+    }
+    return true;
+}
+
 struct slowest {
-    size_t episodes;
+    size_t episodes, excused; /* An episode is excused if no election was due. */
     size_t node;
     uint64_t took_ns;   /* the longest */
     uint64_t doubt_ns;  /* of an episode that it leaves undecided */
@@ -126,10 +175,15 @@ static struct slowest find_slowest(const struct judge *judge, bool election)
     for (size_t node = 0; node < judge->timeline->node_count; node++) {
         struct episode episode;
         for (size_t at = 0; next_episode(judge, node, &at, &episode);) {
-            if (election || episode.minority)
-                look_at_episode(judge, &episode,
-                                find_role(judge, &episode, election ? is_election : is_resignation),
-                                &slowest);
+            if (!election && !episode.minority)
+                continue;
+            uint64_t at_ns = election ? find_role(judge, &episode, is_election)
+                                      : find_resignation(judge, &episode);
+            if (election && at_ns - episode.begin_ns > judge->expectation->within_ns &&
+                !is_election_due(judge, &episode))
+                slowest.excused++;
+            else
+                look_at_episode(judge, &episode, at_ns, &slowest);
         }
     }
     return slowest;
@@ -141,32 +195,43 @@ static void judge_slowest(struct judge *judge, bool election)
     const char *lost = judge->timeline->nodes[slowest.node];
     double took = judge_seconds(slowest.took_ns);
     double allowed = judge_seconds(judge->expectation->within_ns);
-    if (slowest.episodes == 0)
+    if (slowest.episodes == 0 && slowest.excused)
+        judge_conclude(judge, CHECK_UNKNOWN,
+                       "not tested: when a leader was lost, the other nodes had no majority or "
+                       "had already replaced it");
+    else if (slowest.episodes == 0)
         judge_conclude(judge, CHECK_UNKNOWN, "not tested: no leader %s",
                        election ? "was ever cut off, stopped or killed"
                                 : "was ever on a side without a majority");
+    else if (slowest.failed && election)
+        judge_conclude(judge, CHECK_FAIL,
+                       "no other node led within %.3g s after %s was lost (%.2f s)", allowed, lost,
+                       took);
     else if (slowest.failed)
         judge_conclude(judge, CHECK_FAIL,
-                       election
-                           ? "no other node led within %.3g s after %s was lost (%.2f s)"
-                           : "not within %.3g s: %s went on leading without a majority (%.2f s)",
-                       allowed, lost, took);
+                       "%s reported no other role for %.2f s after it lost the majority (%.3g s "
+                       "allowed)",
+                       lost, took, allowed);
     else if (slowest.doubt_ns)
         judge_conclude_in_doubt(judge, slowest.doubt_ns);
     else if (slowest.early)
         judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: it was over %.2f s after %s was lost, before the %.3g s", took,
-                       lost, allowed);
-    else
+                       "not tested: the fault ended, or the node was stopped, before the deadline "
+                       "of %.3g s",
+                       allowed);
+    else if (election)
         judge_conclude(judge, CHECK_PASS,
-                       election ? "another node led %.2f s after %s was lost (%.3g s allowed)"
-                                : "it stepped down after %.2f s: %s (%.3g s allowed)",
-                       took, lost, allowed);
+                       "another node led %.2f s after %s was lost (%.3g s allowed)", took, lost,
+                       allowed);
+    else
+        judge_conclude(judge, CHECK_PASS, "%s stepped down after %.2f s (%.3g s allowed)", lost,
+                       took, allowed);
 }
 
 size_t judge_count_lost_leaders(const struct judge *judge)
 {
-    return find_slowest(judge, judge->expectation->kind == EXPECT_NEW_LEADER).episodes;
+    struct slowest slowest = find_slowest(judge, judge->expectation->kind == EXPECT_NEW_LEADER);
+    return slowest.episodes ? slowest.episodes : slowest.excused;
 }
 
 void judge_steps_down(struct judge *judge)

@@ -10,6 +10,7 @@
  * The cluster is blamed only for operations that were sent to it. If the deadline passed while no
  * operation was in flight, for example while a client's program restarted, the verdict is unknown.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/check/judge.h"
@@ -217,6 +218,23 @@ static bool doubt(struct judge *judge, const struct recovery *recovery, uint64_t
     return true;
 }
 
+/* Only live nodes are judged, so the summary names the others. */
+static void name_absent_nodes(struct judge *judge)
+{
+    const struct check_timeline *timeline = judge->timeline;
+    const struct check_period *last = &timeline->periods[timeline->count - 1];
+    struct text names = {0};
+    size_t count = 0, length = strlen(judge->result->summary);
+    for (size_t node = 0; node < timeline->node_count; node++)
+        if (last->exit[node] == CHECK_EXIT_SHUTDOWN)
+            text_append(&names, "%s%s", count++ ? ", " : "", timeline->nodes[node]);
+    if (count > 0)
+        snprintf(judge->result->summary + length, sizeof(judge->result->summary) - length,
+                 "; %s shut down and %s never restarted", text_get(&names),
+                 count == 1 ? "was" : "were");
+    text_free(&names);
+}
+
 static void judge_services(struct judge *judge, uint64_t healed_ns, uint64_t end_ns)
 {
     struct service services[EXPERIMENT_NODES_MAX + 1];
@@ -278,4 +296,6 @@ void judge_recovers(struct judge *judge)
     else
         judge_services(judge, healed_ns,
                        judge->timeline->periods[judge->timeline->count - 1].end_ns);
+    if (healed_ns != 0 && healed_ns != HISTORY_NEVER)
+        name_absent_nodes(judge);
 }

@@ -163,11 +163,20 @@ static void end_group(int number)
     _exit(0);
 }
 
-/* All that is printed, errors into all alone; they are for the log, too. */
-static void read_output(int output, int errors, uint64_t deadline_ns, struct answer_result *result)
+/* A NUL byte would end the text early, so it counts as a line break. */
+static void replace_nul_bytes(char *bytes, size_t count)
+{
+    for (char *at = bytes; (at = memchr(at, '\0', count - (size_t)(at - bytes)));)
+        *at++ = '\n';
+}
+
+/* Collects what the command prints. Its errors go into `all` and into the log. Returns false if
+ * some output could not be kept: a partial list would look like lost writes. */
+static bool read_output(int output, int errors, uint64_t deadline_ns, struct answer_result *result)
 {
     struct pollfd wait[] = {{.fd = output, .events = POLLIN}, {.fd = errors, .events = POLLIN}};
     char buffer[READ_BYTES];
+    bool complete = true;
     while (wait[0].fd >= 0 || wait[1].fd >= 0) {
         uint64_t now_ns = monotonic_now_ns();
         int left_ms = now_ns < deadline_ns ? (int)((deadline_ns - now_ns) / NS_PER_MS) + 1 : 0;
@@ -175,7 +184,7 @@ static void read_output(int output, int errors, uint64_t deadline_ns, struct ans
         if (count == 0) {
             kill(-running, SIGKILL);
             text_append(&result->own, "timed out");
-            return;
+            return complete;
         }
         if (count < 0)
             continue;
@@ -187,8 +196,10 @@ static void read_output(int output, int errors, uint64_t deadline_ns, struct ans
                 wait[i].fd = -1;
                 continue;
             }
-            if (result->all.length + (size_t)n > OUTPUT_MAX)
+            complete &= result->all.length + (size_t)n <= OUTPUT_MAX;
+            if (!complete)
                 continue;
+            replace_nul_bytes(buffer, (size_t)n);
             text_append_bytes(&result->all, buffer, (size_t)n);
             if (i == 0)
                 text_append_bytes(&result->output, buffer, (size_t)n);
@@ -196,6 +207,7 @@ static void read_output(int output, int errors, uint64_t deadline_ns, struct ans
                 continue;
         }
     }
+    return complete;
 }
 
 static int spawn(char *command, const int output[2], const int errors[2], pid_t *pid)
@@ -247,11 +259,15 @@ static void run_shell(const struct pipelines *pipelines, uint64_t deadline_ns,
     close(errors[1]);
     if (code == 0) {
         running = pid;
-        read_output(output[0], errors[0], deadline_ns, result);
+        bool complete = read_output(output[0], errors[0], deadline_ns, result);
         while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
             ;
         running = 0;
         take_status(status, pipelines, result);
+        if (result->done && !complete) {
+            result->done = false;
+            text_append(&result->own, "the output exceeds the limit of 64 MiB");
+        }
     } else {
         text_append(&result->own, "can't start a shell: %s", strerror(-code));
     }
@@ -286,6 +302,7 @@ static size_t take(char *data, size_t size, size_t count, void *context)
     struct text *body = context;
     if (body->length + size * count > OUTPUT_MAX)
         return 0;
+    replace_nul_bytes(data, size * count);
     text_append_bytes(body, data, size * count);
     return size * count;
 }

@@ -14,6 +14,7 @@
 #include "chaos/workload/driver.h"
 #include "proxy/base/monotonic.h"
 
+#define PORTS_WAIT_NS (10 * NS_PER_S)
 #define ASK_TIMEOUT_NS (500 * NS_PER_MS)
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
@@ -129,6 +130,14 @@ static bool is_ready(struct lab *lab, size_t node)
 {
     return tells_ready(lab) ? says(lab, node, "ready:1")
                             : lab_node_answers(lab, node, ASK_TIMEOUT_NS);
+}
+
+/* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
+static bool is_client_blind(const struct lab *lab)
+{
+    const bool *answers = lab->programs ? programs_client(lab->programs)->answers : NULL;
+    return answers && !answers[EXPERIMENT_QUESTION_READY] && !answers[EXPERIMENT_QUESTION_READ] &&
+           !answers[EXPERIMENT_QUESTION_FINAL];
 }
 
 static bool somebody_leads(struct lab *lab)
@@ -286,18 +295,20 @@ int lab_wait_ready(struct lab *lab, bool led, uint64_t deadline_ns, struct error
 {
     led = led && lab->experiment->cluster.leader_line;
     size_t ready = 0; /* nodes before this one are ready */
+    /* The wait for open ports is bounded by itself, because a port may be for UDP or never open. */
+    uint64_t ports_until_ns = is_client_blind(lab) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
     for (;;) {
         int code = lab_check_alive(lab, error);
         if (code < 0)
             return code;
-        while (ready < lab->node_count && is_ready(lab, ready))
+        bool by_port = monotonic_now_ns() < ports_until_ns && monotonic_now_ns() < deadline_ns;
+        while (ready < lab->node_count && is_ready(lab, ready) &&
+               (!by_port || lab_ports_are_open(lab, ready, ASK_TIMEOUT_NS)))
             ready++;
         if (ready == lab->node_count && (!led || somebody_leads(lab)))
             return 0;
-        if (monotonic_now_ns() >= deadline_ns && ready < lab->node_count)
-            return blame_node(lab, ready, error);
-        if (monotonic_now_ns() >= deadline_ns)
-            return blame_all(lab, error);
+        if (!by_port && monotonic_now_ns() >= deadline_ns)
+            return ready < lab->node_count ? blame_node(lab, ready, error) : blame_all(lab, error);
         code = pause_between(lab, error);
         if (code < 0)
             return code;

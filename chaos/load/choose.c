@@ -47,9 +47,9 @@ void workload_choose(struct workload_client *client, const struct experiment_wor
     *key_index = 0;
     operation->value = operation->expected = HISTORY_NIL;
     client->before = client->stream;
-    /* Probers are numbered after the clients, and never outnumber them (see probe_count). */
+    /* Probers that write are numbered right after the clients, and never outnumber them. */
     client->stride = 2 * (uint64_t)workload->clients;
-    assert(client->index < client->stride);
+    assert(client->index < client->stride || client->only == WORKLOAD_READS);
     if (client->index < workload->clients && client->index >= workload->clients - workload->readers)
         client->only = WORKLOAD_READS;
     if (client->only == WORKLOAD_MIX) {

@@ -7,14 +7,23 @@
 #define WRITABLE_NS (250 * NS_PER_MS) /* if its last write was answered */
 #define FAILING_NS NS_PER_S           /* if reads fail, too */
 #define READABLE_NS (3 * NS_PER_S)    /* if the node answers reads, which may be stale */
+#define PATIENT_INTERVAL_NS NS_PER_S
 #define TIMEOUT_MIN_NS NS_PER_S
 enum { TIMEOUT_LATENCIES = 4 }; /* A slow system gets this multiple of its usual latency. */
 
 unsigned probe_count(const struct experiment_workload *workload, size_t node_count)
 {
-    bool fits =
-        workload->clients >= node_count && workload->clients + node_count <= EXPERIMENT_CLIENTS_MAX;
-    return fits && workload_has_reads(workload) ? (unsigned)node_count : 0;
+    size_t room = EXPERIMENT_CLIENTS_MAX - workload->clients;
+    if (!workload_has_reads(workload) || workload->clients < node_count || room < node_count)
+        return 0;
+    bool patient = workload->timeout_ns > TIMEOUT_MIN_NS && room >= 2 * node_count;
+    return (unsigned)node_count * (patient ? 2 : 1);
+}
+
+struct probe probe_begin(const struct experiment_workload *workload, size_t node_count,
+                         unsigned client)
+{
+    return (struct probe){.patient = client >= workload->clients + node_count};
 }
 
 static uint64_t larger(uint64_t a, uint64_t b)
@@ -38,17 +47,20 @@ static uint64_t write_due_ns(const struct probe *probe, const struct probe_view 
     return larger(probe->wrote_ns, view->stuck_since_ns) + READABLE_NS;
 }
 
-uint64_t probe_plan(const struct probe *probe, const struct probe_view *view,
+uint64_t probe_plan(struct probe *probe, const struct probe_view *view,
                     const struct experiment_workload *workload, uint64_t start_ns, uint64_t now_ns,
                     struct workload_client *client)
 {
-    if (view->any_idle || now_ns < view->stuck_since_ns + STUCK_NS)
+    if (view->any_idle || now_ns < view->stuck_since_ns + STUCK_NS ||
+        (probe->patient && now_ns < probe->began_ns + PATIENT_INTERVAL_NS))
         return 0;
-    bool writes = workload_has_writes(workload) && now_ns >= write_due_ns(probe, view);
+    probe->began_ns = now_ns;
+    bool writes =
+        !probe->patient && workload_has_writes(workload) && now_ns >= write_due_ns(probe, view);
     client->only = writes ? WORKLOAD_WRITES : WORKLOAD_READS;
     client->slot = (now_ns - start_ns) / workload_slot_ns(workload); /* It selects the keys. */
     uint64_t timeout_ns = larger(TIMEOUT_MIN_NS, TIMEOUT_LATENCIES * view->latency_ns);
-    return timeout_ns < workload->timeout_ns ? timeout_ns : workload->timeout_ns;
+    return !probe->patient && timeout_ns < workload->timeout_ns ? timeout_ns : workload->timeout_ns;
 }
 
 void probe_note(struct probe *probe, const struct workload_client *client, bool answered,

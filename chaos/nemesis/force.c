@@ -147,8 +147,6 @@ int nemesis_look_for_proof(struct nemesis *nemesis, bool final, enum active_kind
     for (size_t i = 0; code == 0 && i < nemesis->active_count; i++) {
         struct active *active = &nemesis->actives[i];
         bool pending = nemesis->records[active->record].proof == NEMESIS_PENDING;
-        if (nemesis->records[active->record].proof == NEMESIS_UNPROVED)
-            continue; /* It has had its last look. */
         if (final ? !matches(active, kind, name) : !pending)
             continue;
         if (active->kind == ACTIVE_FAULT) {

@@ -171,23 +171,6 @@ static int wait_until(struct nemesis *nemesis, uint64_t due_ns, struct error *er
     }
 }
 
-/* A fault on a link that is cut touches nothing. If the timeline heals the cut and clears the fault
- * at the same time, a packet may or may not slip through between the two steps. So the fault's
- * proof is settled before the heal. */
-static int settle_faults_before_heal(struct nemesis *nemesis, size_t index, struct error *error)
-{
-    const struct experiment *experiment = nemesis->setup.experiment;
-    const struct experiment_step *steps = experiment->steps;
-    int code = 0;
-    if (steps[index].action != EXPERIMENT_HEAL)
-        return 0;
-    for (size_t i = index + 1; i < experiment->step_count && steps[i].at_ns == steps[index].at_ns;
-         i++)
-        if (code == 0 && steps[i].action == EXPERIMENT_CLEAR)
-            code = nemesis_look_for_proof(nemesis, true, ACTIVE_FAULT, steps[i].name, error);
-    return code;
-}
-
 int nemesis_play(struct nemesis *nemesis, struct error *error)
 {
     const struct experiment *experiment = nemesis->setup.experiment;
@@ -196,8 +179,10 @@ int nemesis_play(struct nemesis *nemesis, struct error *error)
         struct nemesis_record *record = &nemesis->records[i];
         uint64_t due_ns = start_ns + experiment->steps[i].at_ns;
         int code = wait_until(nemesis, due_ns, error);
-        if (code == 0)
-            code = settle_faults_before_heal(nemesis, i, error);
+        while (code == 0 && nemesis_clear_waits(nemesis->records, i, monotonic_now_ns() - due_ns)) {
+            nemesis->next_proof_ns = 0;
+            code = wait_until(nemesis, monotonic_now_ns() + TICK_NS, error);
+        }
         if (code < 0)
             return code;
         code = nemesis_run_step(nemesis, i, error);

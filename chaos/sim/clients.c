@@ -222,6 +222,7 @@ static void create(struct sim_world *world, struct sim_client *client, unsigned 
     *client =
         (struct sim_client){.world = world, .session = &world->sessions[index], .process = index};
     client->session->done = index < workload->clients ? on_done : on_probe_done;
+    client->probe = probe_begin(workload, world->node_count, index);
     workload_client_init(&client->choice, index, world->setup->seed, workload->keys);
     if (workload_type_of(workload->kind)->transactions)
         client->choice.txns = client->history.txns =

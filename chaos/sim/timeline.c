@@ -89,7 +89,13 @@ int sim_timeline_play(struct sim_world *world, uint64_t start_ns, struct error *
     sim_state_changed(world);
     for (size_t i = 0; i < experiment->step_count; i++) {
         const struct experiment_step *step = &experiment->steps[i];
-        int code = wait_until(world, start_ns + step->at_ns, error);
+        uint64_t due_ns = start_ns + step->at_ns;
+        int code = wait_until(world, due_ns, error);
+        while (code == 0 &&
+               nemesis_clear_waits(world->result->records, i, sim_now(world) - due_ns)) {
+            code = wait_until(world, sim_now(world) + TICK_NS, error);
+            sim_look_for_proof(world);
+        }
         if (code < 0)
             return code;
         code = sim_step_play(world, i, error);
@@ -100,8 +106,7 @@ int sim_timeline_play(struct sim_world *world, uint64_t start_ns, struct error *
             return code;
         }
         struct nemesis_record *record = &world->result->records[i];
-        record->postponed_ns =
-            nemesis_postponement(experiment, i, record->done_ns - (start_ns + step->at_ns));
+        record->postponed_ns = nemesis_postponement(experiment, i, record->done_ns - due_ns);
         start_ns += record->postponed_ns;
         show(world);
     }

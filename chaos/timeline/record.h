@@ -34,6 +34,12 @@ struct nemesis_record {
  * or 0 if that is less than 100 ms and less than a tenth of the time to the next step. */
 uint64_t nemesis_postponement(const struct experiment *experiment, size_t step, uint64_t late_ns);
 
+/* A fault on a link that is cut meets no traffic. If the timeline heals the cut and then clears the
+ * fault at the same time, chance would decide whether a packet slips through between the two steps.
+ * Such a `clear` therefore waits until its faults have affected traffic, but at most for 5 s.
+ * Returns whether the step has to go on waiting. */
+bool nemesis_clear_waits(const struct nemesis_record *records, size_t step, uint64_t late_ns);
+
 /* A node, or a process of one that went on, that ended without being asked to. */
 struct nemesis_exit {
     uint64_t at_ns;

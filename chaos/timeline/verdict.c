@@ -43,8 +43,8 @@ void verdict_sum_up(const struct check_linearizable *found, unsigned keys, char 
         snprintf(summary, size, "%zu operations on %u key%s", found->checked, keys,
                  keys == 1 ? "" : "s");
     else if (found->verdict == CHECK_FAIL)
-        snprintf(summary, size, "no valid order exists for %zu operations on key %s",
-                 found->core_count, found->key);
+        snprintf(summary, size, "no valid order exists for %zu operation%s on key %s",
+                 found->core_count, found->core_count == 1 ? "" : "s", found->key);
     else
         snprintf(summary, size, "%s", found->reason);
 }

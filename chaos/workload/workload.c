@@ -302,7 +302,8 @@ static void send_load(struct client_thread *self)
 static void send_probes(struct client_thread *self)
 {
     struct workload *workload = self->workload;
-    struct probe probe = {0};
+    struct probe probe =
+        probe_begin(&workload->parameters, workload->setup.node_count, self->client.index);
     uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
     while (wait_until(workload, monotonic_now_ns() + PROBE_INTERVAL_NS)) {
         struct probe_view view = {0};

@@ -66,8 +66,8 @@ static void operations_that_wait_for_the_driver_are_not_recorded(void **state)
     text_free(&output);
 }
 
-/* The heal releases the bytes that the cut held. They must not count as the delay's effect. */
-static void a_delay_that_ends_with_the_cut_that_hid_it_had_no_effect(void **state)
+/* The `clear` waits until the traffic that the heal releases has met the delay. */
+static void a_delay_under_a_cut_meets_the_traffic_after_the_heal(void **state)
 {
     (void)state;
     static const char experiment[] =
@@ -83,8 +83,27 @@ static void a_delay_that_ends_with_the_cut_that_hid_it_had_no_effect(void **stat
         "expect: [linearizable]\n";
     struct text output = {0};
     write_experiment("hidden.yaml", experiment, "");
-    expect_code(run("hidden.yaml", "hidden", NULL, &output), CANNOT_RUN, &output);
-    assert_non_null(strstr(text_get(&output), "NO EFFECT  line 14, delay"));
+    run("hidden.yaml", "hidden", NULL, &output);
+    assert_non_null(strstr(text_get(&output), "latency on n1<->n2: took effect"));
+    assert_null(strstr(text_get(&output), "NO EFFECT"));
+    text_free(&output);
+}
+
+static void a_client_that_cannot_read_waits_for_the_port(void **state)
+{
+    (void)state;
+    static const char experiment[] =
+        "name: late\nduration: 300ms\n"
+        "cluster:\n  nodes: 1\n  system: client\n  ports: {client: 6379}\n"
+        "  command: [sh, -c, 'sleep 1; touch {dir}/up; exec raftkv --id {name} --bind {address} "
+        "-p {port.client} --data {dir}/data']\n"
+        "  client: {echo: 'test -e {dir}/up && echo {value}'}\n"
+        "workload: {kind: echo, clients: 1, rate: 20}\nexpect: [echoes match]\n";
+    struct text output = {0};
+    write_experiment("late.yaml", experiment, "");
+    run("late.yaml", "late", NULL, &output);
+    assert_non_null(strstr(text_get(&output), "ready after"));
+    assert_null(strstr(text_get(&output), "exit status 1"));
     text_free(&output);
 }
 
@@ -93,7 +112,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_output_has_the_evidence),
         cmocka_unit_test(operations_that_wait_for_the_driver_are_not_recorded),
-        cmocka_unit_test(a_delay_that_ends_with_the_cut_that_hid_it_had_no_effect),
+        cmocka_unit_test(a_delay_under_a_cut_meets_the_traffic_after_the_heal),
+        cmocka_unit_test(a_client_that_cannot_read_waits_for_the_port),
     };
     return cmocka_run_group_tests_name("coverage", tests, sever_set_up, sever_tear_down);
 }

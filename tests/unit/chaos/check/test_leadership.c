@@ -57,18 +57,18 @@ static void a_leader_without_majority_steps_down(void **state)
            "not tested: no leader was ever on a side without a majority");
     roles[0] = tells(1, 1000, true, 2);
     expect(down, &timeline, roles, 1, CHECK_FAIL,
-           "not within 3 s: n1 went on leading without a majority (7.00 s)");
+           "n1 reported no other role for 7.00 s after it lost the majority (3 s allowed)");
     roles[1] = tells(1, 6500, false, 2);
-    expect(down, &timeline, roles, 2, CHECK_PASS, "it stepped down after 1.50 s: n1 (3 s allowed)");
+    expect(down, &timeline, roles, 2, CHECK_PASS, "n1 stepped down after 1.50 s (3 s allowed)");
     roles[1] = tells(1, 8001, false, 2);
     expect(down, &timeline, roles, 2, CHECK_FAIL,
-           "not within 3 s: n1 went on leading without a majority (3.00 s)");
+           "n1 reported no other role for 3.00 s after it lost the majority (3 s allowed)");
     roles[1] = tells(1, 12001, false, 2); /* the heal made it */
     expect(down, &timeline, roles, 2, CHECK_FAIL,
-           "not within 3 s: n1 went on leading without a majority (7.00 s)");
+           "n1 reported no other role for 7.00 s after it lost the majority (3 s allowed)");
     down.within_ns = 9 * NS_PER_S;
     expect(down, &timeline, roles, 2, CHECK_UNKNOWN,
-           "not tested: it was over 7.00 s after n1 was lost, before the 9 s");
+           "not tested: the fault ended, or the node was stopped, before the deadline of 9 s");
 }
 
 static void the_majority_gets_a_new_one(void **state)
@@ -85,6 +85,44 @@ static void the_majority_gets_a_new_one(void **state)
            "no other node led within 3 s after n1 was lost (7.00 s)");
     periods[1].side[2] = CHECK_SIDE_MINORITY; /* it leads where there is no majority either */
     expect(next, &timeline, roles, 3, CHECK_FAIL,
+           "no other node led within 3 s after n1 was lost (7.00 s)");
+}
+
+static void a_leader_that_stops_running_is_not_blamed_for_leading(void **state)
+{
+    (void)state;
+    struct check_period periods[3];
+    struct check_timeline timeline = split(periods);
+    struct experiment_expectation down = {.kind = EXPECT_STEPS_DOWN, .within_ns = 3 * NS_PER_S};
+    struct check_role role = tells(1, 1000, true, 2);
+    periods[1].end_ns = periods[2].begin_ns = 6 * NS_PER_S;
+    periods[2].alive[0] = false;
+    expect(down, &timeline, &role, 1, CHECK_UNKNOWN,
+           "not tested: the fault ended, or the node was stopped, before the deadline of 3 s");
+    periods[2].exit[0] = CHECK_EXIT_SHUTDOWN;
+    expect(down, &timeline, &role, 1, CHECK_PASS, "n1 stepped down after 1.00 s (3 s allowed)");
+    periods[1].end_ns = periods[2].begin_ns = 9 * NS_PER_S;
+    expect(down, &timeline, &role, 1, CHECK_FAIL,
+           "n1 reported no other role for 4.00 s after it lost the majority (3 s allowed)");
+}
+
+static void no_election_is_due_without_a_majority_or_after_one(void **state)
+{
+    (void)state;
+    static const char excused[] = "not tested: when a leader was lost, the other nodes had no "
+                                  "majority or had already replaced it";
+    struct check_period periods[3];
+    struct check_timeline timeline = split(periods);
+    struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = 3 * NS_PER_S};
+    struct check_role roles[2] = {tells(1, 1000, true, 2), tells(2, 2000, true, 3)};
+    expect(next, &timeline, roles, 2, CHECK_UNKNOWN, excused);
+    memset(periods[1].side, CHECK_SIDE_MINORITY, NODES);
+    expect(next, &timeline, roles, 1, CHECK_UNKNOWN, excused);
+    memset(periods[1].side, CHECK_SIDE_NONE, NODES);
+    periods[1].partitioned = periods[1].alive[0] = periods[1].alive[2] = false;
+    expect(next, &timeline, roles, 1, CHECK_UNKNOWN, excused);
+    timeline.node_count = 2; /* The survivor of a pair has to take over. */
+    expect(next, &timeline, roles, 1, CHECK_FAIL,
            "no other node led within 3 s after n1 was lost (7.00 s)");
 }
 
@@ -172,6 +210,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_without_majority_steps_down),
         cmocka_unit_test(the_majority_gets_a_new_one),
+        cmocka_unit_test(a_leader_that_stops_running_is_not_blamed_for_leading),
+        cmocka_unit_test(no_election_is_due_without_a_majority_or_after_one),
         cmocka_unit_test(a_killed_leader_is_lost_too),
         cmocka_unit_test(a_leader_is_lost_while_an_engine_stops_it),
         cmocka_unit_test(terms_rise),

@@ -175,6 +175,18 @@ static void a_timeout_is_reported_once(void **state)
     free_result(&result);
 }
 
+static void output_is_never_cut_short_silently(void **state)
+{
+    (void)state;
+    struct answer_result result = run("head -c 67108865 /dev/zero", "dir", "");
+    assert_false(result.done || result.never);
+    assert_string_equal(text_get(&result.own), "the output exceeds the limit of 64 MiB");
+    free_result(&result);
+    result = run("printf '1\\0002\\000'", "dir", "");
+    assert_string_equal(text_get(&result.output), "1\n2\n");
+    free_result(&result);
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -196,6 +208,7 @@ int main(void)
         cmocka_unit_test(a_reader_that_stops_early_is_no_failure),
         cmocka_unit_test(other_scripts_mean_what_they_meant),
         cmocka_unit_test(a_timeout_is_reported_once),
+        cmocka_unit_test(output_is_never_cut_short_silently),
     };
     return cmocka_run_group_tests_name("commands", tests, set_up, tear_down);
 }

@@ -109,9 +109,12 @@ static void no_expectation_passes_in_a_partition_without_operations(void **state
         struct experiment_expectation expectation = {.kind =
                                                          (enum experiment_expectation_kind)kind};
         char summary[512] = "no violation";
-        assert_int_equal(check_coverage(&expectation, &run, CHECK_FAIL, summary, sizeof(summary)),
-                         CHECK_FAIL);
-        assert_string_equal(summary, "no violation");
+        if (kind != EXPECT_RECOVERS) {
+            assert_int_equal(
+                check_coverage(&expectation, &run, CHECK_FAIL, summary, sizeof(summary)),
+                CHECK_FAIL);
+            assert_string_equal(summary, "no violation");
+        }
         assert_int_equal(check_coverage(&expectation, &run, CHECK_PASS, summary, sizeof(summary)),
                          CHECK_UNKNOWN);
         assert_ptr_equal(strstr(summary, "not tested: "), summary);
@@ -215,6 +218,11 @@ static void recovery_means_that_writes_are_acknowledged(void **state)
                        "acknowledged no write in the 2.00 s after the last heal");
     assert_changed_run(text, refuse, (struct selection){"n2", WRITES, 1, 6}, CHECK_FAIL,
                        "n2 acknowledged no write");
+    /* If no write ever succeeded, the client or the configuration is the likelier cause. */
+    assert_changed_run(text, refuse, (struct selection){NULL, WRITES, 0, 6}, CHECK_UNKNOWN,
+                       "there was no service to lose");
+    assert_changed_run(text, refuse, (struct selection){NULL, ALL, 0, 6}, CHECK_UNKNOWN,
+                       "there was no service to lose");
     /* Writes may be too rare to reach every node in time, but one of them must be acknowledged. */
     assert_changed_run(text, never_send, (struct selection){"n2", WRITES, 4, 6}, CHECK_PASS, "3");
     assert_changed_run(text, never_send, (struct selection){NULL, WRITES, 4, 6}, CHECK_UNKNOWN,
@@ -271,6 +279,35 @@ static void probes_find_stale_reads_while_all_clients_hang(void **state)
     }
     assert_compare(answered, >=, 20);
     forget(&played);
+}
+
+/* Otherwise nobody would see a node that answers from stale data only after some seconds. */
+static void one_prober_waits_as_long_as_the_clients(void **state)
+{
+    (void)state;
+    static const char *const kinds[] = {"register", "set, mix: {add: 1, read: 1}", "kv", "bank",
+                                        "list-append"};
+    for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
+        struct text text = {0};
+        struct played played;
+        size_t patient = 0;
+        text_append(&text,
+                    RAFTKV "workload: {kind: %s, clients: 3, rate: 30, timeout: 10s}\n"
+                           "timeline: [{at: 1s, pause: n1}, {at: 4500ms, resume: n1}]\n" RECOVERS,
+                    kinds[k]);
+        play(text_get(&text), 1, &played);
+        struct judge judge = {.history = &played.result.history};
+        for (size_t i = 0; i < played.result.history.count; i++) {
+            const struct history_operation *operation = &played.result.history.operations[i];
+            if (operation->client < 6)
+                continue;
+            assert_true(judge_reads(&judge, operation));
+            patient += operation->settled_ns - operation->invoke_ns > 2 * NS_PER_S;
+        }
+        assert_compare(patient, >=, 1);
+        forget(&played);
+        text_free(&text);
+    }
 }
 
 static void reads_cannot_be_stale_if_nobody_writes(void **state)
@@ -354,6 +391,27 @@ static void a_late_step_postpones_the_rest_of_the_timeline(void **state)
     forget(&played);
 }
 
+static void a_clear_after_a_heal_waits_for_traffic(void **state)
+{
+    (void)state;
+    static const char *const links[] = {"n1<->n2", "n1->n3"};
+    for (size_t k = 0; k < 2; k++) { /* The second link stays cut, so the wait runs out. */
+        struct text text = {0};
+        struct played played;
+        text_append(&text,
+                    RAFTKV REGISTER "timeline: [{at: 1s, cut: 'n1<->n3'}, {at: 1s, isolate: n1, "
+                                    "name: a},\n  {at: 2s, delay: {link: '%s', by: 5ms}},\n"
+                                    "  {at: 4s, heal: a}, {at: 4s, clear: all}]\n" STOPS,
+                    links[k]);
+        play(text_get(&text), 1, &played);
+        const struct nemesis_record *delay = &played.result.records[2], *clear = delay + 2;
+        assert_int_equal(delay->proof, k == 0 ? NEMESIS_PROVED : NEMESIS_UNPROVED);
+        assert_int_equal(clear->postponed_ns == 5 * NS_PER_S, k == 1);
+        forget(&played);
+        text_free(&text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -368,10 +426,12 @@ int main(void)
         cmocka_unit_test(a_client_that_restarts_is_not_charged_to_the_cluster),
         cmocka_unit_test(terms_need_no_phase),
         cmocka_unit_test(probes_find_stale_reads_while_all_clients_hang),
+        cmocka_unit_test(one_prober_waits_as_long_as_the_clients),
         cmocka_unit_test(reads_cannot_be_stale_if_nobody_writes),
         cmocka_unit_test(readers_only_read_and_nobody_probes_a_healthy_cluster),
         cmocka_unit_test(readers_need_a_workload_that_can_read),
         cmocka_unit_test(a_late_step_postpones_the_rest_of_the_timeline),
+        cmocka_unit_test(a_clear_after_a_heal_waits_for_traffic),
     };
     return cmocka_run_group_tests_name("coverage", tests, NULL, NULL);
 }

@@ -129,6 +129,8 @@ static void a_node_that_stays_down_is_no_fault_after_the_heal(void **state)
 {
     (void)state;
     assert_simulated("exit", SPLIT_AND_HEAL, "recovers within 1s", CHECK_PASS, "2 live nodes");
+    assert_simulated("exit", SPLIT_AND_HEAL, "recovers within 1s", CHECK_PASS,
+                     "; n1 shut down and was never restarted");
     assert_simulated("exit", SPLIT_AND_HEAL, "minority stops within 2s", CHECK_PASS, "");
     assert_simulated("exit", SPLIT_AND_HEAL, "availability of n2 after faults at least 99%",
                      CHECK_PASS, "");
