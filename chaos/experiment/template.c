@@ -280,8 +280,9 @@ int reader_check_template(const struct reader *reader, const struct document_nod
     if (!check(reader, template, peers, NULL, &cause))
         return 0;
     if (!peers && strstr(cause.message, "{peers}") && !reader->experiment->cluster.peer_template)
-        return reader_refuse(reader, node,
-                             "{peers} needs the key 'peers' in the cluster: the template for one "
-                             "node's entry, such as \"{name}={address}:{port.peer}\"");
+        return reader_refuse(
+            reader, node,
+            "{peers} needs the key 'peers' in the cluster (or --peers): the template for one "
+            "node's entry, such as \"{name}={address}:{port.peer}\"");
     return reader_refuse_as(reader, node, &cause);
 }

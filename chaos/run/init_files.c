@@ -84,6 +84,8 @@ const struct init_client init_clients[] = {
      "    write: redis-cli -e -h {address} -p @PORT@ set k{key} {value}\n"
      "    # Output that matches this pattern proves that an operation had no effect.\n"
      "    refused: \"NOQUORUM|Connection refused\"\n"
+     "    # Optional: the error with which read reports that a key does not exist.\n"
+     "    # missing: \"No key exists\"\n"
      "    # Optional: succeeds when the node can serve clients.\n"
      "    # ready: redis-cli -e -h {address} -p @PORT@ get ready\n"
      "    # Optional: creates tables or buckets before the workload starts.\n"

@@ -40,6 +40,22 @@ static void print_usage(FILE *out)
             "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
 }
 
+/* Returns what to write instead of an unknown command. */
+static const char *advice_for(const char *word)
+{
+    static const char *const of_severctl[] = {"doctor",    "status", "cut",   "split",   "isolate",
+                                              "partition", "heal",   "delay", "latency", "loss",
+                                              "clock",     "lab",    "adopt"};
+    const char *extension = strrchr(word, '.');
+    if (extension && (strcmp(extension, ".yaml") == 0 || strcmp(extension, ".yml") == 0))
+        return "to run an experiment, write sever run FILE";
+    for (size_t i = 0; i < sizeof(of_severctl) / sizeof(of_severctl[0]); i++) {
+        if (strcmp(word, of_severctl[i]) == 0)
+            return "it is a command of severctl";
+    }
+    return "write run, sim, page, check, report, diff, lesson, wrap, init or maelstrom";
+}
+
 int main(int argc, char **argv)
 {
     wire_token_forget(); /* what runs under test is not to drive some severd of ours */
@@ -64,9 +80,6 @@ int main(int argc, char **argv)
         if (strcmp(argv[1], subcommands[i].name) == 0)
             return subcommands[i].run(argc - 1, argv + 1);
     }
-    command_print_line(stderr,
-                       "sever: unknown command %s: write run, sim, page, check, report, diff, "
-                       "lesson, wrap, init or maelstrom",
-                       argv[1]);
+    command_print_line(stderr, "sever: unknown command %s: %s", argv[1], advice_for(argv[1]));
     return REPORT_CANNOT_RUN;
 }

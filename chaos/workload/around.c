@@ -204,10 +204,11 @@ static int decide(const struct workload_setup *setup, const struct election *ele
 {
     if (election->leaders == 0 && !setup->leader_line)
         return error_set(error, -EAGAIN,
-                         "nobody knows who leads: write final: with a node in the workload, or "
-                         "leader: in the cluster");
+                         "the leader is unknown: name a node in the workload's 'final', or set the "
+                         "cluster's 'leader'");
     if (election->leaders != 1)
-        return error_set(error, -EAGAIN, "%zu nodes say that they lead", election->leaders);
+        return error_set(error, -EAGAIN, "%zu nodes report that they are the leader",
+                         election->leaders);
     size_t accounts = 0;
     for (size_t i = 0; setup->sentinel_port && i < setup->node_count; i++) {
         if (!election->answered[i])
@@ -264,7 +265,7 @@ static int try_final(const struct workload_setup *setup, struct visit *visit, ui
     if (code < 0 && visit->error.message[0])
         return error_set(error, code, "%s", visit->error.message);
     if (code < 0)
-        return error_set(error, code, "%s did not tell its elements: %s", setup->nodes[node],
+        return error_set(error, code, "%s did not return its elements: %s", setup->nodes[node],
                          strerror(-code));
     *final = (struct history_final){.read = true,
                                     .at_ns = monotonic_now_ns(),

@@ -163,7 +163,7 @@ bool clock_process_inspect(pid_t pid, struct clock_process *process)
     if (!maps.page[0])
         each_line(pid, "environ", '\0', take_variable, process);
     if (code)
-        process->why = "as far as is known: its memory map may not be read";
+        process->why = "this is unverified, because its memory map can't be read";
     else
         judge(&maps, clock_process_program(pid), process);
     return true;

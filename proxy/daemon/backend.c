@@ -220,7 +220,7 @@ int backend_change(void *context, const struct ruleset *next, const char *by, st
     workers_publish(backend->workers, &prepared.published->publication);
     backend->publish_ns = monotonic_now_ns() - prepared_ns;
     commit(backend, &prepared);
-    log_debug("ruleset %llu by %s in force: prepared in %llu us, published in %llu us",
+    log_debug("ruleset %llu by %s is active: prepared in %llu us, published in %llu us",
               (unsigned long long)backend->ruleset.version, by,
               (unsigned long long)((prepared_ns - begin_ns) / NS_PER_US),
               (unsigned long long)(backend->publish_ns / NS_PER_US));

@@ -124,7 +124,7 @@ measure_split() { # and once more for what severd says of itself: to tell of eac
     measure split "$1" split -c "$control" -s "${seconds}s"
     start_without_routes debug || return
     "$build/bench/split" -l "$sink" -c "$control" -s "${seconds}s" >/dev/null || return
-    sed -n 's/.* by bench in force: prepared in \([0-9]*\) us, published in \([0-9]*\) us/\1 \2/p' "$work/severd.log" |
+    sed -n 's/.* by bench is active: prepared in \([0-9]*\) us, published in \([0-9]*\) us/\1 \2/p' "$work/severd.log" |
         awk 'NR > 1 { print $1 | ("sort -n >" prepared); print $2 | ("sort -n >" published) }' \
             prepared="$work/prepared" published="$work/published"
     record_quantiles "$1" prepared

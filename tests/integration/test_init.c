@@ -113,6 +113,14 @@ static void options_without_effect_are_refused(void **state)
     expect_script("sever init --client", CANNOT_RUN, "program, shell or http");
 }
 
+static void a_mistaken_first_command_gets_advice(void **state)
+{
+    (void)state;
+    expect_script("sever doctor", CANNOT_RUN, "it is a command of severctl");
+    expect_script("sever three.yaml", CANNOT_RUN, "write sever run FILE");
+    expect_script("sever init -- mydb --join {peers}", CANNOT_RUN, "(or --peers)");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +129,7 @@ int main(void)
         cmocka_unit_test(paths_are_relative_to_the_working_directory),
         cmocka_unit_test(every_experiment_refers_to_the_schema_beside_it),
         cmocka_unit_test(options_without_effect_are_refused),
+        cmocka_unit_test(a_mistaken_first_command_gets_advice),
     };
     return cmocka_run_group_tests_name("init", tests, sever_set_up, sever_tear_down);
 }

@@ -103,7 +103,8 @@ static const struct refusal bad[] = {
     {"--id, \"{name}\"", "--id, \"{port.cilent}\"",
      "6:27: unknown variable {port.cilent}: did you mean {port.client}?"},
     {"  peers: \"{name}={address}:{port.peer}\"\n", "",
-     "6:67: {peers} needs the key 'peers' in the cluster: the template for one node's entry, such "
+     "6:67: {peers} needs the key 'peers' in the cluster (or --peers): the template for one node's "
+     "entry, such "
      "as \"{name}={address}:{port.peer}\""},
     {"peers: \"{name}=", "peers: \"{peers}=",
      "8:10: unknown variable {peers}: write one of {name}, {id}, {address}, {dir}, {port.client}, "
