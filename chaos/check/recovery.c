@@ -4,8 +4,8 @@
  * has to answer. In a cluster with read-only replicas, each node has to answer and some node has to
  * acknowledge a write, because a failover may move the writable role.
  *
- * Writes can also be rare. A node that was sent none in time, and let none fail, is treated like a
- * replica.
+ * Writes can also be rare. A node that was sent none in time, and let none fail or hang, is
+ * treated like a replica.
  *
  * The cluster is blamed only for operations that were sent to it. If the deadline passed while no
  * operation was in flight, for example while a client's program restarted, the verdict is unknown.
@@ -103,7 +103,7 @@ static struct recovery find_recovery(const struct judge *judge, struct service s
 /* ---- what has to recover --------------------------------------------------------------------- */
 
 struct node_writes {
-    size_t sent;                           /* in the whole run */
+    size_t sent, ever_acknowledged;        /* in the whole run */
     size_t answered, acknowledged, failed; /* before the first fault */
 };
 
@@ -122,6 +122,7 @@ static size_t list_services(const struct judge *judge, struct service *services,
             continue;
         bool writes = !judge_reads(judge, operation);
         nodes[node].sent += writes;
+        nodes[node].ever_acknowledged += judge_is_acknowledged_write(judge, operation);
         if (operation->settled_ns >= judge->begin_ns)
             continue;
         nodes[node].answered += judge_is_answered(operation);
@@ -129,8 +130,9 @@ static size_t list_services(const struct judge *judge, struct service *services,
         nodes[node].failed += writes && !judge_is_answered(operation);
     }
     for (size_t node = 0; node < timeline->node_count; node++)
-        has_replica |= nodes[node].answered > 0 && nodes[node].acknowledged == 0 &&
-                       nodes[node].failed >= REPLICA_REFUSALS_MIN;
+        has_replica |=
+            nodes[node].answered > 0 && nodes[node].acknowledged == 0 &&
+            nodes[node].failed >= (nodes[node].ever_acknowledged ? REPLICA_REFUSALS_MIN : 1);
     *live = 0;
     for (size_t node = 0; node < timeline->node_count; node++)
         if (last->alive[node] || last->restarting[node])
@@ -138,6 +140,21 @@ static size_t list_services(const struct judge *judge, struct service *services,
                                                    .writes = !has_replica && nodes[node].sent > 0};
     services[*live] = (struct service){.writes = true};
     return *live + has_replica;
+}
+
+/* Whether the node missed the deadline only because it was sent no write in time. That excuse does
+ * not hold if a write hung there from before the heal until past the deadline, and none succeeded. */
+static bool had_rare_writes(const struct judge *judge, const struct recovery *recovery,
+                            uint64_t healed_ns)
+{
+    uint64_t deadline_ns = healed_ns + judge->expectation->within_ns;
+    for (size_t i = 0; recovery->first_ns == HISTORY_NEVER && i < judge->history->count; i++) {
+        const struct history_operation *operation = &judge->history->operations[i];
+        if (operation->invoke_ns < healed_ns && operation->settled_ns > deadline_ns &&
+            is_attempt(judge, recovery->service, operation))
+            return false;
+    }
+    return !recovery->failed && !recovery->overdue && recovery->first_ns > deadline_ns;
 }
 
 /* ---- the verdict ----------------------------------------------------------------------------- */
@@ -247,8 +264,7 @@ static void judge_services(struct judge *judge, uint64_t healed_ns, uint64_t end
     }
     for (size_t i = 0; i < count; i++) {
         recoveries[i] = find_recovery(judge, services[i], healed_ns, end_ns);
-        if (i < live && services[i].writes && !recoveries[i].failed && !recoveries[i].overdue &&
-            recoveries[i].first_ns - healed_ns > judge->expectation->within_ns) {
+        if (i < live && services[i].writes && had_rare_writes(judge, &recoveries[i], healed_ns)) {
             services[i].writes = false;
             recoveries[i] = find_recovery(judge, services[i], healed_ns, end_ns);
             count = live + 1; /* Some node must acknowledge a write instead. */

@@ -26,6 +26,12 @@ struct probe probe_begin(const struct experiment_workload *workload, size_t node
     return (struct probe){.patient = client >= workload->clients + node_count};
 }
 
+unsigned probe_watched(const struct experiment_workload *workload, size_t node)
+{
+    unsigned writers = workload->clients - workload->readers;
+    return node < writers ? writers : workload->clients;
+}
+
 static uint64_t larger(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;

@@ -104,10 +104,12 @@ static int look_at_partition(struct nemesis *nemesis, struct active *active, jso
 }
 
 /* Returns what severd counts for a fault. On routes, only loss acts on packets. */
-static const char *unit_name(const struct nemesis *nemesis, const struct active *active)
+static const char *unit_name(const struct nemesis *nemesis, const struct active *active, bool one)
 {
     bool streams = nemesis->setup.experiment->cluster.network == EXPERIMENT_ROUTES &&
                    nemesis->records[active->record].step->fault.type != RULESET_LOSS;
+    if (one)
+        return streams ? "chunk or connection" : "packet";
     return streams ? "chunks or connections" : "packets";
 }
 
@@ -130,7 +132,7 @@ static int look_at_fault(struct nemesis *nemesis, struct active *active, bool fi
     }
     const char *applied = json_string_value(json_object_get(fault, "applied"));
     text_append(&evidence, "affected %lld %s; the fault applies to %s", (long long)touched,
-                unit_name(nemesis, active), applied ? applied : "?");
+                unit_name(nemesis, active, touched == 1), applied ? applied : "?");
     if (touched > 0 || final)
         nemesis_set_proof(nemesis, active->record, touched > 0 ? NEMESIS_PROVED : NEMESIS_UNPROVED,
                           text_get(&evidence));

@@ -189,7 +189,8 @@ static void on_probe_due(void *object, uint64_t number)
     const struct experiment_workload *workload = &world->experiment->workload;
     struct probe_view view = {0};
     (void)number;
-    for (size_t i = prober->session->node; i < workload->clients; i += world->node_count)
+    size_t node = prober->session->node;
+    for (size_t i = node; i < probe_watched(workload, node); i += world->node_count)
         probe_view_add(&view, world->clients->items[i].busy_since_ns,
                        world->clients->items[i].latency_ns);
     uint64_t timeout_ns = probe_plan(&prober->probe, &view, workload, world->result->start_ns,

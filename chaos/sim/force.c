@@ -62,7 +62,8 @@ static bool look_at_fault(struct sim_world *world, const struct sim_active *acti
                           struct text *evidence)
 {
     uint64_t touched = sim_count_touched(world, active) - active->touched;
-    text_append(evidence, "affected %llu packets", (unsigned long long)touched);
+    text_append(evidence, "affected %llu packet%s", (unsigned long long)touched,
+                touched == 1 ? "" : "s");
     return touched > 0;
 }
 

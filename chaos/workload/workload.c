@@ -307,7 +307,7 @@ static void send_probes(struct client_thread *self)
     uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
     while (wait_until(workload, monotonic_now_ns() + PROBE_INTERVAL_NS)) {
         struct probe_view view = {0};
-        for (size_t i = self->node; i < workload->parameters.clients;
+        for (size_t i = self->node; i < probe_watched(&workload->parameters, self->node);
              i += workload->setup.node_count)
             probe_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
                            atomic_load(&workload->clients[i].latency_ns));

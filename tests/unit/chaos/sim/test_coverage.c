@@ -233,6 +233,45 @@ static void recovery_means_that_writes_are_acknowledged(void **state)
                CHECK_PASS, "including 0 writes");
 }
 
+/* The first write that the selection has never ends, and the others are not sent. */
+static void hang(struct played *played, struct selection selection)
+{
+    struct history_operation *operation = played->result.history.operations;
+    while (!is_selected(played, operation, selection))
+        operation++;
+    operation->outcome = HISTORY_UNKNOWN;
+    operation->return_ns = HISTORY_NEVER;
+    operation->settled_ns = played->result.end_ns;
+    selection.from_s = (double)(operation->invoke_ns + 1 - played->result.start_ns) / 1e9;
+    never_send(played, selection);
+}
+
+static void reads_do_not_hide_a_write_that_still_hangs(void **state)
+{
+    (void)state;
+    assert_changed_run(RAFTKV REGISTER SPLIT RECOVERS, hang, (struct selection){"n1", WRITES, 2, 6},
+                       CHECK_UNKNOWN, "no write was sent to n1 after the heal");
+}
+
+static void one_refusal_shows_a_replica_that_never_accepts_writes(void **state)
+{
+    (void)state;
+    struct played played;
+    play(RAFTKV "workload: {kind: register, clients: 3, rate: 15, mix: {read: 1, write: 1}}\n" SPLIT
+             RECOVERS,
+         1, &played);
+    size_t early = 0;
+    for (size_t i = 0; i < played.result.history.count; i++) {
+        struct history_operation *operation = &played.result.history.operations[i];
+        if (is_selected(&played, operation, (struct selection){"n2", WRITES, 0, 1}) && early++ > 0)
+            operation->function = HISTORY_READ;
+    }
+    assert_compare(early, >, 0);
+    refuse(&played, (struct selection){"n2", WRITES, 0, 6});
+    assert_verdict(&played, CHECK_PASS, "all 3");
+    forget(&played);
+}
+
 static void a_client_that_restarts_is_not_charged_to_the_cluster(void **state)
 {
     (void)state;
@@ -308,6 +347,21 @@ static void one_prober_waits_as_long_as_the_clients(void **state)
         forget(&played);
         text_free(&text);
     }
+}
+
+static void readers_do_not_keep_the_prober_idle(void **state)
+{
+    (void)state;
+    struct played played;
+    size_t probes = 0;
+    play_with_stale_reads(RAFTKV
+                          "workload: {kind: register, clients: 3, readers: 3, timeout: 10s}\n"
+                          "timeline: [{at: 1s, isolate: leader}]\nexpect: [linearizable]\n",
+                          &played);
+    for (size_t i = 0; i < played.result.history.count; i++)
+        probes += played.result.history.operations[i].client >= 6;
+    assert_compare(probes, >, 0);
+    forget(&played);
 }
 
 static void reads_cannot_be_stale_if_nobody_writes(void **state)
@@ -424,6 +478,9 @@ int main(void)
         cmocka_unit_test(a_share_needs_a_sample),
         cmocka_unit_test(recovery_means_that_writes_are_acknowledged),
         cmocka_unit_test(a_client_that_restarts_is_not_charged_to_the_cluster),
+        cmocka_unit_test(reads_do_not_hide_a_write_that_still_hangs),
+        cmocka_unit_test(one_refusal_shows_a_replica_that_never_accepts_writes),
+        cmocka_unit_test(readers_do_not_keep_the_prober_idle),
         cmocka_unit_test(terms_need_no_phase),
         cmocka_unit_test(probes_find_stale_reads_while_all_clients_hang),
         cmocka_unit_test(one_prober_waits_as_long_as_the_clients),
