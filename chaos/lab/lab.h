@@ -115,7 +115,7 @@ int lab_check_step(const struct lab *lab, const struct experiment_step *step, st
 json_t *lab_severd_status(const struct lab *lab);
 
 /* Faults on processes; each returns with the proof in evidence ("killed by signal 9 (Killed)",
- * "state T"), which is of evidence_size bytes. -EINVAL when the node is not in the state for it,
+ * "process 7 is paused"), which is of evidence_size bytes. -EINVAL when the node is not in the state for it,
  * -ECHILD when it had ended by itself just before; kill and pause: -EBUSY when it still answers
  * PING afterwards. They reach all that the node's
  * command started, also what left its group or its parent. */

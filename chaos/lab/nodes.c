@@ -298,12 +298,11 @@ static int pause_node(struct lab *lab, size_t i, char *evidence, size_t evidence
         code = process_pause(&node->also[k].process, PROOF_PATIENCE_NS, &more, error);
         count += more;
     }
-    int length = snprintf(evidence, evidence_size, "pid %d", (int)node->process.pid);
     if (count > 1)
-        length += snprintf(evidence + length, evidence_size - (size_t)length,
-                           " and %zu of its descendants", count - 1);
-    snprintf(evidence + length, evidence_size - (size_t)length, "%s in state T (stopped)",
-             count > 1 ? " are" : " is");
+        snprintf(evidence, evidence_size, "process %d and %zu of its descendants are paused",
+                 (int)node->process.pid, count - 1);
+    else
+        snprintf(evidence, evidence_size, "process %d is paused", (int)node->process.pid);
     return code;
 }
 

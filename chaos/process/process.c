@@ -471,8 +471,8 @@ static int push_all(const struct process *process, bool stopped, uint64_t patien
             return error_set(error, -ESRCH, "none of its processes is running");
         agreeing = wrong ? 0 : agreeing + 1;
         if (wrong && monotonic_now_ns() >= deadline_ns)
-            return error_set(error, -ETIMEDOUT, "%zu of its %zu processes %s in state T (stopped)",
-                             wrong, *count, stopped ? "are not" : "are still");
+            return error_set(error, -ETIMEDOUT, "%zu of its %zu processes %s paused", wrong, *count,
+                             stopped ? "are not" : "are still");
         if (wrong)
             pause_briefly();
     }

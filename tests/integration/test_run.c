@@ -259,7 +259,7 @@ static void without_severd_the_run_ends(void **state)
     struct text output = {0};
     write_experiment("endless.yaml", head, endless);
     start(&child, "endless.yaml", "alone", NULL);
-    await_line(&child, "in state T");
+    await_line(&child, " paused");
     kill(find_process("alone", "severd --listen unix:"), SIGKILL);
     expect_code(child_finish(&child, &output), CANNOT_RUN, &output);
     assert_non_null(strstr(text_get(&output), "severd ended by itself, killed by signal 9"));
@@ -425,7 +425,7 @@ static void a_failure_outranks_a_later_obstacle(void **state)
     struct text output = {0};
     write_experiment("late.yaml", head, split_for_ever);
     start(&child, "late.yaml", "late", bug);
-    await_line(&child, "in state T");
+    await_line(&child, " paused");
     kill(find_process("late", "severd --listen unix:"), SIGKILL);
     expect_code(child_finish(&child, &output), FAIL, &output);
     assert_non_null(strstr(text_get(&output), "FAIL     linearizable"));
@@ -508,7 +508,7 @@ static void an_interrupted_run_leaves_nothing(void **state)
         struct child child;
         struct text output = {0};
         start(&child, "endless.yaml", names[i], NULL);
-        await_line(&child, "in state T");
+        await_line(&child, " paused");
         kill(child.pid, signals[i]);
         expect_code(child_finish(&child, &output), 128 + signals[i], &output);
         assert_non_null(strstr(text_get(&output), "interrupted"));
@@ -535,7 +535,7 @@ static void a_killed_run_leaves_nothing(void **state)
     text_append(&shell, "[sh, -c, 'setsid --wait \"$@\"; true', sh, %s", command + 1);
     write_experiment("shell.yaml", text_get(&shell), endless);
     start(&child, "shell.yaml", "killed", NULL);
-    await_line(&child, "in state T");
+    await_line(&child, " paused");
     /* sever, severd, three shells and three servers, and a guard for each but sever and servers */
     assert_int_equal(await_processes("killed", is_whole), 12);
     child_kill(&child);
@@ -582,7 +582,7 @@ static void who_hides_is_hit_all_the_same(void **state)
         const char *says;
     } cases[] = {
         {"hiding-job", "[bash, -c, 'set -m; $SERVER & wait']", "pause: n1", PASS,
-         "of its descendants are in state T"},
+         "of its descendants are paused"},
         {"hiding-session", "[sh, -c, 'setsid --wait $SERVER & wait']", "kill: n1", PASS,
          "killed by signal 9"},
         {"hiding-clock", "[sh, -c, 'SEVER_CLOCK_PAGE= $SERVER; true']",

@@ -193,7 +193,7 @@ static void an_orphan_lives_and_dies_with_its_node(void **state)
         "expect: [availability at least 1%]\n");
     expect_code(run("orphan.yaml", name_of("orphan", name, sizeof(name)), NULL, &output), PASS,
                 &output);
-    assert_non_null(strstr(text_get(&output), "and 1 of its descendants are in state T"));
+    assert_non_null(strstr(text_get(&output), "and 1 of its descendants are paused"));
     assert_non_null(strstr(text_get(&output), "kill n1: killed by signal 9"));
     text_free(&output);
 }
@@ -209,7 +209,7 @@ static void an_ended_run_leaves_nothing(void **state)
         struct text output = {0};
         start(&child, "endless.yaml", name_of(i ? "killed" : "interrupted", name, sizeof(name)),
               in_lab);
-        await_line(&child, "in state T");
+        await_line(&child, " paused");
         kill(child.pid, signals[i]);
         expect_code(child_finish(&child, &output), 128 + signals[i], &output);
         expect_no_process(name);
@@ -225,7 +225,7 @@ static void without_severd_the_run_ends(void **state)
     struct text output = {0};
     write_experiment("endless.yaml", head, endless);
     start(&child, "endless.yaml", name_of("alone", name, sizeof(name)), in_lab);
-    await_line(&child, "in state T");
+    await_line(&child, " paused");
     kill(find_process(name, "severd --listen unix:"), SIGKILL);
     expect_code(child_finish(&child, &output), CANNOT_RUN, &output);
     assert_non_null(strstr(text_get(&output), "severd ended by itself, killed by signal 9"));
