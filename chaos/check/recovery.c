@@ -143,7 +143,8 @@ static size_t list_services(const struct judge *judge, struct service *services,
 }
 
 /* Whether the node missed the deadline only because it was sent no write in time. That excuse does
- * not hold if a write hung there from before the heal until past the deadline, and none succeeded. */
+ * not hold if a write hung there from before the heal until past the deadline, and none
+ * succeeded. */
 static bool had_rare_writes(const struct judge *judge, const struct recovery *recovery,
                             uint64_t healed_ns)
 {

@@ -115,10 +115,10 @@ int lab_check_step(const struct lab *lab, const struct experiment_step *step, st
 json_t *lab_severd_status(const struct lab *lab);
 
 /* Faults on processes; each returns with the proof in evidence ("killed by signal 9 (Killed)",
- * "process 7 is paused"), which is of evidence_size bytes. -EINVAL when the node is not in the state for it,
- * -ECHILD when it had ended by itself just before; kill and pause: -EBUSY when it still answers
- * PING afterwards. They reach all that the node's
- * command started, also what left its group or its parent. */
+ * "process 7 is paused"), which is of evidence_size bytes. -EINVAL when the node is not in the
+ * state for it, -ECHILD when it had ended by itself just before; kill and pause: -EBUSY when it
+ * still answers PING afterwards. They reach all that the node's command started, also what left its
+ * group or its parent. */
 int lab_kill(struct lab *lab, size_t node, char *evidence, size_t evidence_size,
              struct error *error);
 int lab_pause(struct lab *lab, size_t node, char *evidence, size_t evidence_size,

@@ -25,8 +25,9 @@
  * has fewer clients than nodes, or leaves no room for them below EXPERIMENT_CLIENTS_MAX. */
 unsigned probe_count(const struct experiment_workload *workload, size_t node_count);
 
-/* A prober watches its node's clients below the returned number. That leaves out the readers, unless
- * the node has no other client: readers that are served must not hide that all writers hang. */
+/* A prober watches its node's clients below the returned number. That leaves out the readers,
+ * unless the node has no other client: readers that are served must not hide that all writers
+ * hang. */
 unsigned probe_watched(const struct experiment_workload *workload, size_t node);
 
 /* What the clients of one node are doing. It starts as all zeros. */
