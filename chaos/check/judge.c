@@ -71,8 +71,8 @@ uint64_t judge_doubt_ns(const struct judge *judge, size_t period)
 void judge_conclude_in_doubt(struct judge *judge, uint64_t doubt_ns)
 {
     judge_conclude(judge, CHECK_UNKNOWN,
-                   "not decided: an engine took %.2f s to stop a node, and whether the %.3g s were "
-                   "kept depends on when it did",
+                   "not decided: the container runtime took %.2f s to stop a node, so the deadline "
+                   "of %.3g s may or may not have been met",
                    judge_seconds(doubt_ns), judge_seconds(judge->expectation->within_ns));
 }
 

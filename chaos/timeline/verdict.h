@@ -6,7 +6,7 @@
 #include "chaos/timeline/periods.h"
 #include "chaos/timeline/record.h"
 
-#define VERDICT_NOT_THROUGH "not judged: the run did not get through"
+#define VERDICT_NOT_THROUGH "not checked: the run did not complete"
 
 /* Whether a node that says this of itself leads. */
 bool verdict_is_leader(const struct experiment_cluster *cluster, const char *role);

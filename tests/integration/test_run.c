@@ -429,7 +429,7 @@ static void a_failure_outranks_a_later_obstacle(void **state)
     kill(find_process("late", "severd --listen unix:"), SIGKILL);
     expect_code(child_finish(&child, &output), FAIL, &output);
     assert_non_null(strstr(text_get(&output), "FAIL     linearizable"));
-    assert_non_null(strstr(text_get(&output), "UNKNOWN  recovers within 2s: not judged"));
+    assert_non_null(strstr(text_get(&output), "UNKNOWN  recovers within 2s: not checked"));
     assert_non_null(strstr(text_get(&output), "severd ended by itself"));
     expect_no_process("late");
     text_free(&output);

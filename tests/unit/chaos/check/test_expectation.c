@@ -99,8 +99,8 @@ static void a_majority_is_lost_while_an_engine_works(void **state)
            "minority stopped 1.00 s after the split (2 s allowed)");
     at(&history, 1, HISTORY_OK, 6000, 6010);
     expect(&stops, &history, &timeline, CHECK_UNKNOWN,
-           "not decided: an engine took 5.00 s to stop a node, and whether the 2 s were kept "
-           "depends on when it did");
+           "not decided: the container runtime took 5.00 s to stop a node, so the deadline of 2 s "
+           "may or may not have been met");
     history_free(&history);
 }
 

@@ -158,8 +158,8 @@ static void a_leader_is_lost_while_an_engine_stops_it(void **state)
            "another node led 2.00 s after n1 was lost (3 s allowed)");
     roles[1] = tells(2, 13000, true, 3);
     expect(next, &timeline, roles, 2, CHECK_UNKNOWN,
-           "not decided: an engine took 7.00 s to stop a node, and whether the 3 s were kept "
-           "depends on when it did");
+           "not decided: the container runtime took 7.00 s to stop a node, so the deadline of 3 s "
+           "may or may not have been met");
     roles[1] = tells(2, 15001, true, 3);
     expect(next, &timeline, roles, 2, CHECK_FAIL,
            "no other node led within 3 s after n1 was lost (10.00 s)");
