@@ -3,6 +3,7 @@
 # to the table in tests/lint/includes.txt.
 #
 #   CONFIG=release|debug|clang|asan|tsan|coverage|fuzz   V=1 shows commands   make help
+#   WERROR=1 makes warnings errors. CPPFLAGS, CFLAGS, LDFLAGS and LDLIBS are added to our flags.
 
 CONFIG ?= release
 V ?= 0
@@ -31,8 +32,12 @@ CC := gcc
 endif
 PKG_CONFIG ?= pkg-config
 
+# A warning stops `make ci` and the developers' configurations. It never stops a user or a packager,
+# whose compiler may be newer than this code.
+WERROR ?= $(if $(filter-out release,$(CONFIG))$(filter ci,$(MAKECMDGOALS)),1,0)
+WERROR_FLAG := $(if $(filter 1,$(WERROR)),-Werror)
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla \
-    -Wformat=2 -Wundef -Wcast-qual -Wpointer-arith -Wwrite-strings -Werror
+    -Wformat=2 -Wundef -Wcast-qual -Wpointer-arith -Wwrite-strings $(WERROR_FLAG)
 # Fixed fields are cut on purpose, by snprintf (gcc); constants are enums, in sums of doubles as
 # well (clang).
 WARNINGS += $(if $(findstring clang,$(CC)),-Wno-enum-float-conversion,-Wno-format-truncation)
@@ -47,17 +52,25 @@ OPT_tsan := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
 OPT_coverage := -O0 -g --coverage
 OPT_fuzz := -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined,fuzzer-no-link \
     -fno-sanitize-recover=undefined
-CPPFLAGS += -I. -D_GNU_SOURCE
+# CPPFLAGS, CFLAGS, LDFLAGS and LDLIBS belong to the user. Never assign to them: a value on make's
+# command line would replace ours.
+OWN_CPPFLAGS := -I. -D_GNU_SOURCE
+ALL_CPPFLAGS = $(OWN_CPPFLAGS) $(CPPFLAGS)
 ALL_CFLAGS = -std=c11 $(WARNINGS) $(OPT_$(CONFIG)) -pthread -fstack-protector-strong $(CFLAGS)
-ALL_LDFLAGS = $(OPT_$(CONFIG)) -pthread $(LINKER) $(LDFLAGS)
+ALL_LDFLAGS = $(OPT_$(CONFIG)) -pthread $(LINKER) $(CFLAGS) $(LDFLAGS)
 
 # Objects are rebuilt when compiler or flags change. Only `make install` and `uninstall`, which root may
 # call without the environment of whoever built, take them as they are.
 STAMP := $(BUILD)/.flags
-FLAGS_NOW := $(CC) $(CPPFLAGS) $(ALL_CFLAGS) $(ALL_LDFLAGS)
-FLAGS_BUILT := $(shell cat $(STAMP) 2>/dev/null)
+FLAGS_NOW := $(strip $(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) $(ALL_LDFLAGS) $(LDLIBS))
+FLAGS_BUILT := $(strip $(shell cat $(STAMP) 2>/dev/null))
 ifneq ($(FLAGS_BUILT),$(or $(if $(filter install uninstall,$(MAKECMDGOALS)),$(FLAGS_BUILT)),$(FLAGS_NOW)))
-$(shell mkdir -p $(BUILD) && printf '%s' '$(FLAGS_NOW)' > $(STAMP))
+$(shell mkdir -p $(BUILD) && printf '%s' '$(subst ','\'',$(FLAGS_NOW))' > $(STAMP).new)
+# Objects that compiled with -Werror are also valid without it, so the stamp keeps its time.
+ifeq ($(filter-out -Werror,$(FLAGS_BUILT)),$(FLAGS_NOW))
+$(shell touch -r $(STAMP) $(STAMP).new)
+endif
+$(shell mv $(STAMP).new $(STAMP))
 endif
 
 pkg_cflags = $(if $(1),$(shell $(PKG_CONFIG) --cflags $(1) 2>/dev/null))
@@ -133,13 +146,13 @@ all: $(PROGRAMS) $(EXTRA_OUTPUTS)
 $(foreach kind,unit conformance integration,$(BUILD)/obj/tests/$(kind)/%.o): ONCE = -O0
 
 $(BUILD)/obj/%.o: %.c $(STAMP)
-	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(CPPFLAGS) $(PKG_CFLAGS) $(ALL_CFLAGS) $(ONCE) -MMD -MP -c $< -o $@
+	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(ALL_CPPFLAGS) $(PKG_CFLAGS) $(ALL_CFLAGS) $(ONCE) -MMD -MP -c $< -o $@
 
 $(BUILD)/lib/%.a:
-	$(call say,AR,$@)mkdir -p $(@D) && rm -f $@ && ar rcsD $@ $(filter %.o,$^)
+	$(call say,AR,$@)mkdir -p $(@D) && rm -f $@ && $(AR) rcsD $@ $(filter %.o,$^)
 
 link = mkdir -p $(@D) && $(CC) $(ALL_LDFLAGS) $(EXTRA_LINK) $(1) $(filter %.o,$^) -Wl,--start-group \
-    $(filter %.a,$^) -Wl,--end-group $(call pkg_libs,$(call all_pkgs,$(MODULE)) $(EXTRA_PKGS)) -lm -o $@
+    $(filter %.a,$^) -Wl,--end-group $(call pkg_libs,$(call all_pkgs,$(MODULE)) $(EXTRA_PKGS)) -lm $(LDLIBS) -o $@
 
 $(PROGRAMS):
 	$(call say,LINK,$@)$(call link)

@@ -23,6 +23,7 @@ help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' \
 	    Makefile tests/targets.mk tests/*/module.mk
 	@echo '  CONFIG=debug|clang|asan|tsan|coverage|fuzz selects the build, and V=1 prints the commands'
+	@echo '  WERROR=1 makes warnings errors, which is the default for make ci and for every CONFIG but release'
 	@echo '  ONLY=stream/test_cut selects tests by any part of their path, and TIMES=50 repeats them'
 
 deps: ## install all dependencies on Debian 12 (as root), or list the missing ones
@@ -135,7 +136,7 @@ test: ## build and run the unit, simulation and integration tests
 
 SANITIZERS ?= asan tsan
 ci: deps ## run make test, make lint, the tests under the sanitizers, and the fuzzers
-	@tests/ci.sh $(SANITIZERS)
+	@WERROR=$(WERROR) tests/ci.sh $(SANITIZERS)
 
 .PHONY: build-all
 build-all: all $(platform_ALL) $(unit_ALL) $(sim_ALL) $(conformance_ALL) $(integration_ALL) $(browser_ALL)

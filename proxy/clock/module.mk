@@ -8,21 +8,23 @@ CLOCK_LIBRARY := $(BUILD)/lib/libsever-clock.so
 CLOCK_LIBRARY_OBJECTS := $(patsubst %.c,$(BUILD)/obj/%.o,$(wildcard proxy/clock/preload/*.c))
 OBJECTS += $(CLOCK_LIBRARY_OBJECTS)
 EXTRA_OUTPUTS += $(CLOCK_LIBRARY)
+unsanitized = $(filter-out -fsanitize%,$(1))
 
 $(CLOCK_LIBRARY_OBJECTS): $(BUILD)/obj/%.o: %.c $(STAMP)
-	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(CPPFLAGS) -std=c11 $(WARNINGS) -O2 -g -fPIC \
+	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(ALL_CPPFLAGS) -std=c11 $(WARNINGS) -O2 -g $(call unsanitized,$(CFLAGS)) -fPIC \
 	    -fvisibility=hidden -fno-delete-null-pointer-checks -MMD -MP -c $< -o $@
 $(CLOCK_LIBRARY): $(CLOCK_LIBRARY_OBJECTS)
-	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) -shared -Wl,-soname,$(@F) -Wl,-z,defs -Wl,-z,now \
-	    -Wl,-z,relro $^ -o $@
+	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) $(call unsanitized,$(CFLAGS) $(LDFLAGS)) -shared \
+	    -Wl,-soname,$(@F) -Wl,-z,defs -Wl,-z,now -Wl,-z,relro $^ -o $@
 
 # The replaced vDSO, where there is an entry for the processor: without libc, and with integer
 # registers only, which is all that its entry saves. It becomes part of this folder's archive.
+# It ignores the user's flags, because hardening options insert calls to libc.
 CLOCK_ENTRY := $(wildcard proxy/clock/vdso/entry_$(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null))).S)
 CLOCK_IMAGE := $(BUILD)/obj/proxy/clock/vdso/image.so
 $(CLOCK_IMAGE): $(CLOCK_ENTRY) $(wildcard proxy/clock/vdso/*.c) $(addprefix proxy/clock/,preload/deadlines.c \
     preload/page.c preload/vdso.c vdso/image.ld clock_page.h) $(wildcard proxy/clock/*/*.h) proxy/base/clock_rule.h $(STAMP)
-	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) $(CPPFLAGS) -std=c11 $(WARNINGS) -O2 -fPIC -ffreestanding \
+	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) $(OWN_CPPFLAGS) -std=c11 $(WARNINGS) -O2 -fPIC -ffreestanding \
 	    -fvisibility=hidden -fno-stack-protector -fasynchronous-unwind-tables -mgeneral-regs-only -nostdlib \
 	    -fno-strict-aliasing -shared -s -Wl,-T,$(filter %.ld,$^),-soname,linux-vdso.so.1,-z,defs,--hash-style=both \
 	    -Wl,--eh-frame-hdr,--build-id=none $(filter %.c %.S,$^) -o $@

@@ -19,8 +19,8 @@ $(patsubst %,$(WASM)/%.o,$(addprefix chaos/sim/,events network connection node r
     examples/raftkv/node/frame examples/raftkv/node/bytes proxy/base/crc32c): WASM_OPT := -Os
 
 $(WASM)/%.o: %.c $(STAMP)
-	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) $(WASM_OPT) -std=c11 -Wall -Werror \
-	    -I. -D_GNU_SOURCE -include chaos/sim/wasm/sort.h -MMD -MP -c $< -o $@
+	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) $(WASM_OPT) -std=c11 -Wall $(WERROR_FLAG) \
+	    $(OWN_CPPFLAGS) -include chaos/sim/wasm/sort.h -MMD -MP -c $< -o $@
 
 # With the stack first, its overflow is a trap and spoils no data.
 $(WASM)/sim.wasm: $(WASM_OBJECTS)
