@@ -73,15 +73,17 @@ static void add_clock(struct lab *lab, const char *page, struct lab_node *node)
 {
     char ***words = &node->environment;
     const char *library = clock_library(lab);
+    /* A run without a clock step leaves its programs alone. In wrap, which has no duration,
+     * severctl may set a clock at any time. */
+    bool wanted = shifts_clocks(lab->experiment);
+    if (!wanted && lab->experiment->duration_ns != 0)
+        return;
     if (!page || !library || access(library, R_OK) < 0)
         return;
-    /* A run without a clock step needs no tracer. In wrap, which has no duration, severctl may set
-     * a clock. Only a command that the library can't reach is worth no_new_privs. */
+    /* Only a command that the library can't reach is worth no_new_privs. */
     struct clock_program program = clock_program_inspect_path(node->arguments[0]);
-    bool wanted = shifts_clocks(lab->experiment);
-    if (wanted || lab->experiment->duration_ns == 0)
-        node->clock = (struct process_clock){memory_copy_text(page),
-                                             wanted && (program.is_static || program.is_go)};
+    node->clock = (struct process_clock){memory_copy_text(page),
+                                         wanted && (program.is_static || program.is_go)};
     environment_put_first("LD_PRELOAD", library, words);
     environment_put_first("ASAN_OPTIONS", CLOCK_SANITIZER_OPTION, words);
     template_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));

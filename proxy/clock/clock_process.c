@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <link.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -130,9 +131,22 @@ bool clock_process_has_thread(pid_t pid, bool (*matches)(const void *context, pi
     return found;
 }
 
-static void judge(const struct clock_maps *maps, struct clock_program program,
-                  struct clock_process *process)
+/* Returns whether the process runs in the dynamic linker's secure-execution mode. */
+static bool is_secure(pid_t pid)
 {
+    ElfW(auxv_t) entry = {0};
+    int fd = open_file(pid, "auxv");
+    if (fd < 0)
+        return false;
+    while (entry.a_type != AT_SECURE && read(fd, &entry, sizeof(entry)) == sizeof(entry))
+        ;
+    close(fd);
+    return entry.a_type == AT_SECURE && entry.a_un.a_val;
+}
+
+static void judge(pid_t pid, const struct clock_maps *maps, struct clock_process *process)
+{
+    struct clock_program program = clock_process_program(pid);
     if (maps->image) {
         process->readings = "vDSO";
         process->waits = maps->has_library                   ? "library"
@@ -147,6 +161,8 @@ static void judge(const struct clock_maps *maps, struct clock_program program,
                                      : "a static program whose vDSO was not replaced";
     } else if (maps->page[0]) {
         process->readings = process->waits = "library";
+    } else if (is_secure(pid)) {
+        process->why = "it is set-ID or has file capabilities, so LD_PRELOAD is ignored";
     } else {
         process->why = "it does not map the clock page";
     }
@@ -165,6 +181,6 @@ bool clock_process_inspect(pid_t pid, struct clock_process *process)
     if (code)
         process->why = "this is unverified, because its memory map can't be read";
     else
-        judge(&maps, clock_process_program(pid), process);
+        judge(pid, &maps, process);
     return true;
 }

@@ -91,7 +91,8 @@ static bool start_program(struct clock_worker *self, pid_t pid)
     struct image_orders *orders = &self->orders;
     orders->linked_entry = program.entry;
     orders->moves = program.is_static && program.is_movable && !program.is_go;
-    orders->lacks_library = !program.is_static && !clock_process_names_library(pid);
+    orders->is_dynamic = !program.is_static;
+    orders->names_library = clock_process_names_library(pid);
     orders->shifts_without = self->anyway || program.is_go;
     if (program.entry && !program.is_set_id)
         clock_inject_image(pid, orders);

@@ -18,9 +18,10 @@ probe_dynamic := gcc
 probe_static := gcc -static
 probe_pie := gcc -static-pie
 probe_sanitized := gcc -fsanitize=address
+probe_tsan := clang -fsanitize=thread
 probe_musl := musl-gcc -static
 probe_musl-dynamic := musl-gcc
-CLOCK_PROBES := $(addprefix $(BUILD)/probes/,dynamic static pie sanitized musl musl-dynamic)
+CLOCK_PROBES := $(addprefix $(BUILD)/probes/,dynamic static pie sanitized tsan musl musl-dynamic)
 $(CLOCK_PROBES): tests/integration/clock/probe.c proxy/clock/preload/kernel.h
 	$(call say,LINK,$@)mkdir -p $(@D) && $(probe_$(@F)) -I. -D_GNU_SOURCE $< -o $@
 $(BUILD)/probes/ntp.py: tests/integration/clock/ntp.py

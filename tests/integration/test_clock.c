@@ -98,6 +98,56 @@ static void test_without_a_usable_page_time_is_true(void **state)
     }
 }
 
+/* Runs a shell script in the fixture's directory, with the library's path in $1. */
+static void expect_script(struct fixture *fixture, const char *script, const char *wanted)
+{
+    struct text output = {0};
+    const char *argv[] = {"env",  "-C", fixture->directory, "sh", "-c",
+                          script, "sh", fixture->library,   NULL};
+    const char *environment[] = {fixture->page_setting, "LC_ALL=C", NULL};
+    child_run(argv, environment, NULL, &output);
+    assert_string_equal(text_get(&output), wanted);
+    text_free(&output);
+}
+
+/* The library may have no symbol versions, and may use only what both musl and the libc.so.6 of
+ * glibc 2.17 define. The filter lists those symbols, including the ones that compilers add. */
+static void test_the_library_fits_an_old_c_library(void **state)
+{
+    expect_script(
+        *state,
+        "readelf -d \"$1\" | grep -oE 'VER(NEED|DEF|SYM)|Shared library.*'\n"
+        "nm -Du \"$1\" | awk '$1 == \"U\" { print $2 }' | grep -vxE 'environ|getenv|munmap|"
+        "(__)?getauxval|dl_iterate_phdr|__errno_location|mem(cpy|set)|strlen|syscall|__stack_chk_.*"
+        "'",
+        "Shared library: [libc.so.6]\n");
+}
+
+/* The second library stands in for glibc 2.43, whose timespec_get has more time bases. */
+static void test_other_time_bases_go_to_the_c_library(void **state)
+{
+    expect_script(
+        *state,
+        "echo 'int timespec_get(long *time, int base) { *time = 7; return base; }' |\n"
+        "  gcc -shared -fPIC -x c - -o newer.so\n"
+        "LD_PRELOAD=\"$1 $PWD/newer.so\" python3 -c 'import ctypes\n"
+        "time = (ctypes.c_long * 2)()\n"
+        "for base in 2, 1: print(ctypes.CDLL(None).timespec_get(time, base), time[0] == 7)'\n"
+        "rm newer.so",
+        "2 True\n1 False\n");
+}
+
+/* musl has no sem_clockwait, like glibc before 2.30. */
+static void test_a_function_that_the_c_library_lacks_fails_cleanly(void **state)
+{
+    expect_script(*state,
+                  "echo 'int sem_clockwait(void *, int, void *) __attribute__((weak));\n"
+                  "int main(void) { return sem_clockwait(0, 0, 0) != -1 || errno != ENOSYS; }' |\n"
+                  "  musl-gcc -fPIE -pie -include errno.h -x c - -o old\n"
+                  "LD_PRELOAD=$1 ./old; echo $?; rm old",
+                  "0\n");
+}
+
 static const char python_program[] =
     "import os, subprocess, sys, time\n"
     "def say():\n"
@@ -425,6 +475,11 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_date, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_without_a_usable_page_time_is_true, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_library_fits_an_old_c_library, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_other_time_bases_go_to_the_c_library, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_function_that_the_c_library_lacks_fails_cleanly,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_python_follows_live_changes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_python_drifts, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_redis_follows_live_changes, set_up, tear_down),

@@ -210,6 +210,83 @@ static void who_cannot_have_the_library_keeps_true_time(void **state)
                   "0\n3600000\n0\n");
 }
 
+/* clang's runtime finds pthread_cond_timedwait with dlvsym. Older versions of it crash
+ * under strong address randomization, so setarch turns that off. */
+static void a_wait_under_the_thread_sanitizer_is_converted(void **state)
+{
+    expect_output(
+        *state,
+        "for means in vdso library; do\n"
+        "  SEVER_CLOCK=$means n1 timeout 60 setarch -R sh -c 'tsan; tsan condition; echo $?'\n"
+        "done",
+        "3600000\n0\n3600000\n0\n");
+}
+
+static void a_program_with_file_capabilities_is_shifted_only_with_its_waits(void **state)
+{
+    if (geteuid() != 0)
+        skip();
+    expect_output(
+        *state,
+        "chmod 711 .; cp $programs/{dynamic,static} .; PATH=$PATH:/usr/sbin\n"
+        "user='setpriv --reuid 65534'\n"
+        "for each in ./dynamic ./static; do setcap cap_net_bind_service=ep $each\n"
+        "  n1 $user $each; n1 timeout 60 $user $each wait; done\n"
+        "coproc n1 $user ./dynamic follow; echo >&${COPROC[1]}; read <&${COPROC[0]}\n"
+        "severctl clock | grep -o 'NOTHING.*' | tr -s ' '; rm dynamic static",
+        "0\nwaited\n3600000\nwaited\n"
+        "NOTHING nothing it is set-ID or has file capabilities, so LD_PRELOAD is ignored\n");
+}
+
+static void a_user_who_cannot_read_the_library_keeps_true_time(void **state)
+{
+    if (geteuid() != 0)
+        skip();
+    expect_output(*state,
+                  "chmod 711 .; mkdir -m 700 bin lib; cp $(command -v severctl) bin\n"
+                  "cp $programs/../lib/libsever-clock.so lib; cp $programs/dynamic .\n"
+                  "bin/severctl lab exec n1 -- setpriv --reuid 65534 sh -c \\\n"
+                  "  './dynamic; timeout 60 ./dynamic wait' 2>/dev/null; rm -r bin lib dynamic",
+                  "0\nwaited\n");
+}
+
+/* The caller names a copy of a page that is two hours behind. In the last case the program cannot
+ * open the node's own page, and the library must not fall back to the caller's. */
+static void the_caller_of_a_set_id_program_cannot_choose_its_clock(void **state)
+{
+    if (geteuid() != 0)
+        skip();
+    expect_output(*state,
+                  "chmod 711 .; quietly clock n2 -2h; own=$(n1 printenv SEVER_CLOCK_PAGE)\n"
+                  "install -m 644 ${own%/*}/n2.clock other; cp $programs/{dynamic,static} .\n"
+                  "install -o 65533 -g 65534 -m 4750 dynamic su\n"
+                  "call() { n1 setpriv --reuid 65534 --regid 65534 --clear-groups \\\n"
+                  "  env SEVER_CLOCK_PAGE=$PWD/other \"$@\"; }\n"
+                  "call ./static; call ./su su ./static\n"
+                  "call ./su su sh -c './dynamic; ./static'\n"
+                  "chmod 600 $own; call ./su su ./dynamic; rm other dynamic static su",
+                  "-7200000\n3600000\n3600000\n3600000\n0\n");
+}
+
+static void a_run_without_a_clock_step_leaves_its_programs_alone(void **state)
+{
+    expect_output(
+        *state,
+        "echo 'grep Seccomp /proc/self/status; env' >show\n"
+        "for step in '{at: 1s, pause: n1}' '{at: 1s, clock: {node: n1, offset: +1h}}'; do\n"
+        "  echo \"{name: x, duration: 4s, expect: [availability at least 1%], timeline: [$step],\n"
+        "    cluster: {nodes: 1, command: [sh, $PWD/show], ports: {client: 6379}},\n"
+        "    workload: {kind: register, clients: 1, rate: 9, timeout: 1s}}\" >x.yaml\n"
+        "  said=$(env -u ASAN_OPTIONS sever run x.yaml --out x 2>&1); cat x/n1/log >log || echo "
+        "\"$said\"\n"
+        "  grep -cE '^(LD_PRELOAD|SEVER_CLOCK_PAGE)=|link_order' log\n"
+        "  diff -q <(grep Seccomp log) <(grep Seccomp /proc/self/status) >/dev/null || echo "
+        "traced\n"
+        "  rm -r x x.yaml log\n"
+        "done; rm show",
+        "0\n3\ntraced\n");
+}
+
 static void the_dynamic_linker_is_no_static_program(void **state)
 {
     expect_output(*state,
@@ -306,6 +383,16 @@ int main(void)
         LAB_TEST(a_cleared_environment_is_lent_the_library),
         LAB_TEST(who_cannot_have_the_library_keeps_true_time),
         cmocka_unit_test_setup_teardown(the_dynamic_linker_is_no_static_program, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_wait_under_the_thread_sanitizer_is_converted, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_program_with_file_capabilities_is_shifted_only_with_its_waits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_caller_of_a_set_id_program_cannot_choose_its_clock,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_run_without_a_clock_step_leaves_its_programs_alone,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_user_who_cannot_read_the_library_keeps_true_time, set_up,
+                                        tear_down),
         LAB_TEST(either_half_of_the_tracer_may_be_killed),
         LAB_TEST(without_ptrace_the_library_does_it),
         LAB_TEST(each_process_is_told_with_its_means),

@@ -56,9 +56,14 @@ time_t time(time_t *result)
     return now.tv_sec;
 }
 
+/* Only TIME_UTC is a wall clock. The C library decides which other time bases exist. */
 int timespec_get(struct timespec *time, int base)
 {
-    return base == TIME_UTC && preload_shifted_time(CLOCK_REALTIME, time) == 0 ? base : 0;
+    static _Atomic uintptr_t slot;
+    if (base == TIME_UTC)
+        return preload_shifted_time(CLOCK_REALTIME, time) == 0 ? base : 0;
+    __typeof__(&timespec_get) next = PRELOAD_NEXT(&slot, timespec_get);
+    return next ? next(time, base) : 0;
 }
 
 int ftime(struct timeb *result)

@@ -2,7 +2,6 @@
  * with EINTR. No program expects that, and shells would meet it whenever a job ends: so it is tried
  * again. The real functions are looked up at the start, for these are called after vfork.
  * posix_spawn, system and popen need nothing: their child has no signal handlers. */
-#include <dlfcn.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <unistd.h>
@@ -11,16 +10,15 @@
 #include "proxy/clock/preload/preload.h"
 
 #define PRELOAD_EXEC(function, parameters, arguments)                                              \
-    static __typeof__(&(function)) next_##function;                                                \
+    static _Atomic uintptr_t next_##function;                                                      \
     static void __attribute__((constructor)) find_##function(void)                                 \
     {                                                                                              \
-        next_##function = (__typeof__(&(function)))(uintptr_t)dlsym(RTLD_NEXT, #function);         \
+        preload_find_next(&next_##function, #function);                                            \
     }                                                                                              \
     PRELOAD_EXPORTED int function parameters                                                       \
     {                                                                                              \
-        if (!next_##function)                                                                      \
-            find_##function();                                                                     \
-        while (next_##function arguments < 0 && errno == EINTR)                                    \
+        __typeof__(&(function)) next = PRELOAD_NEXT(&next_##function, function);                   \
+        while (next arguments < 0 && errno == EINTR)                                               \
             ;                                                                                      \
         return -1;                                                                                 \
     }

@@ -6,8 +6,9 @@
 
 #include "proxy/clock/preload/preload.h"
 
-static bool is_lent(char *const *variables)
+bool preload_is_lent(void)
 {
+    char *const *variables = environ;
     if (!variables || !variables[0] || !preload_after(variables[0], PRELOAD_VARIABLE))
         return false;
     for (size_t i = 1; variables[i]; i++)
@@ -16,9 +17,9 @@ static bool is_lent(char *const *variables)
     return false;
 }
 
-static void __attribute__((constructor)) give_back(void)
+void preload_give_back(void)
 {
-    if (!is_lent(environ))
+    if (!preload_is_lent())
         return;
     const char *lent = environ[0];
     char **kept = environ;

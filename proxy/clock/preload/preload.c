@@ -97,8 +97,12 @@ static const struct clock_page *start(void)
     if (!environ)
         return &true_time; /* before libc itself has started: ask again at the next call */
     int saved = errno;
-    const char *reason = "SEVER_CLOCK_PAGE is not set";
-    const char *path = getenv(CLOCK_PAGE_ENVIRONMENT);
+    /* See choose_page in ../vdso/image.c for when the variable is trusted. */
+    bool trusted = !preload_is_lent() && !getauxval(AT_SECURE);
+    const char *reason = trusted
+                             ? "SEVER_CLOCK_PAGE is not set"
+                             : "SEVER_CLOCK_PAGE is ignored unless LD_PRELOAD names the library";
+    const char *path = trusted ? getenv(CLOCK_PAGE_ENVIRONMENT) : NULL;
     const struct clock_page *mapped = path ? preload_map_page(path, NULL, &reason) : NULL;
     const struct clock_page *expected = NULL;
     const struct clock_page *found = mapped ? mapped : &true_time;
@@ -125,4 +129,5 @@ static void __attribute__((constructor)) start_early(void)
     struct timespec ignored;
     preload_real_time(CLOCK_MONOTONIC, &ignored);
     preload_page();
+    preload_give_back();
 }

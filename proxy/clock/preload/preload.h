@@ -29,6 +29,21 @@ typedef int (*preload_clock_fn)(clockid_t clock, struct timespec *time);
  * too, but may allocate, and allocators read the clock. */
 uintptr_t preload_find_symbol(uintptr_t base, const char *name);
 
+/* Finds the current version of a function in a loaded library, given the address of its dynamic
+ * section. Returns 0 if the library does not define it. */
+uintptr_t preload_find_in_library(uintptr_t load_offset, uintptr_t dynamic, const char *name);
+
+/* Returns the next definition of a function after this library's, or 0 if there is none, and caches
+ * it in *slot. Until it is cached, this takes the dynamic linker's lock, so it is not safe in a
+ * signal handler or after vfork. */
+uintptr_t preload_find_next(_Atomic uintptr_t *slot, const char *name);
+#define PRELOAD_NEXT(slot, function) ((__typeof__(&(function)))preload_find_next(slot, #function))
+
+/* Whether the environment holds an LD_PRELOAD that the replaced vDSO has lent to the program. */
+bool preload_is_lent(void);
+/* Removes that variable from the environment, if it is there. */
+void preload_give_back(void);
+
 /* Maps a clock page over `place`, or anywhere if that is NULL. NULL with *reason when it can't. */
 const struct clock_page *preload_map_page(const char *path, const void *place, const char **reason);
 

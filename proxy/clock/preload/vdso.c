@@ -1,33 +1,59 @@
-/* Finds a function in a vDSO: AT_SYSINFO_EHDR is the address of an ELF image, whose dynamic
- * section leads to symbols, names and a hash table; the table is only asked how many symbols there
- * are. Newer kernels leave DT_HASH out, older ones DT_GNU_HASH. */
+/* Finds a function in a vDSO or in a loaded library. The dynamic section of an ELF image leads to
+ * its symbols, their names and versions, and a hash table. Newer images leave DT_HASH out, and
+ * older ones DT_GNU_HASH. */
 #include "proxy/clock/preload/preload.h"
 
 #include <elf.h>
 #include <link.h>
 #include <stddef.h>
 
+enum { VERSION_HIDDEN = 0x8000 }; /* This bit marks an outdated version of a symbol. */
+
 struct image {
     uintptr_t load_offset; /* what to add to an address in the image */
     const ElfW(Sym) * symbols;
+    const ElfW(Half) * versions;
     const char *names;
     const uint32_t *hash, *gnu_hash;
 };
 
-static uint32_t count_by_gnu_hash(const uint32_t *table)
+/* Returns the address of the symbol if it is the current version of the function `name`, or 0. */
+static uintptr_t match(const struct image *image, uint32_t index, const char *name)
 {
-    uint32_t bucket_count = table[0], first_symbol = table[1], bloom_words = table[2];
+    const ElfW(Sym) *symbol = &image->symbols[index];
+    const char *rest = preload_after(image->names + symbol->st_name, name);
+    if (!rest || *rest || symbol->st_shndx == SHN_UNDEF || (symbol->st_info & 0xf) != STT_FUNC ||
+        (image->versions && image->versions[index] & VERSION_HIDDEN))
+        return 0;
+    return image->load_offset + symbol->st_value;
+}
+
+static uintptr_t find_by_gnu_hash(const struct image *image, const char *name)
+{
+    const uint32_t *table = image->gnu_hash;
+    uint32_t bucket_count = table[0], first_symbol = table[1], bloom_words = table[2], hash = 5381;
     const uint32_t *buckets = table + 4 + bloom_words * (sizeof(ElfW(Addr)) / sizeof(uint32_t));
     const uint32_t *chains = buckets + bucket_count;
-    uint32_t last = 0;
-    for (uint32_t i = 0; i < bucket_count; i++)
-        if (buckets[i] > last)
-            last = buckets[i];
-    if (last < first_symbol)
-        return first_symbol;
-    while (!(chains[last - first_symbol] & 1))
-        last++;
-    return last + 1;
+    for (const char *letter = name; *letter; letter++)
+        hash = hash * 33 + (unsigned char)*letter;
+    for (uint32_t index = bucket_count ? buckets[hash % bucket_count] : 0; index; index++) {
+        uintptr_t address = match(image, index, name);
+        if (address || chains[index - first_symbol] & 1)
+            return address;
+    }
+    return 0;
+}
+
+static uintptr_t find_function(const struct image *image, const char *name)
+{
+    uintptr_t address = 0;
+    if (!image->names || !image->symbols)
+        return 0;
+    if (image->gnu_hash)
+        return find_by_gnu_hash(image, name);
+    for (uint32_t index = 0; image->hash && index < image->hash[1] && !address; index++)
+        address = match(image, index, name);
+    return address;
 }
 
 static bool read_headers(uintptr_t base, struct image *image, const ElfW(Dyn) * *dynamic)
@@ -47,19 +73,22 @@ static bool read_headers(uintptr_t base, struct image *image, const ElfW(Dyn) * 
     return loaded && *dynamic;
 }
 
-static bool read_image(uintptr_t base, struct image *image)
+/* In a library, glibc has already added the load offset to the addresses, but musl has not. */
+static void read_dynamic(const ElfW(Dyn) * dynamic, bool is_library, struct image *image)
 {
-    const ElfW(Dyn) * dynamic;
-    if (!read_headers(base, image, &dynamic))
-        return false;
     for (; dynamic->d_tag != DT_NULL; dynamic++) {
-        uintptr_t address = image->load_offset + dynamic->d_un.d_ptr;
+        uintptr_t address = dynamic->d_un.d_ptr;
+        if (!is_library || address < image->load_offset)
+            address += image->load_offset;
         switch (dynamic->d_tag) {
         case DT_STRTAB:
             image->names = (const char *)address;
             break;
         case DT_SYMTAB:
             image->symbols = (const ElfW(Sym) *)address;
+            break;
+        case DT_VERSYM:
+            image->versions = (const ElfW(Half) *)address;
             break;
         case DT_HASH:
             image->hash = (const uint32_t *)address;
@@ -71,22 +100,21 @@ static bool read_image(uintptr_t base, struct image *image)
             break;
         }
     }
-    return image->names && image->symbols && (image->hash || image->gnu_hash);
 }
 
 uintptr_t preload_find_symbol(uintptr_t base, const char *name)
 {
     struct image image = {0};
-    if (!base || !read_image(base, &image))
+    const ElfW(Dyn) * dynamic;
+    if (!base || !read_headers(base, &image, &dynamic))
         return 0;
-    uint32_t count = image.hash ? image.hash[1] : count_by_gnu_hash(image.gnu_hash);
-    for (uint32_t i = 0; i < count; i++) {
-        const ElfW(Sym) *symbol = &image.symbols[i];
-        const char *rest = preload_after(image.names + symbol->st_name, name);
-        if (symbol->st_shndx == SHN_UNDEF || (symbol->st_info & 0xf) != STT_FUNC)
-            continue;
-        if (rest && !*rest)
-            return image.load_offset + symbol->st_value;
-    }
-    return 0;
+    read_dynamic(dynamic, false, &image);
+    return find_function(&image, name);
+}
+
+uintptr_t preload_find_in_library(uintptr_t load_offset, uintptr_t dynamic, const char *name)
+{
+    struct image image = {.load_offset = load_offset};
+    read_dynamic((const ElfW(Dyn) *)dynamic, true, &image);
+    return find_function(&image, name);
 }

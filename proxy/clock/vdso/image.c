@@ -9,6 +9,7 @@
 #include "proxy/clock/vdso/image.h"
 
 #include <elf.h>
+#include <fcntl.h>
 #include <sys/mman.h>
 
 #include "proxy/clock/preload/deadlines.h"
@@ -126,13 +127,27 @@ static void read_start(struct start *start, uintptr_t *stack, uintptr_t linked_e
     start->bias = start_find(start, AT_ENTRY)->a_un.a_val - linked_entry;
 }
 
-/* The environment may name another page than the tracer's: severctl exec inside of a node. */
-static const char *choose_page(const struct start *start, const char *ordered)
+/* The environment may name another page than the tracer's, as severctl exec does inside a node.
+ * The variable is trusted only together with LD_PRELOAD. glibc removes LD_PRELOAD from a set-ID
+ * program, so the caller of such a program cannot choose the clock of its descendants. */
+static const char *choose_page(const struct start *start, const struct image_orders *orders)
 {
     const char *named = NULL;
+    if (!orders->names_library || start_find(start, AT_SECURE)->a_un.a_val)
+        return orders->page;
     for (const char **variable = start->environment; *variable && !named; variable++)
         named = preload_after(*variable, CLOCK_PAGE_ENVIRONMENT "=");
-    return named && !start_find(start, AT_SECURE)->a_un.a_val ? named : ordered;
+    return named ? named : orders->page;
+}
+
+/* Returns whether the dynamic linker will load the library, which is lent if necessary. The linker
+ * ignores LD_PRELOAD in secure-execution mode, for example in a program with file capabilities. */
+static bool provide_library(struct start *start, const struct image_orders *orders, char *room)
+{
+    if (start_find(start, AT_SECURE)->a_un.a_val ||
+        kernel_call(SYS_faccessat, AT_FDCWD, (long)orders->library, R_OK, 0, 0, 0))
+        return false;
+    return orders->names_library || start_lend_library(start, orders->library, room);
 }
 
 /* Returns what the program starts with. */
@@ -142,9 +157,9 @@ struct registers image_start(uintptr_t *stack, uintptr_t entry)
     char *room = (char *)((uintptr_t)image + IMAGE_ROOM_AT);
     struct start start;
     read_start(&start, stack, orders->linked_entry);
-    const char *page = choose_page(&start, orders->page), *reason;
+    const char *page = choose_page(&start, orders), *reason;
     Elf64_auxv_t *vdso = start_find(&start, AT_SYSINFO_EHDR);
-    bool lacks = orders->lacks_library && !start_lend_library(&start, orders->library, room);
+    bool lacks = orders->is_dynamic && !provide_library(&start, orders, room);
     bool shifts = (!lacks || orders->shifts_without) && find_kernel(vdso->a_un.a_val);
     if (shifts && orders->moves)
         entry += start_move_down(&start);

@@ -26,8 +26,9 @@ enum {
 struct image_orders {
     uintptr_t linked_entry;
     bool moves;          /* it is to be moved into the lowest 4 GiB */
-    bool lacks_library;  /* it is to be lent that */
-    bool shifts_without; /* its readings are shifted even if that fails */
+    bool is_dynamic;     /* it needs the library to convert its waits */
+    bool names_library;  /* its LD_PRELOAD contains the library */
+    bool shifts_without; /* its readings are shifted even if it cannot load the library */
     char page[PATH_MAX], library[PATH_MAX];
 };
 

@@ -2,11 +2,8 @@
  * that has it. It becomes the first and the last variable, for musl reads the first of a name and
  * glibc the last. The library takes both out again (../preload/lent.c), and the program finds the
  * environment that it was given. */
-#include <fcntl.h>
 #include <linux/limits.h>
-#include <unistd.h>
 
-#include "proxy/clock/preload/kernel.h"
 #include "proxy/clock/preload/preload.h"
 #include "proxy/clock/vdso/start.h"
 
@@ -61,9 +58,7 @@ static bool write_variable(const struct start *start, const char *library, char 
 
 bool start_lend_library(struct start *start, const char *library, char *room)
 {
-    if (start_find(start, AT_SECURE)->a_un.a_val ||
-        kernel_call(SYS_faccessat, AT_FDCWD, (long)library, R_OK, 0, 0, 0) ||
-        !write_variable(start, library, room))
+    if (!write_variable(start, library, room))
         return false;
     uintptr_t *word = start->stack;
     for (; word < (uintptr_t *)start->environment; word++)

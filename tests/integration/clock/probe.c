@@ -238,6 +238,16 @@ static void withhold_mutex(int protocol)
     pthread_mutex_unlock(&mutex);
 }
 
+static void wait_for_condition(void)
+{
+    static pthread_cond_t condition = PTHREAD_COND_INITIALIZER;
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    struct timespec until = begin_wait(WAIT_NS);
+    pthread_mutex_lock(&mutex);
+    REQUIRE(pthread_cond_timedwait(&condition, &mutex, &until) == ETIMEDOUT && has_waited());
+    pthread_mutex_unlock(&mutex);
+}
+
 /* One that is too long lasts an hour, which the test does not wait for. */
 static void wait_all_ways(void)
 {
@@ -254,6 +264,7 @@ static void wait_all_ways(void)
     timerfd_settime(fd, TFD_TIMER_ABSTIME, &(struct itimerspec){.it_value = begin_wait(WAIT_NS)},
                     NULL);
     REQUIRE(read(fd, &count, sizeof(count)) > 0 && has_waited());
+    wait_for_condition();
     withhold_mutex(PTHREAD_PRIO_NONE);
     withhold_mutex(PTHREAD_PRIO_INHERIT);
     REQUIRE(pthread_cancel(thread) == 0 && pthread_join(thread, &result) == 0 &&
@@ -273,6 +284,13 @@ static void forbid_ptrace(char **argv)
     execute(argv);
 }
 
+/* A set-ID program such as su makes its user IDs equal before it executes a command. */
+static void execute_as_owner(char **argv)
+{
+    REQUIRE(setresuid(geteuid(), geteuid(), geteuid()) == 0);
+    execute(argv);
+}
+
 int main(int argc, char **argv)
 {
     const char *role = argc > 1 ? argv[1] : "";
@@ -281,6 +299,10 @@ int main(int argc, char **argv)
         start_all_ways(argv + 2);
     else if (strcmp(role, "forbid") == 0)
         forbid_ptrace(argv + 2);
+    else if (strcmp(role, "su") == 0)
+        execute_as_owner(argv + 2);
+    else if (strcmp(role, "condition") == 0)
+        wait_for_condition();
     else if (strcmp(role, "signals") == 0)
         run_in_thread_of_child(call_under_signals, argv);
     else if (strcmp(role, "race") == 0)

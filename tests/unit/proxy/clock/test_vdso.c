@@ -1,5 +1,5 @@
-/* The search for clock_gettime in the vDSO, on this kernel's own image and on libc's (which has
- * only the newer hash table). The library is no archive, so its file is included whole. */
+/* The search for a function, in this kernel's vDSO and in libc. The library is no archive, so its
+ * file is included whole. */
 #include "tests/lib/test.h"
 
 #include <dlfcn.h>
@@ -8,14 +8,6 @@
 #include <time.h>
 
 #include "proxy/clock/preload/vdso.c" // NOLINT(bugprone-suspicious-include)
-
-static struct image image_of(uintptr_t base)
-{
-    struct image image = {0};
-    if (!base || !read_image(base, &image))
-        fail_msg("this kernel maps no vDSO that can be read");
-    return image;
-}
 
 static int64_t to_ns(const struct timespec *time)
 {
@@ -42,55 +34,38 @@ static void test_the_function_found_tells_the_time(void **state)
     assert_compare(read(12345, &now), <, 0); /* an errno, not -1 with errno set */
 }
 
-static void test_both_hash_tables_count_the_same(void **state)
+static void test_both_hash_tables_find_the_same(void **state)
 {
     (void)state;
-    struct image image = image_of((uintptr_t)getauxval(AT_SYSINFO_EHDR));
-    if (image.hash && image.gnu_hash)
-        assert_int_equal(image.hash[1], count_by_gnu_hash(image.gnu_hash));
-    assert_true(image.hash || image.gnu_hash);
-}
-
-/* libc's dynamic section holds addresses already relocated, so read_image is not for it; the count
- * from its hash table still is: the symbol at that place and all before it are symbols. */
-static void test_count_by_the_newer_table(void **state)
-{
-    (void)state;
-    Dl_info info;
-    struct link_map *map = NULL;
-    void *address = dlsym(RTLD_DEFAULT, "getauxval");
-    assert_non_null(address);
-    assert_int_not_equal(dladdr1(address, &info, (void **)&map, RTLD_DL_LINKMAP), 0);
-    const uint32_t *table = NULL;
-    const ElfW(Sym) *symbols = NULL;
-    const char *names = NULL;
-    for (const ElfW(Dyn) *entry = map->l_ld; entry->d_tag != DT_NULL; entry++) {
-        if (entry->d_tag == DT_GNU_HASH)
-            table = (const uint32_t *)entry->d_un.d_ptr;
-        if (entry->d_tag == DT_SYMTAB)
-            symbols = (const ElfW(Sym) *)entry->d_un.d_ptr;
-        if (entry->d_tag == DT_STRTAB)
-            names = (const char *)entry->d_un.d_ptr;
-    }
-    if (!table || !symbols || !names) {
-        fail_msg("libc has no DT_GNU_HASH, DT_SYMTAB or DT_STRTAB");
+    static const char name[] = PRELOAD_VDSO_PREFIX "clock_gettime";
+    struct image image = {0};
+    const ElfW(Dyn) * dynamic;
+    if (!read_headers(getauxval(AT_SYSINFO_EHDR), &image, &dynamic)) {
+        fail_msg("this kernel maps no vDSO that can be read");
         return;
     }
-    uint32_t count = count_by_gnu_hash(table);
-    bool found = false;
-    for (uint32_t i = 0; i < count; i++)
-        found = found || strcmp(names + symbols[i].st_name, info.dli_sname) == 0;
-    assert_true(found);
-    assert_in_range(count, 1000, 100000); /* glibc has some three thousand */
+    read_dynamic(dynamic, false, &image);
+    uintptr_t address = find_function(&image, name);
+    assert_int_not_equal(address, 0);
+    if (image.hash)
+        image.gnu_hash = NULL;
+    assert_int_equal(find_function(&image, name), address);
+    assert_int_equal(find_function(&image, PRELOAD_VDSO_PREFIX "clock"), 0);
 }
 
-static void test_an_empty_table_counts_nothing(void **state)
+/* On x86-64, the first two also have outdated versions, which take other kinds of objects. */
+static void test_a_library_yields_the_current_version(void **state)
 {
     (void)state;
-    /* 1 bucket, first symbol 1, 1 word of bloom filter: no symbol hashed. Behind the bucket is a
-     * chain that is not read: gcc 14 would miss it. */
-    static const uint32_t table[4 + sizeof(ElfW(Addr)) / sizeof(uint32_t) + 2] = {1, 1, 1, 0};
-    assert_int_equal(count_by_gnu_hash(table), 1);
+    static const char *const names[] = {"pthread_cond_timedwait", "timer_settime", "execve",
+                                        "no_such_function"};
+    struct link_map *map = NULL;
+    void *libc = dlopen("libc.so.6", RTLD_NOW);
+    assert_int_equal(dlinfo(libc, RTLD_DI_LINKMAP, (void *)&map), 0);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        assert_int_equal(preload_find_in_library(map->l_addr, (uintptr_t)map->l_ld, names[i]),
+                         (uintptr_t)dlsym(libc, names[i]));
+    dlclose(libc);
 }
 
 static const struct timespec fixed = {1800000000, 999999999};
@@ -124,9 +99,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_reading_is_what_the_rule_says),
         cmocka_unit_test(test_the_function_found_tells_the_time),
-        cmocka_unit_test(test_both_hash_tables_count_the_same),
-        cmocka_unit_test(test_count_by_the_newer_table),
-        cmocka_unit_test(test_an_empty_table_counts_nothing),
+        cmocka_unit_test(test_both_hash_tables_find_the_same),
+        cmocka_unit_test(test_a_library_yields_the_current_version),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
