@@ -16,6 +16,7 @@
 
 #include "proxy/adopt/space.h"
 #include "proxy/base/address.h"
+#include "proxy/base/foreign_json.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -128,9 +129,19 @@ static int read_rest(int fd, struct text *text)
     return got < 0 ? -errno : got > 0 ? -EFBIG : 0;
 }
 
+/* Integers are read as reals, because a resource limit can use all 64 bits. */
+static json_t *parse(const char *text)
+{
+    char *copy = memory_must(strdup(text));
+    foreign_json_normalize(copy);
+    json_t *json = json_loads(copy, JSON_DECODE_INT_AS_REAL, NULL);
+    free(copy);
+    return json;
+}
+
 static int tell_refusal(unsigned status, const char *body, struct error *error)
 {
-    json_t *refusal = json_loads(body, 0, NULL);
+    json_t *refusal = parse(body);
     const char *said = json_string_value(json_object_get(refusal, "message"));
     char *reason = plain_copy(said ? said : "", PLAIN_LINE);
     int result =
@@ -149,7 +160,7 @@ int engine_read_http(const struct text *response, json_t **answer, struct error 
         return error_set(error, -EIO, "its response is not HTTP");
     if (status != 200)
         return tell_refusal(status, body, error);
-    *answer = json_loads(body, JSON_DECODE_INT_AS_REAL, NULL); /* limits may have all 64 bits */
+    *answer = parse(body);
     return *answer ? 0 : error_set(error, -EIO, "its response is not JSON");
 }
 
@@ -175,7 +186,7 @@ static int read_command(struct engine_call *call, json_t **answer, struct error 
     if (waitpid(call->child, NULL, WNOHANG) == 0)
         return -EAGAIN;
     call->child = 0;
-    *answer = json_loads(read_file(call, call->output), JSON_DECODE_INT_AS_REAL, NULL);
+    *answer = parse(read_file(call, call->output));
     if (*answer)
         return 0;
     const char *said = read_file(call, call->complaint), *reason = strstr(said, "Error: ");

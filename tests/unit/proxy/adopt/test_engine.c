@@ -31,6 +31,32 @@ static void only_a_whole_answer_is_read(void **state)
     json_decref(answer);
 }
 
+static void all_valid_json_is_read(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *given, *read;
+    } cases[] = {
+        {"{\"a\\u0000\":\"b\\u0000c\"}", "{\"a\\ufffd\":\"b\\ufffdc\"}"},
+        {"[\"\\ud800\",\"\\uDC00\\ud800x\"]", "[\"\\ufffd\",\"\\ufffd\\ufffdx\"]"},
+        {"[\"\\ud83d\\ud83d\\ude00\"]", "[\"\\ufffd\\ud83d\\ude00\"]"},
+        {"[\"\\\\u0000\",\"\\\"1e999\"]", "[\"\\\\u0000\",\"\\\"1e999\"]"},
+        {"[1e999,-0.5E+4000,1e-999,0e999,7]", "[1e308,-1e308,0.0,0.0,7.0]"},
+        {"[\"\\u000\"]", NULL},
+        {"[0x1p9999]", NULL},
+        {"[\"\\", NULL},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char response[128];
+        json_t *answer = NULL, *right = cases[i].read ? json_loads(cases[i].read, 0, NULL) : NULL;
+        snprintf(response, sizeof(response), "HTTP/1.0 200 OK\r\n\r\n%s", cases[i].given);
+        assert_int_equal(read_http(response, strlen(response), &answer), cases[i].read ? 0 : -EIO);
+        assert_true(!cases[i].read || json_equal(answer, right));
+        json_decref(answer);
+        json_decref(right);
+    }
+}
+
 static void only_404_says_that_a_container_is_gone(void **state)
 {
     (void)state;
@@ -72,6 +98,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_whole_answer_is_read),
+        cmocka_unit_test(all_valid_json_is_read),
         cmocka_unit_test(only_404_says_that_a_container_is_gone),
         cmocka_unit_test(the_environment_names_engines_of_this_machine_only),
     };
