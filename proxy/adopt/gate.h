@@ -6,7 +6,9 @@
  * it to: the kernel itself opens the gate of a severd that hangs.
  *
  * Frames that go out from one known Ethernet address to another are not taken: their receiver's
- * gate does that (packet/cable.h). */
+ * gate does that (packet/cable.h). Outgoing ARP and neighbour discovery are not taken either. A
+ * restarted container may announce a new Ethernet address before severd reads its frames, and its
+ * peers could not reach it if that announcement were lost. */
 #ifndef SEVER_ADOPT_GATE_H
 #define SEVER_ADOPT_GATE_H
 
@@ -20,6 +22,9 @@
 
 enum gate_mark { GATE_TAKEN, GATE_PASSED, GATE_RENEW, GATE_END };
 enum { GATE_LOOPBACK = 1, GATE_INDEX_BITS = 21, GATE_MEANING = 7 << GATE_INDEX_BITS };
+/* Offsets in an untagged frame, and the ICMPv6 types of neighbour discovery. */
+enum { GATE_ETHERTYPE = 12, GATE_IPV6_PROTOCOL = FRAME_HEADER + 6, GATE_ICMPV6_TYPE = 54 };
+enum { GATE_SOLICITATION = 135, GATE_ADVERTISEMENT = 136 };
 
 /* index: of the device at which these frames are taken. */
 static inline uint32_t gate_mark(int index, enum packet_direction direction, enum gate_mark kind)

@@ -34,9 +34,9 @@ enum { ATTACH_INGRESS = 46, ATTACH_EGRESS = 47, ATTACH_FIRST = 1 << 3 };
 enum { VERDICT_NEXT = -1, VERDICT_DROP = 2 };
 
 enum { R0, R1, R2, R3, R4, FRAME = BPF_REG_6, MARK, LEASE, NOW, STACK };
-enum { IPV4_PROTOCOL = FRAME_HEADER + 9, IPV6_PROTOCOL = FRAME_HEADER + 6 };
-enum { KEY = -8, LEASE_KEY = -1, CODE_MAX = 128 };
-enum label { TAKE, PROTOCOL, DETOUR, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
+enum { IPV4_PROTOCOL = FRAME_HEADER + 9 };
+enum { KEY = -8, LEASE_KEY = -1, CODE_MAX = 160 };
+enum label { ADDRESSES, TAKE, PROTOCOL, DETOUR, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
 
 struct ebpf_gate {
     struct gate gate;
@@ -127,6 +127,27 @@ static void take_unless_known(struct program *to, int offset)
     look_up(to, TAKE);
 }
 
+/* Leaves the byte in R1. It is 0 if the frame is too short. */
+static void read_byte(struct program *to, int offset)
+{
+    set(to, R2, offset);
+    read_key(to, 1);
+    put(to, BPF_LDX | BPF_MEM | BPF_B, R1, STACK, KEY, 0);
+}
+
+static void pass_neighbour_discovery(struct program *to)
+{
+    put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, protocol), 0);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, GO_ON, htons(ETH_P_ARP));
+    put(to, BPF_JMP | BPF_JNE | BPF_K, R1, 0, ADDRESSES, htons(ETH_P_IPV6));
+    read_byte(to, GATE_IPV6_PROTOCOL);
+    put(to, BPF_JMP | BPF_JNE | BPF_K, R1, 0, ADDRESSES, IPPROTO_ICMPV6);
+    read_byte(to, GATE_ICMPV6_TYPE);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, GO_ON, GATE_SOLICITATION);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, GO_ON, GATE_ADVERTISEMENT);
+    place(to, ADDRESSES);
+}
+
 static void redirect(struct program *to, int index, int flags)
 {
     set(to, R1, index);
@@ -150,7 +171,7 @@ static void write_detour(struct program *to)
     put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, protocol), 0);
     set(to, R2, IPV4_PROTOCOL);
     put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, PROTOCOL, htons(ETH_P_IP));
-    set(to, R2, IPV6_PROTOCOL);
+    set(to, R2, GATE_IPV6_PROTOCOL);
     place(to, PROTOCOL);
     read_key(to, 1);
     put(to, BPF_LDX | BPF_MEM | BPF_B, R1, STACK, KEY, 0);
@@ -189,6 +210,7 @@ static void write_beginning(struct program *to, enum packet_direction direction)
     put(to, BPF_LDX | BPF_MEM | BPF_DW, R1, LEASE, 0, 0);
     put(to, BPF_JMP | BPF_JGE | BPF_X, NOW, R1, GO_ON, 0);
     if (direction == PACKET_OUT) {
+        pass_neighbour_discovery(to);
         take_unless_known(to, 0);
         take_unless_known(to, FRAME_MAC);
         end_with(to, VERDICT_NEXT);

@@ -12,6 +12,7 @@
  * The lease is an element of a set that times out. Frames renew it, not transactions: each of those
  * makes everybody who is reading the host's firewall begin again. */
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/log.h"
 
+#include <linux/if_ether.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 
@@ -101,6 +103,33 @@ static void add_known_rule(struct nft *nft)
     nft_verdict(nft, NF_ACCEPT);
 }
 
+static void if_ethertype(struct nft *nft, uint16_t ethertype)
+{
+    const uint16_t bytes = htons(ethertype);
+    nft_load_frame(nft, GATE_ETHERTYPE, sizeof(bytes));
+    nft_if_equal(nft, &bytes, sizeof(bytes));
+}
+
+static void if_byte(struct nft *nft, uint32_t offset, uint8_t value)
+{
+    nft_load_frame(nft, offset, 1);
+    nft_if_equal(nft, &value, 1);
+}
+
+static void add_neighbour_rules(struct nft *nft)
+{
+    nft_add_rule(nft, "take");
+    if_ethertype(nft, ETH_P_ARP);
+    nft_verdict(nft, NF_ACCEPT);
+    for (int type = GATE_SOLICITATION; type <= GATE_ADVERTISEMENT; type++) {
+        nft_add_rule(nft, "take");
+        if_ethertype(nft, ETH_P_IPV6);
+        if_byte(nft, GATE_IPV6_PROTOCOL, IPPROTO_ICMPV6);
+        if_byte(nft, GATE_ICMPV6_TYPE, (uint8_t)type);
+        nft_verdict(nft, NF_ACCEPT);
+    }
+}
+
 static int write_table(struct table *table, const char *device, int index,
                        enum packet_direction direction)
 {
@@ -120,8 +149,10 @@ static int write_table(struct table *table, const char *device, int index,
     else
         nft_if_mark(&nft, taken, GATE_MEANING);
     nft_verdict(&nft, NF_ACCEPT);
-    if (direction == PACKET_OUT)
+    if (direction == PACKET_OUT) {
         add_known_rule(&nft);
+        add_neighbour_rules(&nft);
+    }
     nft_add_rule(&nft, "take");
     load_lease(&nft, table);
     nft_if_in(&nft, "lease");

@@ -360,6 +360,31 @@ static void a_new_device_is_under_the_old_cut(void **state)
     expect_all_whole();
 }
 
+static bool has_wrong_neighbour(void)
+{
+    ip(PEERS, "neighbour show");
+    return strstr(text_get(&said), "02:00:00:00:ff:ff");
+}
+
+/* A restarted container announces its new Ethernet address while its packets are intercepted but
+ * not yet read. Stopping severd holds a node in that state. */
+static void an_announcement_passes_before_severd_reads_packets(void **state)
+{
+    (void)state;
+    visit(A);
+    write_file("/proc/sys/net/ipv4/conf/eth1/arp_notify", "1");
+    write_file("/proc/sys/net/ipv6/conf/eth1/ndisc_notify", "1");
+    for (int version = 4; version <= 6; version += 2)
+        ip(PEERS, words("neighbour replace %s lladdr 02:00:00:00:ff:ff nud stale dev eth1",
+                        address_of(A, 1, version)));
+    assert_true(has_wrong_neighbour());
+    kill(severd.pid, SIGSTOP);
+    assert_int_equal(waitpid(severd.pid, NULL, WUNTRACED), severd.pid);
+    ip(A, "link set eth1 address 02:00:00:00:01:02");
+    await(!has_wrong_neighbour());
+    kill(severd.pid, SIGCONT);
+}
+
 static void a_deleted_namespace_is_let_go(void **state)
 {
     delete_place(A);
@@ -449,6 +474,7 @@ static int run(const char *chosen, bool rootless)
         TEST(a_stream_is_intact_across_release_and_adoption),
         TEST(a_tunnel_loses_none_of_its_super_packets),
         TEST(a_new_device_is_under_the_old_cut),
+        TEST(an_announcement_passes_before_severd_reads_packets),
         TEST(all_is_whole_while_severd_stands_still),
         TEST(a_deleted_namespace_is_let_go),
         TEST(all_is_whole_when_severd_is_killed),
