@@ -67,12 +67,13 @@ def run_command(command):
     text = re.search(r'# prints (.*)', command)
     deadline = time.monotonic() + PATIENCE_S
     while True:
-        done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE,
+        # Other output is passed on as it comes, because the test takes a long silence for a hang.
+        done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE if text else None,
                               stderr=subprocess.STDOUT, text=True)
         if text[1] in done.stdout if text else done.returncode == int(status[1] if status else 0):
             return
         if not text or time.monotonic() > deadline:
-            sys.exit(f'{command}\n{done.stdout}\nIt exited with {done.returncode}.')
+            sys.exit(f'{command}\n{done.stdout or ""}\nIt exited with {done.returncode}.')
         time.sleep(0.1)
 
 

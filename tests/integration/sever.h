@@ -6,10 +6,12 @@
 #include "tests/lib/test.h"
 
 #include <dirent.h>
+#include <sched.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -260,9 +262,33 @@ static inline int sever_set_up(void **state)
     return access(sever, X_OK);
 }
 
+static char memory_directory[256];
+
+/* Mounts a tmpfs on one empty directory, in a mount namespace of this process. raftkv and apkv
+ * sync every write, and on a disk that other programs keep busy a sync can outlast a fault. The
+ * directory stays on the disk if mounting is not permitted, or if its files are to be kept. */
+static inline void keep_in_memory(const char *directory)
+{
+    if (!files_are_kept() && unshare(CLONE_NEWNS) == 0 &&
+        mount("none", "/", "none", MS_REC | MS_SLAVE, NULL) == 0 &&
+        mount("tmpfs", directory, "tmpfs", 0, NULL) == 0)
+        snprintf(memory_directory, sizeof(memory_directory), "%s", directory);
+}
+
+/* This is not for tests of etcd, which allocates 128 MB for the log of each node. */
+static inline int sever_set_up_in_memory(void **state)
+{
+    int code = sever_set_up(state);
+    if (code == 0)
+        keep_in_memory(folder);
+    return code;
+}
+
 static inline int sever_tear_down(void **state)
 {
     (void)state;
+    if (memory_directory[0] && umount2(memory_directory, MNT_DETACH) != 0)
+        return -1;
     return files_end(folder);
 }
 

@@ -445,5 +445,5 @@ int main(void)
         cmocka_unit_test(a_role_that_is_not_told_is_no_other),
         cmocka_unit_test(what_runs_once_does_not_wait_for_a_node_that_is_gone),
     };
-    return cmocka_run_group_tests_name("clients", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("clients", tests, sever_set_up_in_memory, sever_tear_down);
 }

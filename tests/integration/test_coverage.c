@@ -115,5 +115,5 @@ int main(void)
         cmocka_unit_test(a_delay_under_a_cut_meets_the_traffic_after_the_heal),
         cmocka_unit_test(a_client_that_cannot_read_waits_for_the_port),
     };
-    return cmocka_run_group_tests_name("coverage", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("coverage", tests, sever_set_up_in_memory, sever_tear_down);
 }

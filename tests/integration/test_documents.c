@@ -17,10 +17,12 @@ static void expect_success(const char *action, const char *document, const char 
     text_free(&output);
 }
 
-static void run_document(const char *document, const char *name)
+static void run_document(const char *document, const char *name, bool in_memory)
 {
     char directory[256];
     assert_int_equal(mkdir(path_of(directory, sizeof(directory), name, ""), 0700), 0);
+    if (in_memory)
+        keep_in_memory(directory);
     expect_success("run", document, directory);
 }
 
@@ -34,7 +36,7 @@ static void the_commands_of_the_readme_work(void **state)
 {
     become_as_asked(state);
     child_needs("redis-cli");
-    run_document("README.md", "readme");
+    run_document("README.md", "readme", true);
 }
 
 static void the_commands_of_the_tutorial_work(void **state)
@@ -42,7 +44,7 @@ static void the_commands_of_the_tutorial_work(void **state)
     become_as_asked(state);
     child_needs("etcd");
     child_needs("etcdctl");
-    run_document("chaos/doc/TUTORIAL.md", "tutorial");
+    run_document("chaos/doc/TUTORIAL.md", "tutorial", false);
 }
 
 int main(void)

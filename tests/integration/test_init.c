@@ -131,5 +131,5 @@ int main(void)
         cmocka_unit_test(options_without_effect_are_refused),
         cmocka_unit_test(a_mistaken_first_command_gets_advice),
     };
-    return cmocka_run_group_tests_name("init", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("init", tests, sever_set_up_in_memory, sever_tear_down);
 }

@@ -2,14 +2,28 @@
  * on is tested exactly elsewhere, in virtual time; here, that a user sees it. */
 #include "tests/integration/examples.h"
 
+/* The example's skew of 2 ms shows only where operations take less than that, which a busy machine
+ * does not promise. So the example runs in virtual time, and the real run gets a larger skew. */
 static void an_answer_stands_first_by_clocks_that_differ(void **state)
 {
     (void)state;
-    static const char *const wall[] = {"--", "--clock", "wall", NULL};
+    static const char *const scripts[] = {
+        "exec \"$0\" sim \"$1\" --out \"$2-sim\" -- --clock wall",
+        "sed 's/offset: -2ms, slew: 0.4%/offset: -500ms/' \"$1\" >\"$2.yaml\" &&\n"
+        "grep -q -e -500ms \"$2.yaml\" &&\n"
+        "exec \"$0\" run \"$2.yaml\" --out \"$2\" -- --clock wall"};
+    char file[512], out[256];
     if (SHORT)
         skip();
     become_ordinary();
-    run_example("ledger/clocks.yaml", "wall", wall, FAIL);
+    example("ledger/clocks.yaml", file, sizeof(file));
+    path_of(out, sizeof(out), "wall", "");
+    for (size_t i = 0; i < 2; i++) {
+        struct child child;
+        start_program(&child, (const char *[]){"sh", "-c", scripts[i], sever, file, out, NULL});
+        expect_finish(&child, FAIL, "FAIL     additions stand in order");
+    }
+    expect_no_process("wall");
     run_example("ledger/raft.yaml", "raft", NULL, PASS);
 }
 
@@ -50,5 +64,5 @@ int main(void)
         cmocka_unit_test(a_cart_keeps_what_is_put_in_and_not_taken_out),
         cmocka_unit_test(the_same_cart_is_closed_where_it_must_be_right),
     };
-    return cmocka_run_group_tests_name("lessons", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("lessons", tests, sever_set_up_in_memory, sever_tear_down);
 }

@@ -733,5 +733,5 @@ int main(void)
         cmocka_unit_test(a_server_that_crashes_and_is_started_again_is_no_pass),
         cmocka_unit_test(nothing_was_written_elsewhere),
     };
-    return cmocka_run_group_tests_name("run", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("run", tests, sever_set_up_in_memory, sever_tear_down);
 }

@@ -245,5 +245,5 @@ int main(void)
         AS_BOTH(an_ended_run_leaves_nothing),
         AS_BOTH(without_severd_the_run_ends),
     };
-    return cmocka_run_group_tests_name("run_lab", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("run_lab", tests, sever_set_up_in_memory, sever_tear_down);
 }

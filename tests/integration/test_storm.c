@@ -69,5 +69,5 @@ int main(void)
         cmocka_unit_test(a_database_stays_down_while_all_ask_again),
         cmocka_unit_test(backoff_has_room_for_a_slower_database),
     };
-    return cmocka_run_group_tests_name("storm", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("storm", tests, sever_set_up_in_memory, sever_tear_down);
 }

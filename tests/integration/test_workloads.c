@@ -278,5 +278,5 @@ int main(void)
         cmocka_unit_test(two_leaders_make_a_long_fork),
         cmocka_unit_test(strings_of_raftkv_are_judged_as_sever_check_does),
     };
-    return cmocka_run_group_tests_name("workloads", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("workloads", tests, sever_set_up_in_memory, sever_tear_down);
 }
