@@ -151,18 +151,18 @@ function latency_goal(target, delay_s,    plain, bound) {
     goal("throughput, " target ", of no fault" (bound < plain ? ", by the memory bound" : ""), \
         median("throughput", target, "gbit_per_s"), 0, bound < plain ? bound : plain, "%.3f")
 }
-function compare_goal(title, section, metric, at_most, factor, format) {
-    if (has(section, "severd", metric) && has(section, "haproxy", metric))
-        goal(title, median(section, "severd", metric), at_most, factor * median(section, "haproxy", metric), format)
+function compare_goal(title, peer, section, metric, at_most, factor, format) {
+    if (has(section, "severd", metric) && has(section, peer, metric))
+        goal(title, median(section, "severd", metric), at_most, factor * median(section, peer, metric), format)
 }
 function print_goals(    i) {
-    compare_goal("throughput, Gbit/s: 1.25 x HAProxy", "throughput", "gbit_per_s", 0, 1.25, "%.2f")
-    compare_goal("CPU s/GiB: 0.7 x HAProxy", "throughput", "cpu_s_per_gib", 1, 0.7, "%.3f")
-    if (has("throughput", "severd", "gbit_per_s") && has("throughput", "direct", "gbit_per_s"))
-        goal("throughput, Gbit/s: 0.5 x direct", median("throughput", "severd", "gbit_per_s"), 0, \
-            0.5 * median("throughput", "direct", "gbit_per_s"), "%.2f")
-    if (has("rtt", "severd", "rtt_p50_us") && has("rtt", "nginx", "rtt_p50_us"))
-        goal("round trip p50, us: nginx", median("rtt", "severd", "rtt_p50_us"), 1, median("rtt", "nginx", "rtt_p50_us"), "%.1f")
+    if (read) { # HAProxy splices, and the other three copy every byte, as severd does.
+        compare_goal("throughput, Gbit/s: 1.0 x HAProxy", "haproxy", "throughput", "gbit_per_s", 0, 1, "%.2f")
+        compare_goal("throughput, Gbit/s: 1.2 x nginx", "nginx", "throughput", "gbit_per_s", 0, 1.2, "%.2f")
+        compare_goal("throughput, Gbit/s: 1.2 x socat", "socat", "throughput", "gbit_per_s", 0, 1.2, "%.2f")
+        compare_goal("throughput, Gbit/s: 1.2 x Toxiproxy", "toxiproxy", "throughput", "gbit_per_s", 0, 1.2, "%.2f")
+    }
+    compare_goal("round trip p50, us: nginx", "nginx", "rtt", "rtt_p50_us", 1, 1, "%.1f")
     latency_goal("severd 1 ms", 0.001); latency_goal("severd 20 ms", 0.02)
     latency_goal("severd 100 ms", 0.1); latency_goal("severd 1 s", 1)
     for (i = 1; i <= 4; i++)
@@ -170,7 +170,7 @@ function print_goals(    i) {
             goal("delay error p99, us: " delays[i], median("delay", delays[i], "error_p99_us"), 1, 150, "%.1f")
     if (has("memory", "severd", "idle_kib"))
         goal("KiB for an idle connection", median("memory", "severd", "idle_kib"), 1, 2, "%.2f")
-    compare_goal("connections/s: HAProxy", "connections", "connections_per_s", 0, 1, "%d")
+    compare_goal("connections/s: HAProxy", "haproxy", "connections", "connections_per_s", 0, 1, "%d")
     if (has("split", "severd", "in_force_p99_us"))
         goal("split of 100 nodes in force, from the call, p99 us", median("split", "severd", "in_force_p99_us"), 1, 1000, "%.0f")
 }

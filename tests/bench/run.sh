@@ -11,8 +11,8 @@
 #                                        lab-loss lab-rate lab-64 lab-adopted
 #   BENCH_WORKERS=N                      threads of severd and HAProxy, processes of nginx [the cores]
 #   BENCH_SPREAD=0                       severd's TCP routes on one worker each, not spread like the peers'
-#   BENCH_READ=1                         routes' streams end at a reader, not at one that has the kernel
-#                                        throw the bytes away (labs are measured with both)
+#   BENCH_READ=0                         the sink of a route has the kernel discard the bytes instead of
+#                                        reading them (labs are measured both ways)
 #   BENCH_SEED=N                         severd's, which decides what is lost [another one each time]
 #   BENCH_JSON=FILE                      everything measured, as JSON (--json: on standard output)
 #   TOXIPROXY_SERVER=PROGRAM             measures Toxiproxy too
@@ -27,6 +27,8 @@ json=${BENCH_JSON:-}
 build=${1:-build}
 rounds=${BENCH_ROUNDS:-3} seconds=${BENCH_SECONDS:-2}
 workers=${BENCH_WORKERS:-$(nproc)} seed=${BENCH_SEED:-$RANDOM}
+reading=read
+[ "${BENCH_READ:-1}" != 0 ] || reading=
 sections=(throughput streams rtt connections datagrams delay split memory)
 histories=${BENCH_HISTORIES:-} recorded=$here/../unit/chaos/check/data
 peers=(direct severd haproxy haproxy-1m nginx socat toxiproxy)
@@ -81,11 +83,11 @@ of_peer() { # TARGET: -p PID, for what is not direct
 measure_throughput() {
     local warmup_ms=$((200 + ${delay_ns[$1]:-0} * 2 / 1000000))
     # shellcheck disable=SC2046
-    measure throughput "$1" throughput ${BENCH_READ:+-r} -c "${port[$1]}" -s "${seconds}s" -w "${warmup_ms}ms" $(of_peer "$1")
+    measure throughput "$1" throughput ${reading:+-r} -c "${port[$1]}" -s "${seconds}s" -w "${warmup_ms}ms" $(of_peer "$1")
 }
 measure_streams() {
     # shellcheck disable=SC2046
-    measure streams "$1" throughput -n 8 ${BENCH_READ:+-r} -c "${port[$1]}" -s "${seconds}s" $(of_peer "$1")
+    measure streams "$1" throughput -n 8 ${reading:+-r} -c "${port[$1]}" -s "${seconds}s" $(of_peer "$1")
 }
 measure_rtt() {
     # shellcheck disable=SC2046
@@ -290,4 +292,4 @@ for section in "${sections[@]}" checkers simulation maelstrom clocks "${lab_sect
 done
 machine="$(uname -sr), $(nproc) cores, $(cat /proc/sys/net/ipv4/tcp_congestion_control), load before ${load%% *}"
 awk -f "$here/report.awk" -f "$here/labs.awk" -v machine="$machine" -v workers="$workers" -v rounds="$rounds" -v seconds="$seconds" \
-    -v seed="$seed" -v spread="$([ "${BENCH_SPREAD:-1}" = 0 ] || echo spread)" -v read="${BENCH_READ:+read}" -v json="$json" "$results"
+    -v seed="$seed" -v spread="$([ "${BENCH_SPREAD:-1}" = 0 ] || echo spread)" -v read="$reading" -v json="$json" "$results"
