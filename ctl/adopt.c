@@ -40,6 +40,25 @@ static void add_row(struct table *table, json_t *node)
     add_devices(table, json_object_get(node, "devices"));
 }
 
+static void format_bypasses(struct text *text, json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        json_t *node = json_array_get(nodes, i);
+        if (format_string(node, "bypass")[0])
+            text_append(text, "warning: traffic may bypass a partition of %s: %s\n",
+                        format_string(node, "name"), format_string(node, "bypass"));
+    }
+}
+
+void adopt_warn_of_bypasses(struct session *session)
+{
+    json_t *answer = NULL;
+    struct error ignored;
+    if (wire_client_request(session->client, "GET", ADOPTED, NULL, &answer, &ignored) == 0)
+        format_bypasses(&session->out, json_object_get(answer, "nodes"));
+    json_decref(answer);
+}
+
 static void format_adopted(struct text *text, json_t *answer, bool colour)
 {
     struct table table;
@@ -63,6 +82,7 @@ static void format_adopted(struct text *text, json_t *answer, bool colour)
             text_append(text, "%s: %s\n", format_string(node, "name"),
                         format_string(node, "problem"));
     }
+    format_bypasses(text, nodes);
     if (format_number(answer, "lapses")) {
         format_count(text, format_number(answer, "lapses"), "fail-open interval");
         text_append(

@@ -48,6 +48,8 @@ int run_links(struct session *session, const struct arguments *arguments);
 /* adopt.c */
 int run_adopt(struct session *session, const struct arguments *arguments);
 int run_release(struct session *session, const struct arguments *arguments);
+/* Prints a warning for each adopted node whose partitions some traffic may bypass. */
+void adopt_warn_of_bypasses(struct session *session);
 /* routes.c */
 int run_routes(struct session *session, const struct arguments *arguments);
 /* partitions.c */

@@ -8,6 +8,7 @@
 
 #include "proxy/adopt/space.h"
 #include "proxy/io/socket.h"
+#include "proxy/packet/nat.h"
 
 /* A container's sender meets no queue but that of a port, and puts its whole window there: up to
  * 4 MiB for each stream (tcp_wmem). What overflows is sent again. Rings take their memory at once,
@@ -91,8 +92,20 @@ static int add_port(struct cable *cable, enum packet_direction direction)
     return 0;
 }
 
+/* Addresses are translated at the other end of the device. If the gate has no hook there, that is
+ * taken to be severd's own namespace. */
+static int open_conntrack(const struct gate *gate)
+{
+    int other = gate->places[gate->flagged ? PACKET_OUT : PACKET_IN].space;
+    if (gate->places[PACKET_OUT].space != gate->places[PACKET_IN].space)
+        return space_netlink_fd(other, NETLINK_NETFILTER, 0);
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+    return fd < 0 ? -errno : fd;
+}
+
 int cable_add_ports(struct cable *cable, struct error *error)
 {
+    cable->nat = nat_create(open_conntrack(cable->gate));
     int result = add_port(cable, PACKET_OUT);
     if (result == 0)
         result = add_port(cable, PACKET_IN);
@@ -103,6 +116,7 @@ void cable_close(struct cable *cable)
 {
     if (cable->gate)
         cable->gate->way->destroy(cable->gate);
+    nat_destroy(cable->nat);
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
         packet_port_destroy(cable->ports[i]);
         space_close_fd(&cable->senders[i]);

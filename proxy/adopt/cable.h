@@ -9,6 +9,7 @@ struct cable {
     struct gate *gate;
     int senders[PACKET_DIRECTIONS];
     struct packet_port *ports[PACKET_DIRECTIONS];
+    struct nat *nat;     /* It is created with the ports. */
     uint64_t renewed_ns; /* 0: it has no lease, and is not missing one */
     bool down;           /* at the last renewal: nothing passes, with a lease or without */
 };

@@ -86,6 +86,23 @@ static int check_network(const struct target *target, const char *mode, struct e
     return 0;
 }
 
+static void take_ports(struct follow *follow, json_t *answer)
+{
+    follow->inspected = true;
+    follow->relayed = target_publishes(answer) && space_owner(follow->space) != 0 &&
+                      proc_is_podmans(follow->pid, follow->id);
+    target_read_ports(answer, &follow->ports);
+}
+
+/* The host's ports can change at each start, which is often detected before the engine responds. */
+static void take_ports_late(struct follow *follow, json_t *answer)
+{
+    char id[TARGET_ID_MAX];
+    pid_t pid;
+    if (target_read_state(answer, follow->target->what, id, &pid) == 0 && pid)
+        take_ports(follow, answer);
+}
+
 /* -ENOENT when there is no such container. */
 static int take_state(struct follow *follow, json_t *answer, struct error *error)
 {
@@ -103,8 +120,7 @@ static int take_state(struct follow *follow, json_t *answer, struct error *error
             "the container runtime, with --pid host if severd is in a container",
             (int)pid);
     if ((result = take_process(follow, pid, error)) == 0)
-        follow->relayed = target_publishes(answer) && space_owner(follow->space) != 0 &&
-                          proc_is_podmans(pid, follow->id);
+        take_ports(follow, answer);
     return result;
 }
 
@@ -183,6 +199,8 @@ static void ask_engine(struct follow *follow, bool hurried, uint64_t now_ns)
     int result = engine_call_continue(&follow->call, &answer, NULL);
     if (result == 0 && !follow->running)
         result = take_state(follow, answer, NULL);
+    else if (result == 0)
+        take_ports_late(follow, answer);
     json_decref(answer);
     if (result != -EAGAIN)
         note_missing(follow, result == -ENOENT && !follow->running, now_ns);
@@ -252,16 +270,18 @@ int follow_step(struct follow *follow, bool urgent)
     if (poll(&(struct pollfd){.fd = follow->process, .events = POLLIN}, 1, 0) > 0) {
         space_close_fd(&follow->process);
         follow->pid = 0;
-        follow->running = false;
+        follow->running = follow->inspected = false;
         follow->gone = follow->target->kind == TARGET_PROCESS;
     }
     if (!follow->running && !follow->gone)
         look_for_start(follow, now_ns);
     bool hurried = urgent && follow->imminent && !follow->running;
     search_id(follow, hurried, now_ns);
-    if (follow->call.fd >= 0 || (!follow->running && !follow->gone))
+    bool uninspected =
+        follow->target->kind == TARGET_CONTAINER && !follow->inspected && !follow->gone;
+    if (follow->call.fd >= 0 || uninspected)
         ask_engine(follow, hurried, now_ns);
     if (follow->running)
-        return QUIET_MS;
+        return uninspected ? STOPPED_MS : QUIET_MS;
     return follow->imminent ? IMMINENT_MS : urgent ? URGENT_MS : STOPPED_MS;
 }

@@ -25,6 +25,8 @@ struct follow {
     char id[TARGET_ID_MAX];
     bool running, gone; /* gone: for good */
     bool relayed;       /* its published ports are dialled from inside, as by rootless podman */
+    bool inspected;     /* The engine has described the container since it last started. */
+    struct target_ports ports;
     struct engine_call call, search;
 
     uint64_t missed_ns; /* since when nothing has its name */

@@ -45,6 +45,7 @@ struct adopted {
     int diagnosis;
     bool relayed;     /* as in follow.h */
     bool gone, ended; /* its target; its thread */
+    struct target_ports ports;
     struct adopted_device *devices;
 };
 

@@ -114,6 +114,8 @@ static void report(const struct watch *watch)
                                : watch->problem.code ? ADOPTED_FAILED
                                                      : ADOPTED_RUNNING;
     pthread_mutex_lock(&node->adoption->lock);
+    node->adoption->stale |= memcmp(&node->ports, &follow->ports, sizeof(node->ports)) != 0;
+    node->ports = follow->ports;
     bool news = node->adoption->stale || node->state != state || follow->gone;
     node->state = state;
     node->problem = watch->problem;

@@ -1,12 +1,14 @@
 #include "proxy/adopt/target.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
+#include "proxy/base/address.h"
 #include "proxy/fault/ruleset_text.h"
 
 #define DIGITS "0123456789"
@@ -222,6 +224,39 @@ const char *target_network_mode(json_t *answer)
 bool target_publishes(json_t *answer)
 {
     return json_object_size(setting_of(answer, "PortBindings")) > 0;
+}
+
+/* Docker lists a port once for 0.0.0.0 and once for ::, which give the same entry. */
+static void add_port(struct target_ports *ports, json_t *binding, uint16_t protocol)
+{
+    struct address address;
+    unsigned long port = strtoul(text_of(json_object_get(binding, "HostPort")), NULL, 10);
+    struct packet_published published = {.port = (uint16_t)port, .protocol = protocol};
+    if (port == 0 || port > UINT16_MAX)
+        return;
+    if (address_parse_host(text_of(json_object_get(binding, "HostIp")), &address, NULL) == 0 &&
+        !address_is_any(&address))
+        address_get_ipv6(&address, published.address.bytes);
+    if (ports->count && memcmp(&ports->list[ports->count - 1], &published, sizeof(published)) == 0)
+        return;
+    if (ports->count < TARGET_PORTS_MAX)
+        ports->list[ports->count++] = published;
+    else
+        ports->omitted++;
+}
+
+void target_read_ports(json_t *answer, struct target_ports *ports)
+{
+    const char *name;
+    json_t *bindings, *settings = json_object_get(inspected(answer), "NetworkSettings");
+    json_t *all = json_object_get(settings, "Ports");
+    memset(ports, 0, sizeof(*ports));
+    json_object_foreach(all, name, bindings)
+    {
+        uint16_t protocol = strstr(name, "/udp") ? IPPROTO_UDP : IPPROTO_TCP;
+        for (size_t i = 0; i < json_array_size(bindings) && !strstr(name, "/sctp"); i++)
+            add_port(ports, json_array_get(bindings, i), protocol);
+    }
 }
 
 static int read_id(json_t *container, char id[TARGET_ID_MAX])

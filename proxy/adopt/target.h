@@ -6,6 +6,7 @@
 
 #include "proxy/adopt/engine.h"
 #include "proxy/fault/ruleset.h"
+#include "proxy/packet/cable.h"
 
 enum { TARGET_TEXT_MAX = 256, TARGET_ID_MAX = 65, TARGETS_MAX = RULESET_NODES_MAX - 3 };
 enum target_kind { TARGET_PROCESS, TARGET_PATH, TARGET_CONTAINER };
@@ -18,6 +19,13 @@ struct target {
     char project[TARGET_TEXT_MAX], service[TARGET_TEXT_MAX]; /* empty unless compose has made it */
     bool implied;                                            /* only its project was named */
     bool replica; /* its service was named, which has others */
+};
+
+/* The ports that a running container publishes on the host. */
+enum { TARGET_PORTS_MAX = 512 };
+struct target_ports {
+    struct packet_published list[TARGET_PORTS_MAX];
+    unsigned count, omitted;
 };
 
 struct targets {
@@ -42,5 +50,6 @@ int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX])
 /* Of an inspection: "host", "container:ID", "bridge", ...; and whether it publishes ports. */
 const char *target_network_mode(json_t *answer);
 bool target_publishes(json_t *answer);
+void target_read_ports(json_t *answer, struct target_ports *ports);
 
 #endif

@@ -7,6 +7,7 @@
 #include "proxy/adopt/internal.h"
 #include "proxy/adopt/space.h"
 #include "proxy/base/plain.h"
+#include "proxy/packet/nat.h"
 
 static const char *const states[] = {[ADOPTED_JOINING] = "joining",
                                      [ADOPTED_RUNNING] = "adopted",
@@ -58,6 +59,31 @@ static json_t *describe_device(const struct adopted_device *device)
                      "addresses", describe_addresses(&device->survey), "lost", (json_int_t)lost);
 }
 
+/* Adds what a client needs to tell whether traffic can bypass a partition of this node. */
+static json_t *describe_bypass(json_t *described, const struct adopted *node)
+{
+    int problem = 0;
+    json_t *published = json_array();
+    for (size_t i = 0; i < node->ports.count; i++)
+        json_array_append_new(published, json_integer(node->ports.list[i].port));
+    for (const struct adopted_device *device = node->devices; device; device = device->next)
+        if (device->wired && !device->leaving && !problem)
+            problem = nat_problem(device->cable.nat);
+    json_t *bypass =
+        problem ? json_sprintf("severd cannot read the connection tracking table (%s), so it does "
+                               "not recognize masqueraded connections",
+                               strerror(-problem))
+        : node->relayed ? json_string("rootless Podman relays its published ports, also from "
+                                      "addresses that severd does not know as the host's")
+        : node->ports.omitted
+            ? json_sprintf("severd knows only %d of its published ports", TARGET_PORTS_MAX)
+            : json_string("");
+    json_object_set_new(described, "published", published);
+    json_object_set_new(described, "conntrack", json_boolean(!problem));
+    json_object_set_new(described, "bypass", bypass);
+    return described;
+}
+
 static json_t *describe_node(const struct adopted *node)
 {
     char path[SPACE_PATH_MAX] = "";
@@ -86,7 +112,8 @@ json_t *adoption_describe(struct adoption *adoption)
     pthread_mutex_lock(&adoption->lock);
     for (size_t i = 0; i < adoption->count; i++)
         if (adoption->nodes[i]->member)
-            json_array_append_new(nodes, describe_node(adoption->nodes[i]));
+            json_array_append_new(
+                nodes, describe_bypass(describe_node(adoption->nodes[i]), adoption->nodes[i]));
     json_int_t lapses = (json_int_t)adoption->lapses;
     pthread_mutex_unlock(&adoption->lock);
     return json_pack("{s:s, s:I, s:o, s:o}", "way", way, "lapses", lapses, "nodes", nodes, "notes",

@@ -53,8 +53,10 @@ static void add_cable(struct packet_cables *cables, const struct adopted_device 
 {
     const struct survey_device *survey = &device->survey;
     struct packet_cable_spec *spec = &cables->list[cables->count++];
-    *spec = (struct packet_cable_spec){
-        .node = slot, .serial = device->serial, .subnet_count = survey->address_count};
+    *spec = (struct packet_cable_spec){.node = slot,
+                                       .serial = device->serial,
+                                       .nat = device->cable.nat,
+                                       .subnet_count = survey->address_count};
     memcpy(spec->ports, device->cable.ports, sizeof(spec->ports));
     memcpy(spec->mac, survey->mac, sizeof(spec->mac));
     memcpy(spec->subnets, survey->addresses, sizeof(spec->subnets));
@@ -64,6 +66,17 @@ static void add_cable(struct packet_cables *cables, const struct adopted_device 
     for (size_t i = 0; i < spec->subnet_count; i++)
         packet_cables_add_owner(cables,
                                 &(struct packet_owner){spec->subnets[i].address, slot, spec});
+}
+
+static void add_published(struct packet_cables *cables, const struct target_ports *ports,
+                          uint16_t slot)
+{
+    for (size_t i = 0; i < ports->count; i++) {
+        cables->published = memory_resize(cables->published, cables->published_count + 1,
+                                          sizeof(*cables->published));
+        cables->published[cables->published_count] = ports->list[i];
+        cables->published[cables->published_count++].node = slot;
+    }
 }
 
 static bool is_troubled(const struct fault_plan *plan, uint16_t from, uint16_t to)
@@ -82,6 +95,7 @@ static void add_node(struct packet_cables *cables, struct adopted *node,
         troubled = (cables->adopted[other] || packet_cables_is_beyond(cables, other)) &&
                    (is_troubled(plan, slot, other) || is_troubled(plan, other, slot));
     node->troubled = troubled;
+    add_published(cables, &node->ports, slot);
     for (const struct adopted_device *device = node->devices; device; device = device->next)
         if (device->wired)
             add_cable(cables, device, slot);

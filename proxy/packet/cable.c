@@ -3,7 +3,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "proxy/packet/answer.h"
 #include "proxy/packet/internal.h"
+#include "proxy/packet/nat.h"
 #include "proxy/packet/neighbour.h"
 
 enum { DRAIN_BATCHES = 256 }; /* more than a port holds */
@@ -29,6 +31,44 @@ static void send_on(const struct packet_reader *tap, const struct passing *passi
     }
 }
 
+struct far_end {
+    struct packet_owner owner;
+    bool assumed;       /* as in struct nat_peer */
+    uint16_t publisher; /* the node behind the host's port; otherwise the same as the owner */
+};
+
+static uint16_t find_publisher(const struct packet_cables *cables, const struct nat_peer *peer)
+{
+    static const struct packet_key any;
+    for (size_t i = 0; i < cables->published_count; i++) {
+        const struct packet_published *published = &cables->published[i];
+        if (published->port == peer->port && published->protocol == peer->protocol &&
+            (packet_key_equals(&published->address, &any) ||
+             packet_key_equals(&published->address, &peer->seen)))
+            return published->node;
+    }
+    return cables->beyond[BEYOND_HOST];
+}
+
+static struct far_end find_far_end(const struct packet_tap *tap, const struct packet_frame *frame)
+{
+    const struct packet_plane *plane = tap->reader.plane;
+    struct packet_owner seen = packet_cables_far_end(plane->cables, tap->spec, tap->direction,
+                                                     frame->bytes, frame->length);
+    struct far_end far = {.owner = seen, .publisher = seen.node};
+    struct nat_peer peer;
+    if (seen.cable || frame_is_group(frame->bytes) ||
+        !nat_find_peer(tap->spec->nat, tap->direction, frame->bytes, frame->length, plane->taken_ns,
+                       &peer))
+        return far;
+    struct packet_owner real = packet_cables_owner(plane->cables, tap->spec, &peer.real);
+    if (real.cable)
+        return (struct far_end){real, peer.assumed, real.node};
+    if (seen.node == plane->cables->beyond[BEYOND_HOST])
+        far.publisher = find_publisher(plane->cables, &peer);
+    return far;
+}
+
 /* False: it is to pass. */
 static bool judge(const struct packet_tap *tap, const struct packet_frame *frame)
 {
@@ -46,20 +86,23 @@ static bool judge(const struct packet_tap *tap, const struct packet_frame *frame
         astray ? packet_cables_by_mac(plane->cables, frame->bytes) : NULL;
     if (meant && meant->node != tap->spec->node)
         return false;
-    struct packet_owner far = packet_cables_far_end(plane->cables, tap->spec, tap->direction,
-                                                    frame->bytes, frame->length);
-    uint16_t near = tap->spec->node;
-    /* A cut holds here, too: address translation may hide the sender from the receiver. */
-    if (far.node == near || (out && far.cable && !fault_plan_is_cut(plane->plan, near, far.node)))
+    struct far_end far = find_far_end(tap, frame);
+    uint16_t near = tap->spec->node, other = far.owner.node;
+    uint16_t from = out ? near : far.publisher, to = out ? far.publisher : near;
+    /* The receiver applies the faults. A cut also applies at the sender, because the receiver may
+     * be unable to tell who sent the packet. */
+    bool elsewhere = out && far.owner.cable;
+    bool cut = (elsewhere || far.publisher != other) && !far.assumed && from != to &&
+               fault_plan_is_cut(plane->plan, from, to);
+    if (other == near || (elsewhere && !cut))
         return false;
     struct packet_view view = packet_view_of(frame);
     view.tap = tap;
     view.searching = astray;
-    if (out && far.cable)
-        packet_drop(plane, near, far.node, &view, FAULT_CAUSE_CUT);
+    if (cut)
+        packet_drop(plane, from, to, &view, FAULT_CAUSE_CUT);
     else
-        packet_link_take(packet_link_at(plane, out ? near : far.node, out ? far.node : near),
-                         &view);
+        packet_link_take(packet_link_at(plane, out ? near : other, out ? other : near), &view);
     return true;
 }
 
@@ -86,10 +129,15 @@ const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsi
 {
     if (tap->direction == PACKET_OUT)
         return tap->spec->ports[PACKET_IN];
+    unsigned char direct[ANSWER_BYTES_MAX];
+    assert(length <= sizeof(direct));
+    memcpy(direct, answer, length);
+    nat_translate_answer(tap->spec->nat, direct, length);
     struct packet_owner to =
-        packet_cables_far_end(tap->reader.plane->cables, tap->spec, PACKET_OUT, answer, length);
+        packet_cables_far_end(tap->reader.plane->cables, tap->spec, PACKET_OUT, direct, length);
     if (!to.cable)
         return tap->spec->ports[PACKET_OUT];
+    memcpy(answer, direct, length);
     memcpy(answer, to.cable->mac, FRAME_MAC);
     return to.cable->ports[PACKET_IN];
 }

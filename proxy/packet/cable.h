@@ -6,13 +6,18 @@
  * one worker's. Who is at the far end is known by the Ethernet address, and behind a router by the
  * IP address; what has neither is one of the *peers* within the cable's subnets, and the *world*
  * outside. Questions for neighbours and their answers always pass, so that a cut is silence. So
- * does the kernels' own chatter (neighbour.h). */
+ * does the kernels' own chatter (neighbour.h).
+ *
+ * If the host translates addresses, a packet does not show its far end, so that is looked up
+ * (nat.h). A container runtime may instead relay a published port over a second connection. The two
+ * connections are on links to the host, but a cut between their adopted ends applies as well. */
 #ifndef SEVER_PACKET_CABLE_H
 #define SEVER_PACKET_CABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "proxy/fault/ruleset.h"
 #include "proxy/packet/frame.h"
@@ -27,6 +32,18 @@ struct packet_key {
     unsigned char bytes[16];
 };
 
+static inline bool packet_key_equals(const struct packet_key *a, const struct packet_key *b)
+{
+    return memcmp(a, b, sizeof(*a)) == 0;
+}
+
+/* A port of the host that leads to an adopted container. */
+struct packet_published {
+    struct packet_key address; /* all zeros: every address of the host */
+    uint16_t port, protocol;
+    uint16_t node; /* the plan's slot */
+};
+
 struct packet_subnet {
     struct packet_key address;
     unsigned bits; /* of the key */
@@ -36,6 +53,7 @@ struct packet_cable_spec {
     uint16_t node;   /* the plan's slot; the worker with this number, modulo all, reads the cable */
     uint64_t serial; /* not 0 */
     struct packet_port *ports[PACKET_DIRECTIONS]; /* each takes frames, and sends them on */
+    struct nat *nat;
     unsigned char mac[FRAME_MAC];
     struct packet_subnet subnets[PACKET_SUBNETS_MAX];
     size_t subnet_count;
@@ -57,6 +75,8 @@ struct packet_cables {
     size_t count;
     struct packet_owner *owners; /* sorted */
     size_t owner_count;
+    struct packet_published *published; /* allocated; freed with the rest */
+    size_t published_count;
 };
 
 static inline bool packet_cables_is_beyond(const struct packet_cables *cables, uint16_t slot)

@@ -46,8 +46,10 @@ void packet_cables_add_owner(struct packet_cables *cables, const struct packet_o
 
 void packet_cables_free(struct packet_cables *cables)
 {
-    if (cables)
-        free(cables->owners);
+    if (!cables)
+        return;
+    free(cables->owners);
+    free(cables->published);
     free(cables);
 }
 

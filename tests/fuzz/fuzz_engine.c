@@ -40,6 +40,9 @@ static void try_answer(json_t *answer, const char *word)
     pid_t pid;
     check_targets(targets_choose(&targets, "engine", answer, "", word, &fuzz_error));
     check_targets(targets_choose(&targets, "engine", answer, "n", word, &fuzz_error));
+    static struct target_ports ports;
+    target_read_ports(answer, &ports);
+    require(ports.count <= TARGET_PORTS_MAX);
     require(target_network_mode(answer) != NULL);
     if (target_read_state(answer, word, id, &pid) == 0)
         require(pid >= 0 && strspn(id, "0123456789abcdef") == TARGET_ID_MAX - 1);

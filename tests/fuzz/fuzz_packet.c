@@ -3,6 +3,7 @@
  * segments put together are the super-packet, and an answer is a packet that makes sense. */
 #include "tests/fuzz/fuzz.h"
 
+#include <errno.h>
 #include <netinet/in.h>
 #include <stdbool.h>
 
@@ -11,6 +12,7 @@
 #include "proxy/packet/bytes.h"
 #include "proxy/packet/cable.h"
 #include "proxy/packet/checksum.h"
+#include "proxy/packet/nat.h"
 #include "proxy/packet/neighbour.h"
 #include "proxy/packet/segment.h"
 
@@ -174,6 +176,11 @@ static void check_far_end(const unsigned char *input, uint32_t length)
         struct packet_owner far = packet_cables_far_end(&cables, &cable, direction, input, length);
         require(far.cable ? far.node == SENDER : far.node == PEERS || far.node == WORLD);
     }
+    static struct nat *nat;
+    struct nat_peer peer;
+    nat = nat ? nat : nat_create(-ENOSYS);
+    if (nat_find_peer(nat, PACKET_IN, input, length, 0, &peer))
+        require(packet_key_equals(&peer.real, &peer.seen));
     require(!neighbour_is_resolution(input, length) || neighbour_is_concerned(input, length));
     require(!neighbour_is_chatter(input, length) || frame_is_group(input));
 }

@@ -48,7 +48,7 @@ static void idle_at(enum place place, const char *command)
 
 static void answer_request(int fd)
 {
-    char request[512] = "", path[256] = "", body[2048] = "";
+    char request[512] = "", path[256] = "", body[32768] = "";
     if (read(fd, request, sizeof(request) - 1) > 0 && sscanf(request, "GET %255[^? ]", path) == 1) {
         int file = open(words("/run%s", path), O_RDONLY);
         bool found = read(file, body, sizeof(body) - 1) >= 0;
@@ -294,6 +294,62 @@ static void a_container_that_is_made_anew_is_cut_before_it_runs(void **state)
     expect_cut(A, B, 1);
 }
 
+/* The container publishes `count` UDP ports from `first` on, and 5301 on the loopback address. */
+static void publish(pid_t pid, int first, int count)
+{
+    json_t *bindings = json_array();
+    for (int i = 0; i < count; i++)
+        json_array_append_new(bindings, json_pack("{s:s, s:s}", "HostIp", "0.0.0.0", "HostPort",
+                                                  words("%d", first + i)));
+    json_array_append_new(bindings,
+                          json_pack("{s:s, s:s}", "HostIp", "127.0.0.1", "HostPort", "5301"));
+    json_t *answer = json_pack("{s:s, s:s, s:{s:i}, s:{s:{s:n, s:o}}}", "Id",
+                               words("%064d", id_of(1)), "Name", "/shop", "State", "Pid", pid,
+                               "NetworkSettings", "Ports", "1/tcp", "53/udp", bindings);
+    assert_int_equal(json_dump_file(answer, "/run/containers/shop/json", 0), 0);
+    json_decref(answer);
+}
+
+static bool publishes(json_int_t port)
+{
+    return json_integer_value(json_array_get(json_object_get(node_of(A), "published"), 0)) == port;
+}
+
+/* The socket on the host takes the place of docker-proxy. */
+static void a_partition_covers_a_relayed_port(void **state)
+{
+    (void)state;
+    start_engine();
+    start_process(A, id_of(1));
+    publish(idlers[A].pid, 5300, 1);
+    start_severd(NULL);
+    must("severctl adopt a=shop b; severctl isolate a");
+    while (!is_dropped(B, A, open_pair_on(B, HOST, "10.1.0.1", SOCK_DGRAM, 5300)))
+        excuse("a datagram has reached the published port");
+    assert_int_equal(count_copies(open_pair_on(B, HOST, "10.1.0.1", SOCK_DGRAM, 5301)), 1);
+    assert_int_equal(count_copies(open_pair_on(A, HOST, "10.1.0.1", SOCK_DGRAM, 5300)), 1);
+    child_kill(&idlers[A]);
+    tell_state(id_of(1), 0);
+    await(has_text(node_of(A), "state", "stopped"));
+    prepare_container(id_of(1));
+    await(has_text(node_of(A), "state", "adopted"));
+    publish(unborn, 5302, 1);
+    await(publishes(5302));
+    await(is_dropped(B, A, open_pair_on(B, HOST, "10.1.0.1", SOCK_DGRAM, 5302)));
+    assert_int_equal(count_copies(open_pair_on(B, HOST, "10.1.0.1", SOCK_DGRAM, 5300)), 1);
+}
+
+static void a_possible_bypass_is_reported(void **state)
+{
+    (void)state;
+    static const char warning[] = "warning: traffic may bypass a partition of a: severd knows only";
+    start_engine();
+    start_process(A, id_of(1));
+    publish(idlers[A].pid, 6000, 512);
+    start_severd(NULL);
+    expect_script("severctl adopt a=shop b", 0, warning);
+}
+
 /* --- rights --- */
 
 enum { MEMBER = 65531, STRANGER = 65532, ENGINE_GROUP = 65530 };
@@ -477,6 +533,8 @@ int main(int argc, char **argv)
         TEST(a_sidecar_needs_no_files_of_its_own),
         TEST(a_node_lasts_as_long_as_its_name),
         TEST(a_container_that_is_made_anew_is_cut_before_it_runs),
+        TEST(a_partition_covers_a_relayed_port),
+        TEST(a_possible_bypass_is_reported),
         TEST(who_may_open_roots_engine_may_adopt),
         TEST(the_socket_of_roots_podman_counts_beside_its_command),
         TEST(and_who_has_the_token),

@@ -1,0 +1,40 @@
+/* Finds the real peer of an adopted node's TCP or UDP flow when the host translates addresses.
+ *
+ * Theory of operation. The host's connection tracking table holds each flow as both of its ends
+ * send it. Looking up what the node sends therefore gives the peer's own address, whether the
+ * translation is DNAT, masquerading or both. Results are cached for a second, and a SYN always
+ * causes a new lookup, because a reused port may lead to another peer.
+ *
+ * The first packet of a flow leaves the node before the host has an entry for it, and a refusal
+ * arrives after the host has deleted the entry. For these packets, the peer is assumed to be the
+ * one that the same address and port led to the last time.
+ *
+ * Threading. Each cable has its own instance, which only the cable's worker uses. */
+#ifndef SEVER_PACKET_NAT_H
+#define SEVER_PACKET_NAT_H
+
+#include "proxy/packet/cable.h"
+
+struct nat_peer {
+    struct packet_key seen; /* the peer's address in the packet */
+    struct packet_key real; /* the peer's own address; the same if nothing is translated */
+    uint16_t port;          /* the peer's port in the packet, in host byte order */
+    uint8_t protocol;
+    bool assumed; /* The host has not chosen the peer yet, so `real` is a prediction. */
+};
+
+/* Takes fd, a NETLINK_NETFILTER socket in the namespace that translates, or a -errno. Without a
+ * readable table, every address is taken to be real. */
+struct nat *nat_create(int fd);
+void nat_destroy(struct nat *nat); /* NULL is fine. */
+/* Returns 0, or the -errno that prevents reading the table. Any thread may call this. */
+int nat_problem(const struct nat *nat);
+
+/* Returns false if the frame is neither TCP nor UDP. */
+bool nat_find_peer(struct nat *nat, enum packet_direction direction, const unsigned char *bytes,
+                   uint32_t length, uint64_t now_ns, struct nat_peer *peer);
+/* The answer is a TCP reset or an ICMP error from the node. If its flow is translated, this
+ * rewrites it as the host would, so that it can be delivered directly to the peer. */
+void nat_translate_answer(const struct nat *nat, unsigned char *answer, uint32_t length);
+
+#endif
