@@ -109,8 +109,7 @@ int address_parse_named(const char *text, struct address *address, char *host, s
     if (result)
         return result;
     *port = (uint16_t)number;
-    const char *numeric = strcasecmp(host, "localhost") == 0 ? "127.0.0.1" : host;
-    if (parse_numeric(numeric, address)) {
+    if (parse_numeric(host, address)) {
         address_set_port(address, *port);
         host[0] = '\0';
         return 0;
@@ -127,6 +126,10 @@ int address_parse(const char *text, struct address *address, struct error *error
     int result = address_parse_named(text, address, host, sizeof(host), &port, error);
     if (result || host[0] == '\0')
         return result;
+    if (strcasecmp(host, "localhost") == 0 && parse_numeric("127.0.0.1", address)) {
+        address_set_port(address, port);
+        return 0;
+    }
     return error_set(error, -EINVAL,
                      "'%s' is not an IP address, and the only host name allowed here is localhost: "
                      "write the IP address",

@@ -22,7 +22,7 @@ struct address {
 int address_parse(const char *text, struct address *address, struct error *error);
 /* As address_parse, but the host may also be a name, which is not looked up: then address->length
  * is 0 and host (size bytes, ADDRESS_NAME_MAX is enough) has the name, else "". *port has the port.
- * A name is letters, digits, '-', '_' and '.', at most 253 bytes. */
+ * A name is letters, digits, '-', '_' and '.', at most 253 bytes. "localhost" is a name here. */
 enum { ADDRESS_NAME_MAX = 254 };
 int address_parse_named(const char *text, struct address *address, char *host, size_t size,
                         uint16_t *port, struct error *error);

@@ -50,6 +50,9 @@ static uint64_t count_datagrams(const struct datagram_view *views, unsigned coun
     return datagrams;
 }
 
+static void keep_copies(struct datagram_flow *flow, const struct datagram_view *views,
+                        unsigned count);
+
 /* Through the upstream socket, or the listener's, or that of the port's place; of the first two
  * each datagram says where it goes. */
 static void flow_send(struct datagram_flow *flow, uint16_t port, const struct datagram_view *views,
@@ -79,6 +82,10 @@ static void flow_send(struct datagram_flow *flow, uint16_t port, const struct da
     fault_counter_add(&route_counters(flow)->sent[!flow->upstream], sent.bytes);
     count_drop(flow, FAULT_CAUSE_QUEUE, sent.dropped);
     datagram_session_touch(session);
+    if (flow->upstream && session->trial.keeps)
+        keep_copies(flow, views, count);
+    if (flow->upstream && sent.refused > 0)
+        datagram_upstream_refused(session);
 }
 
 /* A unit of so many bytes, charged to the flow; NULL when it has its share, or the pool is empty.
@@ -104,6 +111,52 @@ static void unit_release(struct datagram_flow *flow, struct datagram_unit *unit)
     struct pool *pool = flow->session->plane->pool;
     flow->charge -= pool_bytes_of(pool, unit);
     pool_give(pool, unit);
+}
+
+/* Copies the datagrams for the next address of the upstream, as far as there is room. */
+static void keep_copies(struct datagram_flow *flow, const struct datagram_view *views,
+                        unsigned count)
+{
+    struct datagram_trial *trial = &flow->session->trial;
+    datagram_upstream_await_refusal(flow->session);
+    for (const struct datagram_view *view = views; view < views + count; view++)
+        for (uint64_t i = 0; i < datagram_view_count(view); i++) {
+            uint32_t offset = (uint32_t)i * view->segment, length = view->length - offset;
+            length = length < view->segment ? length : view->segment;
+            struct datagram_unit *copy =
+                trial->copy_count < DATAGRAM_WAITING_MAX ? unit_take(flow, length) : NULL;
+            if (!copy)
+                return;
+            memcpy(copy->bytes, view->bytes + offset, length);
+            trial->copies[trial->copy_count++] = copy;
+        }
+}
+
+void datagram_flow_send_copies(struct datagram_flow *flow)
+{
+    struct datagram_session *session = flow->session;
+    struct datagram_view views[DATAGRAM_WAITING_MAX];
+    struct datagram_target target = {
+        .fd = session->watch.fd, .to = &session->upstream, .single = &flow->single};
+    struct datagram_sent sent;
+    unsigned count = session->trial.copy_count;
+    if (count == 0)
+        return;
+    for (unsigned i = 0; i < count; i++) {
+        const struct datagram_unit *copy = session->trial.copies[i];
+        views[i] = (struct datagram_view){copy->bytes, copy->length, copy->unit.bytes, 0};
+    }
+    datagram_send(session->plane, &target, views, count, &sent);
+    datagram_upstream_await_refusal(session);
+    if (sent.refused > 0)
+        datagram_upstream_refused(session);
+}
+
+void datagram_flow_forget_copies(struct datagram_flow *flow)
+{
+    struct datagram_trial *trial = &flow->session->trial;
+    while (trial->copy_count > 0)
+        unit_release(flow, trial->copies[--trial->copy_count]);
 }
 
 /* Sends what has been delivered: those side by side that have one port together. */
@@ -335,8 +388,10 @@ void datagram_flow_apply(struct datagram_flow *flow, uint16_t from, uint16_t to,
         flow->healed_ns = plane->last_healed_ns;
     flow->cut = cut;
     flow->counters = fault_counters_link(plane->counters, from, to);
-    if (flow->cut && flow->upstream)
+    if (flow->cut && flow->upstream) {
         datagram_flow_give_up(flow, FAULT_CAUSE_CUT);
+        datagram_flow_forget_copies(flow);
+    }
     if (!flow->pipeline_ready)
         return;
     fault_pipeline_apply(flow->pipeline, entries, count, loop_now_ns(plane->loop));
@@ -409,9 +464,12 @@ static unsigned drop_cut(struct datagram_flow *flow, struct datagram_view *views
 void datagram_flow_take(struct datagram_flow *flow, uint16_t port, struct datagram_view *views,
                         unsigned count)
 {
-    bool waits = !flow->session->watch.loop;
-    datagram_session_touch(flow->session);
+    struct datagram_session *session = flow->session;
+    datagram_session_touch(session);
     count = drop_cut(flow, views, count);
+    if (count > 0 && !session->watch.loop)
+        datagram_upstream_resolve(session);
+    bool waits = !session->watch.loop;
     if (!flow->piped && !waits) {
         if (count > 0)
             flow_send(flow, port, views, count);
@@ -419,8 +477,8 @@ void datagram_flow_take(struct datagram_flow *flow, uint16_t port, struct datagr
     }
     for (unsigned i = 0; i < count; i++)
         flow_hold(flow, port, &views[i], waits);
-    if (flow->session->waiting)
-        datagram_session_resolve(flow->session);
+    if (waits && !session->waiter.lookup) /* The lookup has failed at once. */
+        datagram_flow_give_up(flow, FAULT_CAUSE_QUEUE);
     flow_settle(flow);
 }
 

@@ -13,6 +13,7 @@
 #include "proxy/datagram/datagram.h"
 #include "proxy/fault/pipeline.h"
 #include "proxy/io/unreachable.h"
+#include "proxy/io/upstream.h"
 
 enum {
     DATAGRAM_BATCH = 32,
@@ -57,6 +58,17 @@ struct datagram_flow {
     bool single; /* the kernel does not take several datagrams at once here (UDP_SEGMENT) */
 };
 
+/* A session's search among the addresses of a named upstream (upstream.c). */
+struct datagram_trial {
+    struct loop_timer timer;
+    struct datagram_unit *copies[DATAGRAM_WAITING_MAX];
+    uint32_t copy_count;
+    uint32_t refusals; /* This many addresses have failed in a row. */
+    bool open;         /* The name has several addresses, and none has replied yet. */
+    bool keeps;        /* Datagrams that are sent now are copied. */
+    bool refused;      /* The current address has refused, and is about to be replaced. */
+};
+
 struct datagram_session {
     struct datagram_plane *plane;
     struct datagram_listener *listener;     /* NULL: on the free list */
@@ -82,6 +94,7 @@ struct datagram_session {
     struct resolver_waiter waiter;
     struct fault_unit *waiting, **waiting_end; /* datagrams for it, in order */
     uint32_t waiting_count;
+    struct datagram_trial trial;
     struct datagram_flow flows[DATAGRAM_FLOWS];
 };
 
@@ -96,6 +109,7 @@ struct datagram_listener {
     bool seen;
     uint32_t session_count; /* now */
     struct answer_limit limit;
+    struct upstream_log failures;
     uint32_t ordinals[ROUTE_NODE_SLOTS];
 };
 
@@ -222,8 +236,23 @@ void datagram_session_apply(struct datagram_session *session);
  */
 void datagram_session_drain(struct datagram_session *session, const struct datagram_change *change);
 void datagram_session_touch(struct datagram_session *session); /* it is in use now */
-/* Looks the upstream's name up, unless that is going on. */
-void datagram_session_resolve(struct datagram_session *session);
+/* Handles an event of the upstream socket. */
+void datagram_session_on_event(struct loop_watch *watch, uint32_t events);
+
+/* upstream.c */
+
+/* Connects a new session if its upstream is an address. Returns false if that fails. */
+bool datagram_upstream_begin(struct datagram_session *session);
+/* Resolves the upstream's name, unless that is under way. It may connect before it returns. */
+void datagram_upstream_resolve(struct datagram_session *session);
+/* A datagram has been copied. Its copy is kept for a limited time. */
+void datagram_upstream_await_refusal(struct datagram_session *session);
+/* The upstream has refused a datagram. */
+void datagram_upstream_refused(struct datagram_session *session);
+/* The upstream has replied, so the session stays with this address. */
+void datagram_upstream_settle(struct datagram_session *session);
+/* Closes the socket and releases the copies. */
+void datagram_upstream_end(struct datagram_session *session);
 
 /* place.c */
 
@@ -254,6 +283,9 @@ void datagram_flow_take(struct datagram_flow *flow, uint16_t port, struct datagr
 void datagram_flow_resume(struct datagram_flow *flow);
 /* It gets none: drops what waited for it. */
 void datagram_flow_give_up(struct datagram_flow *flow, enum fault_cause cause);
+/* Sends the trial's copies to the current address. They were counted when they were first sent. */
+void datagram_flow_send_copies(struct datagram_flow *flow);
+void datagram_flow_forget_copies(struct datagram_flow *flow);
 /* Whether it holds something that will leave by itself. */
 bool datagram_flow_is_busy(const struct datagram_flow *flow);
 void datagram_flow_discard(struct datagram_flow *flow);

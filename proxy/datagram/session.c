@@ -5,16 +5,12 @@
  * leave (a delay longer than the expiry) is in use; one that holds what never leaves (a rate of
  * nothing) expires.
  *
- * A session of a route whose upstream is a host name has no socket until the name has been looked
- * up. A failed look-up is not the end of it: the next datagram asks again.
- *
  * A route takes no more sessions than are left for the others, and one: n crowded routes have
  * 1/(n+1) of the table each, so that a flood of senders on one of them leaves room on the rest. */
 #include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "proxy/base/log.h"
 #include "proxy/base/monotonic.h"
@@ -124,57 +120,6 @@ static uint16_t session_from(struct datagram_session *session)
     return session->node;
 }
 
-static void session_on_event(struct loop_watch *watch, uint32_t events);
-
-/* The upstream socket, for this address: connected to port 0 of the host, so that it hears them
- * all. False when it is refused. */
-static bool session_connect(struct datagram_session *session, const struct address *upstream)
-{
-    struct address host = *upstream;
-    address_set_port(&host, 0);
-    int fd = socket_connect_datagram(&host, NULL);
-    if (fd < 0)
-        return false;
-    datagram_socket_prepare(fd, NULL);
-    if (loop_watch_add(session->plane->loop, &session->watch, fd, EPOLLIN, session_on_event)) {
-        close(fd);
-        return false;
-    }
-    session->upstream = *upstream;
-    return true;
-}
-
-static void session_on_addresses(struct resolver_waiter *waiter, const struct address *addresses,
-                                 size_t count, int code)
-{
-    struct datagram_session *session = loop_container(waiter, struct datagram_session, waiter);
-    struct datagram_flow *flow = &session->flows[DATAGRAM_UP];
-    (void)code;
-    for (size_t i = 0; i < count && !session->watch.loop; i++) {
-        struct address upstream = addresses[i];
-        address_set_port(&upstream, session->listener->spec->upstream_port);
-        session_connect(session, &upstream);
-    }
-    if (session->watch.loop) {
-        datagram_flow_resume(flow);
-        return;
-    }
-    fault_counter_add(&flow->counters->refused, 1);
-    datagram_flow_give_up(flow, FAULT_CAUSE_QUEUE);
-}
-
-void datagram_session_resolve(struct datagram_session *session)
-{
-    const char *name = session->listener->spec->upstream_name;
-    struct resolver *resolver = session->plane->resolver;
-    if (session->waiter.resolver)
-        return;
-    if (resolver && name && name[0])
-        resolver_wait(resolver, &session->waiter, name, session_on_addresses);
-    else
-        datagram_flow_give_up(&session->flows[DATAGRAM_UP], FAULT_CAUSE_QUEUE);
-}
-
 /* What its flows meet, where that is something else than before. */
 static void tell_flows(struct datagram_session *session)
 {
@@ -206,10 +151,6 @@ void datagram_session_apply(struct datagram_session *session)
     datagram_flow_apply(down, to, from, down_entries, down_count);
     if (log_shows(LOG_LEVEL_DEBUG))
         tell_flows(session);
-    if (session->waiter.resolver) { /* the name that it asks for goes with the table before */
-        resolver_cancel(&session->waiter);
-        datagram_session_resolve(session);
-    }
 }
 
 /* One batch from the upstream, of which each run from one port goes on together; how many. */
@@ -221,6 +162,8 @@ static unsigned session_read(void *context)
     uint32_t lost;
     unsigned count = datagram_receive(plane, session->watch.fd, &session->overflowed, &lost);
     fault_counter_add(&flow->counters->dropped[FAULT_CAUSE_QUEUE], lost);
+    if (count > 0 && session->trial.open)
+        datagram_upstream_settle(session);
     datagram_count_received(plane, session->route_slot, DATAGRAM_DOWN, plane->views, count);
     for (unsigned begin = 0, end; begin < count; begin = end) {
         uint16_t port = address_port(&plane->peers[begin]);
@@ -232,11 +175,13 @@ static unsigned session_read(void *context)
     return count;
 }
 
-static void session_on_event(struct loop_watch *watch, uint32_t events)
+void datagram_session_on_event(struct loop_watch *watch, uint32_t events)
 {
     struct datagram_session *session = loop_container(watch, struct datagram_session, watch);
-    if ((events & EPOLLERR) && socket_take_error(watch->fd) == -ECONNREFUSED)
+    if ((events & EPOLLERR) && socket_take_error(watch->fd) == -ECONNREFUSED) {
         fault_counter_add(&session->flows[DATAGRAM_UP].counters->refused, 1);
+        datagram_upstream_refused(session);
+    }
     if (!(events & EPOLLIN))
         return;
     session_read(session);
@@ -320,8 +265,7 @@ struct datagram_session *datagram_session_begin(struct datagram_listener *listen
         plane->free = &plane->sessions[plane->listed++];
     listener->session_count++;
     session_init(session, listener, peer, local);
-    const struct address *upstream = &listener->spec->upstream;
-    if (upstream->length > 0 && !session_connect(session, upstream)) {
+    if (!datagram_upstream_begin(session)) {
         session_free(session);
         return NULL;
     }
@@ -348,14 +292,9 @@ void datagram_session_end(struct datagram_session *session, const char *why)
     assert(session->listener != NULL);
     log_tell(session->number, "ended after %.3f s: %s",
              (double)(loop_now_ns(plane->loop) - session->begun_ns) / NS_PER_S, why);
-    resolver_cancel(&session->waiter);
+    datagram_upstream_end(session);
     for (int i = 0; i < DATAGRAM_FLOWS; i++)
         datagram_flow_discard(&session->flows[i]);
-    if (session->watch.loop) {
-        int fd = session->watch.fd;
-        loop_watch_remove(&session->watch);
-        close(fd);
-    }
     datagram_places_end(session);
     while (*link != session)
         link = &(*link)->next;

@@ -1,13 +1,12 @@
 /* Theory of operation
  *
- * The loop's thread keeps the list of waiters and a fixed set of lookups, each with a thread that
- * is started when it is first needed. A lookup that is free takes the name of the longest waiter
- * whose name nobody is looking up; when it is done, every waiter for that name is answered. So all
- * that is shared between the threads is one lookup's fields, handed back and forth under its lock.
+ * A lookup is a thread, a name, its result and the waiters for that name. A busy lookup is on the
+ * resolver's busy list until its waiters are answered. It then goes to the idle list and is reused
+ * for any name, so memory and a thread are needed only when more names are looked up at once than
+ * recently. A timer ends the idle threads.
  *
- * Lookups that hang are made up for: one that has taken too long does not count any more, and
- * another may be started in its place, up to a bound. Threads beyond the usual number end when they
- * have answered.
+ * The loop's thread takes no lock. The atomic state says which thread owns the name and the result.
+ * A semaphore wakes the lookup's thread, and an eventfd wakes the loop.
  *
  * getaddrinfo can't be interrupted, so resolver_destroy leaves behind a thread that is in the
  * middle of it; that thread finds its lookup abandoned and frees it. Idle threads are joined,
@@ -17,22 +16,34 @@
 #include <assert.h>
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
-#include <stdbool.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum lookup_state { LOOKUP_FREE, LOOKUP_ASKED, LOOKUP_DONE, LOOKUP_ABANDONED };
+#include "proxy/base/monotonic.h"
 
-struct lookup {
+#define IDLE_NS (60 * NS_PER_S)
+
+enum lookup_state { LOOKUP_ASKED, LOOKUP_DONE, LOOKUP_STOPPED, LOOKUP_ABANDONED };
+
+struct resolver_lookup {
+    /* Only the loop's thread uses these. */
+    struct resolver_lookup *next;
+    struct resolver_waiter *first, *last;
     pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t asked;
-    enum lookup_state state; /* under lock, as is all that follows */
-    int done_fd;             /* the resolver's eventfd */
+
+    sem_t wake;
+    atomic_int state;
+    int done_fd; /* This is the resolver's eventfd. */
+
+    /* While the state is LOOKUP_ASKED, the lookup's thread reads the name and writes the rest. */
     char name[RESOLVER_NAME_MAX];
     struct address addresses[RESOLVER_ADDRESSES_MAX];
     size_t count;
@@ -42,11 +53,9 @@ struct lookup {
 struct resolver {
     struct loop *loop;
     struct loop_watch watch;
-    struct resolver_waiter *first, *last;
-    struct loop_timer timer; /* a name waits, and a lookup will have taken too long */
-    struct lookup *lookups[RESOLVER_THREADS_MAX];
-    bool busy[RESOLVER_THREADS_MAX];
-    uint64_t asked_ns[RESOLVER_THREADS_MAX];
+    struct loop_timer idle_timer;
+    struct resolver_lookup *busy, *idle;
+    size_t thread_count;
 };
 
 static int code_of(int failure)
@@ -66,228 +75,187 @@ static int code_of(int failure)
     }
 }
 
+const char *resolver_explain(int code)
+{
+    if (code == -ENOENT)
+        return "the name has no address";
+    return code == -EAGAIN ? "the name server did not answer" : strerror(-code);
+}
+
+static const struct addrinfo *find_family(const struct addrinfo *list, int family)
+{
+    while (list && list->ai_family != family)
+        list = list->ai_next;
+    return list;
+}
+
+/* Takes the two families in turn, beginning with that of the first address, and omits duplicates.
+ */
 static size_t take_addresses(const struct addrinfo *list, struct address *addresses)
 {
+    const struct addrinfo *next[] = {find_family(list, AF_INET6), find_family(list, AF_INET)};
     size_t count = 0;
-    for (; list && count < RESOLVER_ADDRESSES_MAX; list = list->ai_next) {
-        if (list->ai_family != AF_INET && list->ai_family != AF_INET6)
+    for (int turn = next[1] == list; (next[0] || next[1]) && count < RESOLVER_ADDRESSES_MAX;
+         turn = !turn) {
+        const struct addrinfo *info = next[turn];
+        if (!info)
             continue;
-        addresses[count] = (struct address){.length = list->ai_addrlen};
-        memcpy(&addresses[count++].storage, list->ai_addr, list->ai_addrlen);
+        next[turn] = find_family(info->ai_next, info->ai_family);
+        addresses[count] = (struct address){.length = info->ai_addrlen};
+        memcpy(&addresses[count].storage, info->ai_addr, info->ai_addrlen);
+        size_t i = 0;
+        while (i < count && !address_same_host(&addresses[i], &addresses[count]))
+            i++;
+        count += i == count;
     }
     return count;
 }
 
-/* Called without the lock: the name is not written while the lookup is asked. */
-static void look_up(const char *name, struct address *addresses, size_t *count, int *code)
+static void look_up(struct resolver_lookup *lookup)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *list = NULL;
     errno = 0;
-    int failure = getaddrinfo(name, NULL, &hints, &list);
-    *count = failure ? 0 : take_addresses(list, addresses);
-    *code = failure ? code_of(failure) : *count ? 0 : -ENOENT;
+    int failure = getaddrinfo(lookup->name, NULL, &hints, &list);
+    lookup->count = failure ? 0 : take_addresses(list, lookup->addresses);
+    lookup->code = failure ? code_of(failure) : lookup->count ? 0 : -ENOENT;
     if (!failure)
         freeaddrinfo(list);
 }
 
-static void lookup_free(struct lookup *lookup)
+static void lookup_free(struct resolver_lookup *lookup)
 {
-    pthread_cond_destroy(&lookup->asked);
-    pthread_mutex_destroy(&lookup->lock);
+    sem_destroy(&lookup->wake);
     free(lookup);
 }
 
 static void *lookup_main(void *context)
 {
-    struct lookup *lookup = context;
-    struct address addresses[RESOLVER_ADDRESSES_MAX];
-    pthread_mutex_lock(&lookup->lock);
+    struct resolver_lookup *lookup = context;
     for (;;) {
-        while (lookup->state != LOOKUP_ASKED && lookup->state != LOOKUP_ABANDONED)
-            pthread_cond_wait(&lookup->asked, &lookup->lock);
-        if (lookup->state == LOOKUP_ABANDONED)
+        while (sem_wait(&lookup->wake) < 0)
+            continue;
+        int state = atomic_load(&lookup->state);
+        if (state == LOOKUP_STOPPED)
+            return NULL;
+        if (state == LOOKUP_ABANDONED)
             break;
-        size_t count;
-        int code;
-        pthread_mutex_unlock(&lookup->lock);
-        look_up(lookup->name, addresses, &count, &code);
-        pthread_mutex_lock(&lookup->lock);
-        if (lookup->state == LOOKUP_ABANDONED)
+        look_up(lookup);
+        if (!atomic_compare_exchange_strong(&lookup->state, &state, LOOKUP_DONE))
             break;
-        memcpy(lookup->addresses, addresses, sizeof(addresses));
-        lookup->count = count;
-        lookup->code = code;
-        lookup->state = LOOKUP_DONE;
         eventfd_write(lookup->done_fd, 1);
     }
-    pthread_mutex_unlock(&lookup->lock);
     lookup_free(lookup);
     return NULL;
 }
 
-/* A lookup with its thread, which blocks all signals: they are others' business. NULL when the
- * system has no room. */
-static struct lookup *lookup_start(int done_fd)
+/* Starts a thread that blocks all signals. Returns NULL if the system has no room for it. */
+static struct resolver_lookup *lookup_start(struct resolver *resolver)
 {
     sigset_t all, before;
-    struct lookup *lookup = calloc(1, sizeof(*lookup));
+    struct resolver_lookup *lookup =
+        resolver->thread_count < RESOLVER_THREADS_MAX ? calloc(1, sizeof(*lookup)) : NULL;
     if (!lookup)
         return NULL;
-    lookup->done_fd = done_fd;
-    pthread_mutex_init(&lookup->lock, NULL);
-    pthread_cond_init(&lookup->asked, NULL);
+    lookup->done_fd = resolver->watch.fd;
+    sem_init(&lookup->wake, 0, 0);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int result = pthread_create(&lookup->thread, NULL, lookup_main, lookup);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (result == 0)
-        return lookup;
-    lookup_free(lookup);
-    return NULL;
+    if (result) {
+        lookup_free(lookup);
+        return NULL;
+    }
+    resolver->thread_count++;
+    return lookup;
 }
 
-static void waiter_remove(struct resolver_waiter *waiter)
+/* Ends all lookups of a list and cancels their waiters. */
+static void end_lookups(struct resolver *resolver, struct resolver_lookup **list)
 {
-    struct resolver *resolver = waiter->resolver;
-    assert(resolver != NULL);
-    *(waiter->previous ? &waiter->previous->next : &resolver->first) = waiter->next;
-    *(waiter->next ? &waiter->next->previous : &resolver->last) = waiter->previous;
-    waiter->resolver = NULL;
-    waiter->next = waiter->previous = NULL;
-}
-
-/* Answers all that wait for `name`. A waiter that waits anew in its callback goes to the end, with
- * those who came later, and is not answered from what is in hand: *last ends the round. */
-static void answer(struct resolver *resolver, const char *name, const struct address *addresses,
-                   size_t count, int code)
-{
-    struct resolver_waiter due = {0}; /* marks the end of this round */
-    due.resolver = resolver;
-    due.name = "";
-    due.previous = resolver->last;
-    *(resolver->last ? &resolver->last->next : &resolver->first) = &due;
-    resolver->last = &due;
-    for (struct resolver_waiter *waiter = resolver->first; waiter != &due;) {
-        if (strcmp(waiter->name, name) != 0) {
-            waiter = waiter->next;
+    while (*list) {
+        struct resolver_lookup *lookup = *list;
+        pthread_t thread = lookup->thread;
+        int asked = LOOKUP_ASKED;
+        *list = lookup->next;
+        resolver->thread_count--;
+        while (lookup->first)
+            resolver_cancel(lookup->first);
+        if (atomic_compare_exchange_strong(&lookup->state, &asked, LOOKUP_ABANDONED)) {
+            pthread_detach(thread);
             continue;
         }
-        waiter_remove(waiter);
-        waiter->fn(waiter, addresses, count, code);
-        waiter = resolver->first; /* the callback may have cancelled any other */
-    }
-    waiter_remove(&due);
-}
-
-static bool is_being_looked_up(const struct resolver *resolver, const char *name)
-{
-    for (size_t i = 0; i < RESOLVER_THREADS_MAX; i++)
-        if (resolver->busy[i] && strcmp(resolver->lookups[i]->name, name) == 0)
-            return true;
-    return false;
-}
-
-static void ask(struct lookup *lookup, const char *name)
-{
-    pthread_mutex_lock(&lookup->lock);
-    assert(lookup->state == LOOKUP_FREE);
-    memcpy(lookup->name, name, strlen(name) + 1);
-    lookup->state = LOOKUP_ASKED;
-    pthread_cond_signal(&lookup->asked);
-    pthread_mutex_unlock(&lookup->lock);
-}
-
-/* A lookup that may be asked now, as there are fewer than RESOLVER_THREADS that it would be too
- * early to give up on; RESOLVER_THREADS_MAX when there is none. *change_ns: when there may be. */
-static size_t find_free(const struct resolver *resolver, uint64_t now_ns, uint64_t *change_ns)
-{
-    size_t found = RESOLVER_THREADS_MAX, fresh = 0;
-    *change_ns = UINT64_MAX;
-    for (size_t i = RESOLVER_THREADS_MAX; i-- > 0;) {
-        uint64_t until_ns = resolver->asked_ns[i] + RESOLVER_PATIENCE_NS;
-        if (!resolver->busy[i]) {
-            found = i;
-        } else if (until_ns > now_ns) {
-            fresh++;
-            *change_ns = until_ns < *change_ns ? until_ns : *change_ns;
-        }
-    }
-    return fresh < RESOLVER_THREADS ? found : RESOLVER_THREADS_MAX;
-}
-
-/* Gives names that wait to lookups that are free. */
-static void dispatch(struct resolver *resolver)
-{
-    uint64_t now_ns = loop_now_ns(resolver->loop), change_ns;
-    for (struct resolver_waiter *waiter = resolver->first; waiter; waiter = waiter->next) {
-        if (waiter->name[0] == '\0' || is_being_looked_up(resolver, waiter->name))
-            continue;
-        size_t i = find_free(resolver, now_ns, &change_ns);
-        if (i == RESOLVER_THREADS_MAX) {
-            if (change_ns != UINT64_MAX)
-                loop_timer_set(resolver->loop, &resolver->timer, change_ns);
-            return;
-        }
-        if (!resolver->lookups[i])
-            resolver->lookups[i] = lookup_start(resolver->watch.fd);
-        if (!resolver->lookups[i])
-            return; /* when another lookup is done, it is tried again */
-        resolver->busy[i] = true;
-        resolver->asked_ns[i] = now_ns;
-        ask(resolver->lookups[i], waiter->name);
-    }
-}
-
-static void on_timer(struct loop_timer *timer)
-{
-    dispatch(loop_container(timer, struct resolver, timer));
-}
-
-/* Makes the lookup's thread exit, and waits for that if may_wait is set and the thread is idle. */
-static void lookup_leave(struct lookup *lookup, bool may_wait)
-{
-    pthread_t thread = lookup->thread;
-    pthread_mutex_lock(&lookup->lock);
-    bool idle = lookup->state != LOOKUP_ASKED;
-    lookup->state = LOOKUP_ABANDONED;
-    pthread_cond_signal(&lookup->asked);
-    pthread_mutex_unlock(&lookup->lock);
-    if (may_wait && idle)
+        atomic_store(&lookup->state, LOOKUP_STOPPED);
+        sem_post(&lookup->wake);
         pthread_join(thread, NULL);
-    else
-        pthread_detach(thread);
+        lookup_free(lookup);
+    }
+}
+
+static void on_idle_timer(struct loop_timer *timer)
+{
+    struct resolver *resolver = loop_container(timer, struct resolver, idle_timer);
+    end_lookups(resolver, &resolver->idle);
+}
+
+/* Returns the busy lookup for this name, and begins one if there is none. Returns NULL if it can't.
+ */
+static struct resolver_lookup *lookup_for(struct resolver *resolver, const char *name)
+{
+    struct resolver_lookup *lookup = resolver->busy;
+    while (lookup && strcmp(lookup->name, name) != 0)
+        lookup = lookup->next;
+    if (lookup)
+        return lookup;
+    lookup = resolver->idle ? resolver->idle : lookup_start(resolver);
+    if (!lookup)
+        return NULL;
+    resolver->idle = lookup->next;
+    lookup->next = resolver->busy;
+    resolver->busy = lookup;
+    memcpy(lookup->name, name, strlen(name) + 1);
+    atomic_store(&lookup->state, LOOKUP_ASKED);
+    sem_post(&lookup->wake);
+    return lookup;
+}
+
+/* The lookup is on neither list meanwhile, so a callback that waits again gets a new answer. */
+static void answer(struct resolver *resolver, struct resolver_lookup *lookup)
+{
+    while (lookup->first) {
+        struct resolver_waiter *waiter = lookup->first;
+        resolver_cancel(waiter);
+        waiter->fn(waiter, lookup->addresses, lookup->count, lookup->code);
+    }
+    lookup->next = resolver->idle;
+    resolver->idle = lookup;
+    if (!resolver->idle_timer.loop)
+        loop_timer_set(resolver->loop, &resolver->idle_timer,
+                       loop_now_ns(resolver->loop) + IDLE_NS);
 }
 
 static void on_done(struct loop_watch *watch, uint32_t events)
 {
     struct resolver *resolver = loop_container(watch, struct resolver, watch);
-    struct address addresses[RESOLVER_ADDRESSES_MAX];
+    struct resolver_lookup *done = NULL;
     eventfd_t ignored;
     (void)events;
     eventfd_read(watch->fd, &ignored);
-    for (size_t i = 0; i < RESOLVER_THREADS_MAX; i++) {
-        struct lookup *lookup = resolver->lookups[i];
-        if (!resolver->busy[i])
+    for (struct resolver_lookup **link = &resolver->busy; *link;) {
+        struct resolver_lookup *lookup = *link;
+        if (atomic_load(&lookup->state) != LOOKUP_DONE) {
+            link = &lookup->next;
             continue;
-        pthread_mutex_lock(&lookup->lock);
-        bool done = lookup->state == LOOKUP_DONE;
-        size_t count = lookup->count;
-        int code = lookup->code;
-        memcpy(addresses, lookup->addresses, sizeof(addresses));
-        if (done)
-            lookup->state = LOOKUP_FREE;
-        pthread_mutex_unlock(&lookup->lock);
-        if (!done)
-            continue;
-        answer(resolver, lookup->name, addresses, count, code);
-        resolver->busy[i] =
-            false; /* not before: a callback that waits anew must not change the name */
-        if (i >= RESOLVER_THREADS) {
-            lookup_leave(lookup, false);
-            resolver->lookups[i] = NULL;
         }
+        *link = lookup->next;
+        lookup->next = done;
+        done = lookup;
     }
-    dispatch(resolver);
+    while (done) {
+        struct resolver_lookup *lookup = done;
+        done = lookup->next;
+        answer(resolver, lookup);
+    }
 }
 
 int resolver_create(struct loop *loop, struct resolver **out, struct error *error)
@@ -296,7 +264,7 @@ int resolver_create(struct loop *loop, struct resolver **out, struct error *erro
     if (!resolver)
         return error_set(error, -ENOMEM, "out of memory for the resolver");
     resolver->loop = loop;
-    resolver->timer.fn = on_timer;
+    resolver->idle_timer.fn = on_idle_timer;
     int fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     int result = fd < 0 ? -errno : loop_watch_add(loop, &resolver->watch, fd, EPOLLIN, on_done);
     if (result) {
@@ -313,34 +281,61 @@ void resolver_destroy(struct resolver *resolver)
 {
     if (!resolver)
         return;
-    while (resolver->first)
-        waiter_remove(resolver->first);
-    for (size_t i = 0; i < RESOLVER_THREADS_MAX; i++)
-        if (resolver->lookups[i])
-            lookup_leave(resolver->lookups[i], true);
-    loop_timer_cancel(&resolver->timer);
+    end_lookups(resolver, &resolver->busy);
+    end_lookups(resolver, &resolver->idle);
+    loop_timer_cancel(&resolver->idle_timer);
     int fd = resolver->watch.fd;
     loop_watch_remove(&resolver->watch);
     close(fd);
     free(resolver);
 }
 
+static bool is_localhost(const char *name)
+{
+    static const char label[] = "localhost";
+    size_t length = strlen(name), size = sizeof(label) - 1;
+    if (length > 0 && name[length - 1] == '.')
+        length--;
+    return length >= size && strncasecmp(name + length - size, label, size) == 0 &&
+           (length == size || name[length - size - 1] == '.');
+}
+
+/* IPv4 comes first, because severd's own listeners take localhost to mean 127.0.0.1. */
+static void answer_localhost(struct resolver_waiter *waiter)
+{
+    struct address addresses[2];
+    address_parse_host("127.0.0.1", &addresses[0], NULL);
+    address_parse_host("::1", &addresses[1], NULL);
+    waiter->fn(waiter, addresses, 2, 0);
+}
+
 void resolver_wait(struct resolver *resolver, struct resolver_waiter *waiter, const char *name,
                    resolver_fn fn)
 {
-    assert(!waiter->resolver && strlen(name) < RESOLVER_NAME_MAX && name[0]);
-    waiter->resolver = resolver;
-    waiter->name = name;
+    assert(!waiter->lookup && strlen(name) < RESOLVER_NAME_MAX && name[0]);
     waiter->fn = fn;
+    if (is_localhost(name)) {
+        answer_localhost(waiter);
+        return;
+    }
+    struct resolver_lookup *lookup = resolver ? lookup_for(resolver, name) : NULL;
+    if (!lookup) {
+        fn(waiter, NULL, 0, resolver ? -ENOMEM : -ENOENT);
+        return;
+    }
+    waiter->lookup = lookup;
     waiter->next = NULL;
-    waiter->previous = resolver->last;
-    *(resolver->last ? &resolver->last->next : &resolver->first) = waiter;
-    resolver->last = waiter;
-    dispatch(resolver);
+    waiter->previous = lookup->last;
+    *(lookup->last ? &lookup->last->next : &lookup->first) = waiter;
+    lookup->last = waiter;
 }
 
 void resolver_cancel(struct resolver_waiter *waiter)
 {
-    if (waiter->resolver)
-        waiter_remove(waiter);
+    struct resolver_lookup *lookup = waiter->lookup;
+    if (!lookup)
+        return;
+    *(waiter->previous ? &waiter->previous->next : &lookup->first) = waiter->next;
+    *(waiter->next ? &waiter->next->previous : &lookup->last) = waiter->previous;
+    waiter->lookup = NULL;
 }

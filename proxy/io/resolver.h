@@ -1,10 +1,8 @@
-/* Host names to addresses without making a loop wait: getaddrinfo on threads of its own.
+/* Resolves host names without blocking a loop, by calling getaddrinfo on other threads.
  *
- * A resolver belongs to one loop; waiters are embedded in the caller's objects and answered on the
- * loop's thread. The same name is looked up once at a time, whoever waits for it. Of the look-ups
- * that have taken less than RESOLVER_PATIENCE_NS there are RESOLVER_THREADS at a time, so names
- * that nobody answers for keep the others waiting no longer than that; unless there are as many as
- * RESOLVER_THREADS_MAX, which others then wait for to be given up, and nothing else does. */
+ * A resolver belongs to one loop. Waiters are embedded in the caller's objects and are answered on
+ * the loop's thread. All waiters for a name share one lookup, and each name that is being looked up
+ * has its own thread, so a slow name never delays another. */
 #ifndef SEVER_IO_RESOLVER_H
 #define SEVER_IO_RESOLVER_H
 
@@ -15,37 +13,44 @@
 #include "proxy/io/loop.h"
 
 enum {
-    RESOLVER_THREADS = 4,
-    RESOLVER_THREADS_MAX = 32,
-    RESOLVER_ADDRESSES_MAX = 4,
+    RESOLVER_THREADS_MAX = 4096, /* This is one for each possible route. */
+    RESOLVER_ADDRESSES_MAX = 32, /* Further addresses of a name are ignored. */
     RESOLVER_NAME_MAX = 256
 };
-#define RESOLVER_PATIENCE_NS UINT64_C(5000000000) /* so long the C library waits for a server */
 
 struct resolver;
+struct resolver_lookup;
 struct resolver_waiter;
 
-/* count addresses (port 0) in the order in which they are to be tried, valid during the call; 0:
- * there is none, and code says why: -ENOENT no such name, -EAGAIN the name server does not answer,
- * other -errno. The waiter is no longer waiting and may wait anew. */
+/* Receives `count` addresses with port 0, which are valid during the call. They are in the order in
+ * which to try them: getaddrinfo's, but with alternating families (RFC 8305, section 4). If count
+ * is 0, `code` is -ENOENT for an unknown name, -EAGAIN if the name server did not answer, or
+ * another -errno. The waiter has stopped waiting and may wait again. */
 typedef void (*resolver_fn)(struct resolver_waiter *waiter, const struct address *addresses,
                             size_t count, int code);
 
-struct resolver_waiter {       /* zero-initialise */
-    struct resolver *resolver; /* NULL while not waiting */
+/* A waiter must be zero-initialised. */
+struct resolver_waiter {
+    struct resolver_lookup *lookup; /* This is NULL while it is not waiting. */
     struct resolver_waiter *next, *previous;
-    const char *name; /* borrowed while waiting */
     resolver_fn fn;
 };
 
-/* -errno. Threads start at the first lookup. */
+/* Returns 0 or -errno. Threads are started when they are needed. */
 int resolver_create(struct loop *loop, struct resolver **resolver, struct error *error);
-/* No waiter is answered any more. Lookups that hang are left to end by themselves. NULL is fine. */
+/* Cancels all waiters. Lookups that hang are left to end by themselves. Accepts NULL. */
 void resolver_destroy(struct resolver *resolver);
 
-/* Looks name up, for fn. name: below RESOLVER_NAME_MAX bytes. The answer comes in a later turn. */
+/* Resolves a name of fewer than RESOLVER_NAME_MAX bytes, which is copied, and calls fn once.
+ *
+ * Usually fn is called in a later turn. It is called before this function returns in three cases:
+ * the name is localhost or ends in .localhost, which always means 127.0.0.1 and ::1 (RFC 6761,
+ * section 6.3); no thread can be started (-ENOMEM); or the resolver is NULL (-ENOENT). */
 void resolver_wait(struct resolver *resolver, struct resolver_waiter *waiter, const char *name,
                    resolver_fn fn);
-void resolver_cancel(struct resolver_waiter *waiter); /* fine when not waiting */
+/* Does nothing if the waiter is not waiting. */
+void resolver_cancel(struct resolver_waiter *waiter);
+/* Explains a code that a resolver_fn has received. */
+const char *resolver_explain(int code);
 
 #endif

@@ -69,7 +69,7 @@ void stream_connection_end(struct stream_connection *connection, bool reset, con
     enum fault_cause cause =
         connection->state == STREAM_CLOSING ? FAULT_CAUSE_DISCARD : FAULT_CAUSES;
     loop_timer_cancel(&connection->timer);
-    resolver_cancel(&connection->waiter);
+    stream_connection_stop_dialling(connection);
     fault_counter_add(&connection->flows[STREAM_UP].route->ended, 1);
     for (int i = 0; i < STREAM_FLOWS; i++)
         stream_flow_discard(&connection->flows[i], cause);
@@ -130,7 +130,7 @@ static void end_on_event(struct loop_watch *watch, uint32_t events)
     struct stream_end *end = loop_container(watch, struct stream_end, watch);
     struct stream_connection *connection = end->connection;
     if (connection->state == STREAM_DIALLING && end == &connection->ends[STREAM_SERVER]) {
-        stream_connection_dialled(connection);
+        stream_end_dialled(end);
         return;
     }
     if ((events & EPOLLERR) && !stream_flow_wants_read(end->in) && socket_take_error(end->fd) < 0) {
@@ -191,8 +191,6 @@ static void connection_apply_flows(struct stream_connection *connection, uint16_
 void stream_connection_apply(struct stream_connection *connection)
 {
     connection_apply_flows(connection, connection_from(connection));
-    if (connection->waiter.resolver) /* the text that it asks for goes with the table before */
-        connection->waiter.name = connection->listener->spec->upstream_name;
     if (connection->state == STREAM_DIALLING)
         stream_connection_put_off(connection);
 }

@@ -1,19 +1,24 @@
 /* Dialling the upstream of a connection.
  *
- * Theory of operation. While a connection is HELD its link is cut, or its accept delay is not over.
- * Then, as DIALLING, it first waits for the address of an upstream that is given by name (its
- * server's end has no socket yet), looked up anew for each connection; then for the connect. A name
- * with several addresses is tried in their order, each with a look-up of its own, so that nothing
- * needs to be remembered but how many have failed. The last failure resets the client, or closes it
- * where the route says so: a reset may fail the client's connect already, which those who take a
- * connect for the sign that the route is there can't have. An upstream that has answered, and reset
- * the connection before that was seen, has not failed: its reset crosses like any other.
+ * Theory of operation. A connection is HELD while its link is cut or its accept delay is not over.
+ * It is then DIALLING. If the upstream is a name, it is resolved for each connection.
  *
- * A cut that comes meanwhile puts the dial off, unless the upstream has answered already: a look-up
- * that is answered, a SYN that is sent again or another address would cross it, and so would the
- * news that there is no upstream. The connection is HELD again, and dialled anew at the heal.
+ * Several addresses race as in RFC 8305, section 5. The next attempt starts when one fails, or
+ * ATTEMPT_DELAY_NS after the previous one, which goes on meanwhile. The first upstream that answers
+ * wins, and the other attempts are closed. An attempt uses the connection's server end if that is
+ * free, so a first address that works costs no additional system call. Otherwise it uses an end of
+ * the race, which becomes the server end if it wins. Races come from a fixed table.
  *
- * The socket has its filter before its SYN goes out, so that the answer is lost like all else. */
+ * The last failure resets the client, or closes it if the route says so. (A reset can make the
+ * client's connect fail, which breaks clients that connect to check that the route exists.) An
+ * upstream that accepted the connection and then reset it has not failed: its reset is forwarded
+ * like any other.
+ *
+ * A cut that comes meanwhile postpones the dial, unless the upstream has already answered, because
+ * a retransmitted SYN, another attempt or the news of a failure would cross the cut. The connection
+ * is HELD again, and it is dialled afresh when the link heals.
+ *
+ * A socket has its filter before its SYN goes out, so that the answer is lost like all else. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -21,82 +26,13 @@
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
 
-static void dial_address(struct stream_connection *connection, const struct address *address);
+#define ATTEMPT_DELAY_NS (250 * NS_PER_MS)
 
-static void give_up(struct stream_connection *connection)
-{
-    fault_counter_add(&connection->flows[STREAM_UP].counters->refused, 1);
-    stream_connection_end(connection, !connection->listener->spec->close_unreached,
-                          "its upstream is unreachable");
-}
+static void advance(struct stream_connection *connection);
 
-static void on_resolved(struct resolver_waiter *waiter, const struct address *addresses,
-                        size_t count, int code)
+static struct stream_end *server_of(struct stream_connection *connection)
 {
-    struct stream_connection *connection = loop_container(waiter, struct stream_connection, waiter);
-    if (count == 0)
-        stream_tell(connection, "cannot resolve its upstream: %s", strerror(-code));
-    if (connection->addresses_failed >= count) {
-        give_up(connection);
-        return;
-    }
-    struct address address = addresses[connection->addresses_failed];
-    address_set_port(&address, connection->listener->spec->upstream_port);
-    connection->addresses_left = count - connection->addresses_failed > 1;
-    dial_address(connection, &address);
-}
-
-static void resolve(struct stream_connection *connection)
-{
-    struct resolver *resolver = connection->plane->resolver;
-    if (!resolver) {
-        give_up(connection);
-        return;
-    }
-    resolver_wait(resolver, &connection->waiter, connection->listener->spec->upstream_name,
-                  on_resolved);
-}
-
-/* One address has failed; code: -errno. */
-static void try_next(struct stream_connection *connection, int code)
-{
-    stream_tell(connection, "cannot connect to its upstream: %s", strerror(-code));
-    stream_end_close(&connection->ends[STREAM_SERVER], false);
-    if (!connection->addresses_left) {
-        give_up(connection);
-        return;
-    }
-    connection->addresses_left = false;
-    connection->addresses_failed++;
-    resolve(connection);
-    if (connection->waiter.resolver)
-        stream_connection_update(connection);
-}
-
-static void dial_address(struct stream_connection *connection, const struct address *address)
-{
-    struct stream_end *server = &connection->ends[STREAM_SERVER];
-    int fd = socket_open_stream(address->storage.ss_family, NULL);
-    if (fd < 0) {
-        give_up(connection);
-        return;
-    }
-    server->fd = fd;
-    server->tcp = address->storage.ss_family != AF_UNIX;
-    server->filtered_ppb = server->filtered_segment = 0;
-    server->probing = server->probing_prepared = false;
-    server->filtered_cut = false;
-    if (server->tcp)
-        socket_mark_relayed(fd);
-    stream_end_announce(server);
-    stream_end_filter(server);
-    int code = socket_start_connect(fd, address);
-    if (code == 0)
-        code = stream_end_watch(server, EPOLLOUT);
-    if (code < 0)
-        try_next(connection, code);
-    else
-        stream_connection_update(connection);
+    return &connection->ends[STREAM_SERVER];
 }
 
 static bool is_cut(const struct stream_connection *connection)
@@ -104,16 +40,189 @@ static bool is_cut(const struct stream_connection *connection)
     return connection->flows[STREAM_UP].cut || connection->flows[STREAM_DOWN].cut;
 }
 
+static void give_up(struct stream_connection *connection, const char *reason)
+{
+    struct stream_listener *listener = connection->listener;
+    const struct route_spec *spec = listener->spec;
+    char place[FAULT_PLACE_MAX];
+    fault_plan_place(connection->plane->plan, spec->slot, connection->node, spec->to, place);
+    upstream_log_failure(&listener->failures, spec, place, reason,
+                         loop_now_ns(connection->plane->loop));
+    fault_counter_add(&connection->flows[STREAM_UP].counters->refused, 1);
+    stream_connection_end(connection, !spec->close_unreached, "its upstream is unreachable");
+}
+
+/* --- attempts --- */
+
+/* An end of the race has a descriptor beyond the two that each connection reserves. */
+static void attempt_close(struct stream_end *end)
+{
+    if (end->fd >= 0 && end != server_of(end->connection))
+        descriptors_give(end->connection->plane->descriptors, 1);
+    stream_end_close(end, false);
+}
+
+static void attempt_on_event(struct loop_watch *watch, uint32_t events)
+{
+    (void)events;
+    stream_end_dialled(loop_container(watch, struct stream_end, watch));
+}
+
+/* Returns 0, or -errno with the end closed. */
+static int attempt_start(struct stream_connection *connection, struct stream_end *end,
+                         const struct address *address)
+{
+    struct stream_plane *plane = connection->plane;
+    bool is_server = end == server_of(connection);
+    int fd = socket_open_stream(address->storage.ss_family, NULL);
+    if (fd < 0 && !is_server)
+        descriptors_give(plane->descriptors, 1);
+    if (fd < 0)
+        return fd;
+    *end = (struct stream_end){.fd = fd,
+                               .in = &connection->flows[STREAM_DOWN],
+                               .out = &connection->flows[STREAM_UP],
+                               .connection = connection,
+                               .tcp = address->storage.ss_family != AF_UNIX};
+    if (end->tcp)
+        socket_mark_relayed(fd);
+    stream_end_announce(end);
+    stream_end_filter(end);
+    int code = socket_start_connect(fd, address);
+    if (code == 0)
+        code = is_server ? stream_end_watch(end, EPOLLOUT)
+                         : loop_watch_add(plane->loop, &end->watch, fd, EPOLLOUT, attempt_on_event);
+    if (code < 0)
+        attempt_close(end);
+    return code;
+}
+
+/* Returns whether the socket of any attempt satisfies `test`. NULL accepts every socket. */
+static bool has_attempt(struct stream_connection *connection, bool (*test)(int fd))
+{
+    const struct stream_race *race = connection->race;
+    for (size_t i = 0; race && i < race->started; i++)
+        if (race->ends[i].fd >= 0 && (!test || test(race->ends[i].fd)))
+            return true;
+    int fd = server_of(connection)->fd;
+    return fd >= 0 && (!test || test(fd));
+}
+
+/* Notes why an attempt failed. The first failure is the one that the warning reports, because it
+ * belongs to the preferred address. */
+static void note_failure(struct stream_connection *connection, int code)
+{
+    stream_tell(connection, "cannot connect to its upstream: %s", strerror(-code));
+    if (connection->dial_error == 0)
+        connection->dial_error = code;
+}
+
+/* --- the race --- */
+
+static void race_on_timer(struct loop_timer *timer)
+{
+    advance(loop_container(timer, struct stream_race, timer)->connection);
+}
+
+static void race_begin(struct stream_connection *connection, const struct address *addresses,
+                       size_t count)
+{
+    struct stream_plane *plane = connection->plane;
+    struct stream_race *race = plane->free_races;
+    if (race)
+        plane->free_races = race->next;
+    else
+        race = &plane->races[plane->races_used++];
+    assert(plane->races_used <= plane->connections_max);
+    race->connection = connection;
+    race->timer = (struct loop_timer){.fn = race_on_timer};
+    race->count = count;
+    race->started = 0;
+    memcpy(race->addresses, addresses, count * sizeof(*addresses));
+    connection->race = race;
+}
+
+void stream_connection_stop_dialling(struct stream_connection *connection)
+{
+    struct stream_race *race = connection->race;
+    resolver_cancel(&connection->waiter);
+    if (!race)
+        return;
+    for (size_t i = 0; i < race->started; i++)
+        attempt_close(&race->ends[i]);
+    loop_timer_cancel(&race->timer);
+    race->next = connection->plane->free_races;
+    connection->plane->free_races = race;
+    connection->race = NULL;
+}
+
+/* Tries addresses until an attempt is under way or none is left. If there is no descriptor for a
+ * parallel attempt, the address is left for the next call. */
+static void race_start_next(struct stream_race *race)
+{
+    struct stream_connection *connection = race->connection;
+    const struct route_spec *spec = connection->listener->spec;
+    while (race->started < race->count) {
+        struct address *address = &race->addresses[race->started];
+        struct stream_end *end = &race->ends[race->started];
+        end->fd = -1;
+        end->connection = connection;
+        address_set_port(address, spec->upstream_port);
+        if (race->started > 0 && upstream_is_own_listener(spec, address)) {
+            race->started++;
+            continue;
+        }
+        if (server_of(connection)->fd < 0)
+            end = server_of(connection);
+        else if (!descriptors_take(connection->plane->descriptors, 1))
+            return;
+        race->started++;
+        int code = attempt_start(connection, end, address);
+        if (code == 0)
+            return;
+        note_failure(connection, code);
+    }
+}
+
+/* Starts the next attempt if there is one, and gives up when all have failed. */
+static void advance(struct stream_connection *connection)
+{
+    struct loop *loop = connection->plane->loop;
+    struct stream_race *race = connection->race;
+    if (race && !is_cut(connection))
+        race_start_next(race);
+    if (!has_attempt(connection, NULL)) {
+        give_up(connection, strerror(-connection->dial_error));
+        return;
+    }
+    if (race && race->started < race->count)
+        loop_timer_set(loop, &race->timer, loop_now_ns(loop) + ATTEMPT_DELAY_NS);
+    stream_connection_update(connection);
+}
+
+static void on_resolved(struct resolver_waiter *waiter, const struct address *addresses,
+                        size_t count, int code)
+{
+    struct stream_connection *connection = loop_container(waiter, struct stream_connection, waiter);
+    if (count == 0) {
+        stream_tell(connection, "cannot resolve its upstream: %s", resolver_explain(code));
+        give_up(connection, resolver_explain(code));
+        return;
+    }
+    race_begin(connection, addresses, count);
+    advance(connection);
+}
+
+/* --- the connection --- */
+
 bool stream_connection_put_off(struct stream_connection *connection)
 {
-    struct stream_end *server = &connection->ends[STREAM_SERVER];
     assert(connection->state == STREAM_DIALLING);
-    if (!is_cut(connection) || (server->fd >= 0 && socket_is_connected(server->fd)))
+    if (!is_cut(connection) || has_attempt(connection, socket_is_connected))
         return false;
-    resolver_cancel(&connection->waiter);
-    stream_end_close(server, false);
-    connection->addresses_failed = 0;
-    connection->addresses_left = false;
+    stream_connection_stop_dialling(connection);
+    attempt_close(server_of(connection));
+    connection->dial_error = 0;
     stream_connection_enter(connection, STREAM_HELD);
     return true;
 }
@@ -134,22 +243,48 @@ void stream_connection_dial(struct stream_connection *connection)
     }
     loop_timer_cancel(&connection->timer);
     stream_connection_enter(connection, STREAM_DIALLING);
-    if (spec->upstream.length > 0)
-        dial_address(connection, &spec->upstream);
-    else
-        resolve(connection);
-}
-
-void stream_connection_dialled(struct stream_connection *connection)
-{
-    struct stream_end *server = &connection->ends[STREAM_SERVER];
-    assert(connection->state == STREAM_DIALLING);
-    int error = socket_take_error(server->fd);
-    if (error < 0 && error != -ECONNRESET) {
-        if (!stream_connection_put_off(connection))
-            try_next(connection, error);
+    if (spec->upstream.length == 0) {
+        resolver_wait(connection->plane->resolver, &connection->waiter, spec->upstream_name,
+                      on_resolved);
         return;
     }
+    int code = attempt_start(connection, server_of(connection), &spec->upstream);
+    if (code < 0)
+        note_failure(connection, code);
+    advance(connection);
+}
+
+/* Makes an end of the race the server end. Returns 0 or -errno. */
+static int promote(struct stream_end *end)
+{
+    struct stream_end *server = server_of(end->connection);
+    attempt_close(server);
+    descriptors_give(end->connection->plane->descriptors, 1);
+    loop_watch_remove(&end->watch);
+    *server = *end;
+    end->fd = -1;
+    return stream_end_watch(server, EPOLLOUT);
+}
+
+void stream_end_dialled(struct stream_end *end)
+{
+    struct stream_connection *connection = end->connection;
+    struct stream_end *server = server_of(connection);
+    assert(connection->state == STREAM_DIALLING);
+    int error = socket_take_error(end->fd);
+    if (error < 0 && error != -ECONNRESET) {
+        attempt_close(end);
+        if (stream_connection_put_off(connection))
+            return;
+        note_failure(connection, error);
+        advance(connection);
+        return;
+    }
+    if (end != server && promote(end) < 0) {
+        stream_connection_end(connection, true, "its socket cannot be watched");
+        return;
+    }
+    stream_connection_stop_dialling(connection);
     stream_connection_enter(connection, STREAM_OPEN);
     stream_end_filter(server);                   /* the size of its segments is known */
     if (error == 0 || stream_end_broken(server)) /* it has answered, and reset it since */

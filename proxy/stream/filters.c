@@ -268,7 +268,7 @@ static uint32_t wanted_ppb(const struct stream_end *end)
     return end->in->cut ? RANDOM_PPB_ONE : end->in->loss_ppb;
 }
 
-void stream_end_filter(struct stream_end *end)
+static void end_filter(struct stream_end *end)
 {
     struct stream_filters *filters = end->connection->plane->filters;
     uint32_t ppb = wanted_ppb(end);
@@ -295,6 +295,17 @@ void stream_end_filter(struct stream_end *end)
         end->dropped_seen = filter_dropped(end->fd);
         count_from_now_on(filters);
     }
+}
+
+/* Attempts that race with the server end need the same filter. */
+void stream_end_filter(struct stream_end *end)
+{
+    struct stream_race *race = end->connection->race;
+    end_filter(end);
+    if (race && end == &end->connection->ends[STREAM_SERVER])
+        for (size_t i = 0; i < race->started; i++)
+            if (race->ends[i].fd >= 0)
+                end_filter(&race->ends[i]);
 }
 
 void stream_end_unfilter(struct stream_end *end)

@@ -9,6 +9,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline.h"
+#include "proxy/io/upstream.h"
 #include "proxy/stream/stream.h"
 
 enum {
@@ -108,6 +109,16 @@ enum { STREAM_CLIENT, STREAM_SERVER, STREAM_ENDS };
 /* What a fault wants done with a connection. */
 enum stream_ending { STREAM_GOES_ON, STREAM_TO_CLOSE, STREAM_TO_RESET };
 
+/* The addresses of a named upstream, and the attempts to connect to them (dial.c). */
+struct stream_race {
+    struct stream_connection *connection;
+    struct stream_race *next; /* This links the free list. */
+    struct loop_timer timer;  /* This starts the next attempt. */
+    size_t count, started;
+    struct address addresses[RESOLVER_ADDRESSES_MAX];
+    struct stream_end ends[RESOLVER_ADDRESSES_MAX]; /* The first `started` of these are valid. */
+};
+
 struct stream_connection {
     struct stream_plane *plane;
     struct stream_connection *next, *previous; /* live list; next also links the free list */
@@ -126,8 +137,8 @@ struct stream_connection {
     uint64_t dial_ns;                 /* not dialled before */
     uint16_t node;                    /* the client */
     struct resolver_waiter waiter;    /* DIALLING by name */
-    uint8_t addresses_failed;         /* of the name's */
-    bool addresses_left;              /* behind the one that is dialled */
+    struct stream_race *race;         /* It is set while DIALLING, once the name is resolved. */
+    int dial_error;                   /* This is the -errno of the first attempt that failed. */
     /* HELD: dial_ns. CLOSING: when to stop waiting for the peers. */
     struct loop_timer timer;
     struct stream_end ends[STREAM_ENDS];
@@ -148,6 +159,7 @@ struct stream_listener {
     uint16_t loss_slot;          /* of the fault that loses SYNs */
     uint64_t filter_key[2];      /* identifies the program */
     int64_t dropped_seen;
+    struct upstream_log failures;
     uint32_t ordinals[ROUTE_NODE_SLOTS]; /* connections so far, by source node */
 };
 
@@ -162,7 +174,9 @@ struct stream_plane {
     const struct fault_plan *plan;
     const struct route_table *table;
     struct stream_connection *connections, *free, *live;
-    struct fault_pipeline *pipelines; /* two per connection, untouched until a fault is met */
+    struct fault_pipeline *pipelines;       /* two per connection, untouched until a fault is met */
+    struct stream_race *races, *free_races; /* There is room for one per connection. */
+    uint32_t races_used;                    /* The others have never been touched. */
     uint32_t connections_max;
     uint32_t listed; /* so many are free or live; the rest is untouched until they are needed */
     struct stream_listener *listeners; /* by route slot */
@@ -219,8 +233,10 @@ void stream_connection_dial(struct stream_connection *connection);
 /* The plan has cut the link of a connection that is DIALLING: HELD again, unless the upstream has
  * answered already. True: it is HELD. */
 bool stream_connection_put_off(struct stream_connection *connection);
-/* The upstream's socket has an answer. The connection may be gone after. */
-void stream_connection_dialled(struct stream_connection *connection);
+/* The socket of an attempt has an answer. The connection may be gone afterwards. */
+void stream_end_dialled(struct stream_end *end);
+/* Cancels the lookup and closes all attempts except the one in the server end. */
+void stream_connection_stop_dialling(struct stream_connection *connection);
 
 /* admission.c */
 

@@ -42,8 +42,9 @@ int stream_plane_create(const struct stream_options *options, struct stream_plan
     plane->accept_timer.fn = stream_plane_on_accept_timer;
     plane->connections = sparse_allocate(count, sizeof(*plane->connections));
     plane->pipelines = sparse_allocate(2 * (size_t)count, sizeof(*plane->pipelines));
+    plane->races = sparse_allocate(count, sizeof(*plane->races));
     plane->listeners = calloc(ROUTE_SLOTS_MAX, sizeof(*plane->listeners));
-    if (!plane->connections || !plane->pipelines || !plane->listeners) {
+    if (!plane->connections || !plane->pipelines || !plane->races || !plane->listeners) {
         stream_plane_destroy(plane);
         return error_set(error, -ENOMEM, "out of memory for a table of %u connections", count);
     }
@@ -70,6 +71,7 @@ void stream_plane_destroy(struct stream_plane *plane)
     stream_filters_destroy(plane->filters);
     sparse_free(plane->connections);
     sparse_free(plane->pipelines);
+    sparse_free(plane->races);
     free(plane->listeners);
     free(plane);
 }

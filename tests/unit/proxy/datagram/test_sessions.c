@@ -7,6 +7,8 @@
 #include <sched.h>
 #include <stdatomic.h>
 
+#include "tests/lib/names.h"
+
 static void at_the_bound_further_clients_are_dropped(void **state)
 {
     (void)state;
@@ -157,10 +159,6 @@ static atomic_bool held; /* the name server is slow */
 static _Atomic(const char *) answer;
 
 int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
-                       struct addrinfo **out);
-void __wrap_freeaddrinfo(struct addrinfo *list);
-
-int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                        struct addrinfo **out)
 {
     (void)name;
@@ -170,23 +168,7 @@ int __wrap_getaddrinfo(const char *name, const char *service, const struct addri
     while (atomic_load(&held))
         sched_yield();
     const char *host = atomic_load(&answer);
-    struct addrinfo *info = calloc(1, sizeof(*info) + sizeof(struct address));
-    struct address address;
-    if (!host || !info || address_parse_host(host, &address, NULL)) {
-        free(info);
-        return EAI_NONAME;
-    }
-    memcpy(info + 1, &address, sizeof(address));
-    info->ai_family = address.storage.ss_family;
-    info->ai_addr = (struct sockaddr *)(void *)(info + 1);
-    info->ai_addrlen = address.length;
-    *out = info;
-    return 0;
-}
-
-void __wrap_freeaddrinfo(struct addrinfo *list)
-{
-    free(list);
+    return names_answer(host ? host : "", out);
 }
 
 static void open_named(struct rig *rig, const char *host)
@@ -254,6 +236,47 @@ static void a_name_without_an_address_is_asked_for_again(void **state)
     rig_close(&rig);
 }
 
+/* Each datagram arrives once and is counted once, although two addresses refuse it first. */
+static void a_refused_datagram_goes_to_the_next_address(void **state)
+{
+    (void)state;
+    struct rig rig;
+    struct address session;
+    char buffer[64];
+    open_named(&rig, "127.0.0.1");
+    atomic_store(&answer, "127.0.0.2 127.0.0.3 127.0.0.1");
+    atomic_store(&held, false);
+    send_text(rig.client, "one");
+    send_text(rig.client, "two");
+    for (int i = 0; i < 2; i++) {
+        await(&rig, take(rig.server, buffer, sizeof(buffer), &session));
+        assert_string_equal(buffer, i ? "two" : "one");
+    }
+    send_text_to(rig.server, "back", &session);
+    await(&rig, take(rig.client, buffer, sizeof(buffer), NULL));
+    assert_false(take(rig.server, buffer, sizeof(buffer), NULL));
+    assert_int_equal(fault_counter_get(&rig_link(&rig, "a", "b")->units), 2);
+    assert_int_equal(pool_used_bytes(rig.pool), 0);
+    rig_close(&rig);
+}
+
+static void a_server_that_starts_late_is_found(void **state)
+{
+    (void)state;
+    struct rig rig;
+    char buffer[64];
+    open_named(&rig, "127.0.0.1");
+    atomic_store(&answer, "127.0.0.2 127.0.0.3");
+    atomic_store(&held, false);
+    send_text(rig.client, "lost");
+    await(&rig, atomic_load(&lookups) >= 2 && pool_used_bytes(rig.pool) == 0);
+    atomic_store(&answer, "127.0.0.2 127.0.0.3 127.0.0.1");
+    send_text(rig.client, "found");
+    await(&rig, take(rig.server, buffer, sizeof(buffer), NULL));
+    assert_string_equal(buffer, "found");
+    rig_close(&rig);
+}
+
 /* A cut, the end of the route and the end of the plane come while datagrams wait. */
 static void what_waits_is_counted_whatever_comes(void **state)
 {
@@ -303,6 +326,8 @@ int main(void)
         cmocka_unit_test(answers_come_from_where_was_sent_to),
         cmocka_unit_test(the_first_datagrams_wait_for_the_address),
         cmocka_unit_test(a_name_without_an_address_is_asked_for_again),
+        cmocka_unit_test(a_refused_datagram_goes_to_the_next_address),
+        cmocka_unit_test(a_server_that_starts_late_is_found),
         cmocka_unit_test(what_waits_is_counted_whatever_comes),
         cmocka_unit_test(shared_ordinals_are_taken),
     };

@@ -11,16 +11,12 @@
 
 #include "proxy/base/monotonic.h"
 #include "proxy/io/resolver.h"
+#include "tests/lib/names.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 static bool open_gate;
 static int lookups, hanging;
-
-int __real_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
-                       struct addrinfo **list);
-int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
-                       struct addrinfo **list);
 
 int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                        struct addrinfo **list)
@@ -40,7 +36,9 @@ int __wrap_getaddrinfo(const char *name, const char *service, const struct addri
         return EAI_NONAME;
     if (strncmp(name, "later", 5) == 0)
         return EAI_AGAIN;
-    return __real_getaddrinfo("127.0.0.9", service, hints, list);
+    (void)service;
+    (void)hints;
+    return names_answer(name[0] == '=' ? name + 1 : "127.0.0.9", list);
 }
 
 struct wait {
@@ -48,6 +46,7 @@ struct wait {
     int answers, code;
     size_t count;
     struct address first;
+    char hosts[128];
     struct resolver_waiter *cancels; /* by its callback */
     const char *again;               /* waits for this in its callback */
     struct resolver *resolver;
@@ -62,6 +61,10 @@ static void on_answer(struct resolver_waiter *waiter, const struct address *addr
     wait->count = count;
     if (count)
         wait->first = addresses[0];
+    char host[ADDRESS_HOST_MAX];
+    for (size_t i = 0, length = 0; i < count; i++)
+        length += (size_t)snprintf(wait->hosts + length, sizeof(wait->hosts) - length, "%s ",
+                                   address_format_host(&addresses[i], host));
     if (wait->cancels)
         resolver_cancel(wait->cancels);
     if (wait->again) {
@@ -136,7 +139,7 @@ static void a_name_becomes_its_address(void **state)
     assert_int_equal(wait.code, 0);
     assert_compare(wait.count, >=, 1);
     assert_string_equal(address_format(&wait.first, text), "127.0.0.9:0");
-    assert_null(wait.waiter.resolver);
+    assert_null(wait.waiter.lookup);
 }
 
 static void a_failure_says_why(void **state)
@@ -164,67 +167,52 @@ static void a_name_is_looked_up_once_for_all(void **state)
     assert_int_equal(lookups, 1);
 }
 
-static void names_that_hang_leave_room_for_others(void **state)
+static void names_that_hang_delay_no_other(void **state)
 {
     struct bench *bench = *state;
-    struct wait slow[RESOLVER_THREADS - 1] = {0}, quick = {0};
-    static char names[RESOLVER_THREADS - 1][16];
-    for (int i = 0; i < RESOLVER_THREADS - 1; i++) {
-        snprintf(names[i], sizeof(names[i]), "n%d.slow", i);
-        resolver_wait(bench->resolver, &slow[i].waiter, names[i], on_answer);
+    enum { NAMES = 40 };
+    struct wait slow[NAMES] = {0}, quick = {0};
+    char name[16];
+    for (int i = 0; i < NAMES; i++) {
+        snprintf(name, sizeof(name), "n%d.slow", i);
+        resolver_wait(bench->resolver, &slow[i].waiter, name, on_answer);
     }
-    await_hanging(RESOLVER_THREADS - 1);
+    await_hanging(NAMES);
     resolver_wait(bench->resolver, &quick.waiter, "quick", on_answer);
     await(bench, quick.answers == 1);
-    for (int i = 0; i < RESOLVER_THREADS - 1; i++)
+    for (int i = 0; i < NAMES; i++)
         assert_int_equal(slow[i].answers, 0);
     let_go();
-    for (int i = 0; i < RESOLVER_THREADS - 1; i++)
-        await(bench, slow[i].answers == 1);
-}
-
-/* Names that nobody answers for, as many as there are threads: others wait for a while, and not for
- * them. */
-static void names_that_are_dead_hold_nobody_for_long(void **state)
-{
-    struct bench *bench = *state;
-    struct wait slow[RESOLVER_THREADS + 1] = {0}, quick[3] = {0};
-    static char names[RESOLVER_THREADS][16];
-    for (int i = 0; i < RESOLVER_THREADS; i++) {
-        snprintf(names[i], sizeof(names[i]), "dead%d.slow", i);
-        resolver_wait(bench->resolver, &slow[i].waiter, names[i], on_answer);
-    }
-    await_hanging(RESOLVER_THREADS);
-    uint64_t begin_ns = monotonic_now_ns();
-    resolver_wait(bench->resolver, &quick[0].waiter, "quick", on_answer);
-    await(bench, quick[0].answers == 1);
-    assert_compare(monotonic_now_ns() - begin_ns, <, 2 * RESOLVER_PATIENCE_NS);
-    int before = lookups;
-    resolver_wait(bench->resolver, &quick[1].waiter, "one", on_answer);
-    resolver_wait(bench->resolver, &slow[RESOLVER_THREADS].waiter, names[0], on_answer);
-    resolver_wait(bench->resolver, &quick[2].waiter, "other", on_answer);
-    await(bench, quick[1].answers == 1 && quick[2].answers == 1);
-    assert_int_equal(lookups, before + 2); /* one at a time for a name, however long it takes */
-    let_go();
-    for (int i = 0; i <= RESOLVER_THREADS; i++)
-        await(bench, slow[i].answers == 1);
-}
-
-static void more_names_than_threads_are_all_answered(void **state)
-{
-    struct bench *bench = *state;
-    enum { NAMES = 3 * RESOLVER_THREADS };
-    struct wait waits[NAMES] = {0};
-    static char names[NAMES][16];
-    for (int i = 0; i < NAMES; i++) {
-        snprintf(names[i], sizeof(names[i]), "m%d.slow", i);
-        resolver_wait(bench->resolver, &waits[i].waiter, names[i], on_answer);
-    }
-    await_hanging(RESOLVER_THREADS);
-    let_go();
     for (int i = 0; i < NAMES; i++)
-        await(bench, waits[i].answers == 1);
-    assert_int_equal(lookups, NAMES);
+        await(bench, slow[i].answers == 1);
+    assert_int_equal(lookups, NAMES + 1);
+}
+
+static void localhost_needs_no_lookup(void **state)
+{
+    struct bench *bench = *state;
+    static const char *const names[] = {"localhost", "LocalHost.", "db.localhost"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        struct wait wait = {0};
+        resolver_wait(bench->resolver, &wait.waiter, names[i], on_answer);
+        assert_string_equal(wait.hosts, "127.0.0.1 ::1 ");
+    }
+    assert_int_equal(lookups, 0);
+    struct wait other = {0};
+    resolver_wait(bench->resolver, &other.waiter, "notlocalhost", on_answer);
+    await(bench, other.answers == 1);
+    assert_string_equal(other.hosts, "127.0.0.9 ");
+}
+
+static void families_alternate_and_duplicates_are_omitted(void **state)
+{
+    struct bench *bench = *state;
+    struct wait six = {0}, four = {0};
+    resolver_wait(bench->resolver, &six.waiter, "=::2 ::3 ::2 ::4 127.0.0.2 127.0.0.3", on_answer);
+    resolver_wait(bench->resolver, &four.waiter, "=127.0.0.2 127.0.0.3 ::2", on_answer);
+    await(bench, six.answers && four.answers);
+    assert_string_equal(six.hosts, "::2 127.0.0.2 ::3 127.0.0.3 ::4 ");
+    assert_string_equal(four.hosts, "127.0.0.2 ::2 127.0.0.3 ");
 }
 
 static void who_cancels_is_not_answered(void **state)
@@ -262,7 +250,7 @@ static void destroying_leaves_a_hanging_lookup_behind(void **state)
     resolver_wait(bench->resolver, &wait.waiter, "d.slow", on_answer);
     await_hanging(1);
     resolver_destroy(bench->resolver); /* returns at once, or the test times out */
-    assert_null(wait.waiter.resolver);
+    assert_null(wait.waiter.lookup);
     let_go();
     assert_int_equal(resolver_create(bench->loop, &bench->resolver, NULL), 0);
     assert_int_equal(wait.answers, 0);
@@ -275,9 +263,9 @@ int main(void)
         TEST(a_name_becomes_its_address),
         TEST(a_failure_says_why),
         TEST(a_name_is_looked_up_once_for_all),
-        TEST(names_that_hang_leave_room_for_others),
-        TEST(names_that_are_dead_hold_nobody_for_long),
-        TEST(more_names_than_threads_are_all_answered),
+        TEST(names_that_hang_delay_no_other),
+        TEST(localhost_needs_no_lookup),
+        TEST(families_alternate_and_duplicates_are_omitted),
         TEST(who_cancels_is_not_answered),
         TEST(a_callback_may_cancel_others_and_wait_anew),
         TEST(destroying_leaves_a_hanging_lookup_behind),

@@ -2,7 +2,6 @@
  * filters. */
 #include "tests/unit/proxy/stream/rig.h"
 
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -490,57 +489,6 @@ static void nobody_is_asked_during_a_cut(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* "localhost" may be ::1 first: the next address is tried. */
-int __real_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
-                       struct addrinfo **list);
-int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
-                       struct addrinfo **list);
-
-/* Stands in for the machine's name server and hosts file. It knows only "localhost". */
-int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
-                       struct addrinfo **list)
-{
-    if (strcmp(name, "localhost") != 0)
-        return EAI_NONAME;
-    return __real_getaddrinfo("127.0.0.1", service, hints, list);
-}
-
-static void an_upstream_may_be_a_name(void **state)
-{
-    (void)state;
-    struct rig rig;
-    int client, server;
-    struct rig_options options = {.connections_max = 4, .pool_bytes = 8 << 20, .names = true};
-    rig_open_with(&rig, &options);
-    rig.spec.upstream = (struct address){0};
-    rig.spec.upstream_name = "localhost";
-    rig.spec.upstream_port = address_port(&rig.upstream_address);
-    rig.spec.serial++;
-    rig_apply(&rig);
-    rig_pair(&rig, &client, &server);
-    assert_int_equal(send(client, "c", 1, 0), 1);
-    await(&rig, rig_has_bytes(server, 1));
-    close(client);
-    close(server);
-
-    rig.spec.upstream_port = 1; /* nobody listens there, by any address */
-    rig.spec.serial++;
-    rig_apply(&rig);
-    client = rig_connect(&rig);
-    await(&rig, rig_has_reset(client));
-    await(&rig, fault_counter_get(&rig_link(&rig, "a", "b")->refused) == 1);
-    close(client);
-
-    rig.spec.upstream_name = "no-such-host.invalid";
-    rig.spec.serial++;
-    rig_apply(&rig);
-    client = rig_connect(&rig);
-    await(&rig, rig_has_reset(client));
-    await(&rig, fault_counter_get(&rig_link(&rig, "a", "b")->refused) == 2);
-    close(client);
-    rig_close(&rig);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -558,7 +506,6 @@ int main(void)
         cmocka_unit_test(nobody_is_asked_during_a_cut),
         cmocka_unit_test(a_socket_that_is_closed_has_no_filter),
         cmocka_unit_test(a_peer_that_went_during_the_cut_is_found_after_the_heal),
-        cmocka_unit_test(an_upstream_may_be_a_name),
     };
     return cmocka_run_group_tests_name("proxy/stream filters", tests, NULL, NULL);
 }
