@@ -28,7 +28,7 @@ static int code_of_failure(int code, const char *place)
 int api_apply(struct api_call *call, const struct ruleset *next, struct error *error)
 {
     struct api *api = call->api;
-    int code = api_check_additions(call, next, error);
+    int code = api_check_change(call, next, error);
     if (code < 0)
         return code;
     json_t *changes = api_describe_changes(api_current(call), next);

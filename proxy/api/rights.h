@@ -24,9 +24,8 @@ struct api_need {
 int api_check_place(const struct api_call *call, struct error *error);
 /* 0 when who asks has these rights; else -EPERM, with what to do. */
 int api_check_rights(const struct api_call *call, const struct api_need *need, struct error *error);
-/* 0 when `next` adds nothing to the ruleset in force that who asks has no right to. What is there
- * already may stay, and be enabled or taken away. */
-int api_check_additions(const struct api_call *call, const struct ruleset *next,
-                        struct error *error);
+/* Returns 0 if the caller may replace the current ruleset with `next` (protected.h), -EPERM if
+ * not, or the error of an invalid ruleset. Every request that changes the ruleset calls this. */
+int api_check_change(const struct api_call *call, const struct ruleset *next, struct error *error);
 
 #endif

@@ -360,7 +360,36 @@ static const struct request in_lab[] = {
     {"POST", "/v1/partitions", "{\"links\":[\"n1->n2\"]}"},
     {"POST", "/v1/faults", "{\"type\":\"latency\",\"link\":\"n1->n2\",\"delay_ns\":5}"},
     {"POST", "/v1/faults", "{\"type\":\"latency\",\"link\":\"*->*\",\"delay_ns\":5}"},
+    {"POST", "/v1/routes", ROUTE("tcp", "127.0.0.1:0", "127.0.0.1:1", ",\"to\":\"n1\"")},
 };
+
+/* Saves the ruleset, replaces the first `from` by `to`, and applies the result as another user. */
+static int apply_edited(const char *from, const char *to)
+{
+    struct text ruleset = {0};
+    assert_int_equal(ask_as(OTHER, "GET", "/v1/ruleset", "", NULL), 200);
+    const char *at = strstr(answer.body, from);
+    assert_non_null(at);
+    text_append(&ruleset, "%.*s%s%s", (int)(at - answer.body), answer.body, to, at + strlen(from));
+    int status = ask_as(OTHER, "PUT", "/v1/ruleset", "", text_get(&ruleset));
+    text_free(&ruleset);
+    return status;
+}
+
+/* Toxiproxy's API and the single-object routes meet the same check as a whole ruleset. */
+static void the_nodes_and_routes_of_a_lab_are_protected(void)
+{
+    static const char elsewhere[] = "{\"upstream\":\"127.0.0.1:2\"}";
+    assert_int_equal(apply_edited("\"member\"", "\"client\""), 403);
+    assert_non_null(strstr(answer.body, "changing a node of a lab"));
+    assert_int_equal(ask_as(ROOT, "POST", "/v1/routes", "",
+                            ROUTE("tcp", "127.0.0.1:0", "127.0.0.1:1", ",\"to\":\"n1\"")),
+                     201);
+    assert_int_equal(ask_as(OTHER, "PATCH", "/v1/routes/r", "", elsewhere), 403);
+    assert_int_equal(ask_as(OTHER, "POST", "/proxies/r", "", elsewhere), 403);
+    assert_int_equal(ask_as(OTHER, "POST", "/proxies/r", "", "{\"enabled\":false}"), 200);
+    assert_int_equal(ask_as(OTHER, "DELETE", "/proxies/r", "", NULL), 204);
+}
 
 /* What a fault of the lab draws from is the fault. */
 static void other_values_are_refused_for_a_lab(void)
@@ -370,14 +399,8 @@ static void other_values_are_refused_for_a_lab(void)
     assert_int_equal(ask_as(ROOT, "POST", "/v1/faults", "",
                             "{\"type\":\"trace\",\"link\":\"n1->n2\",\"table\":\"t\"}"),
                      201);
-    assert_int_equal(ask_as(ROOT, "GET", "/v1/ruleset", "", NULL), 200);
-    char *ruleset = strdup(answer.body), *values = strstr(ruleset, "[101,102]");
-    assert_non_null(values);
-    values[3] = '0'; /* 100 */
-    assert_int_equal(ask_as(OTHER, "PUT", "/v1/ruleset", "", ruleset), 403);
-    values[3] = '1';
-    assert_int_equal(ask_as(OTHER, "PUT", "/v1/ruleset", "", ruleset), 200);
-    free(ruleset);
+    assert_int_equal(apply_edited("[101,102]", "[100,102]"), 403);
+    assert_int_equal(apply_edited("[101,102]", "[101,102]"), 200);
 }
 
 static void a_node_does_not_lift_its_own_cut(void **state)
@@ -418,6 +441,7 @@ static void a_node_does_not_lift_its_own_cut(void **state)
                             "{\"type\":\"latency\",\"link\":\"*->x\",\"delay_ns\":5}"),
                      201);
     other_values_are_refused_for_a_lab();
+    the_nodes_and_routes_of_a_lab_are_protected();
     if (severctl(heal, &output))
         fail_msg("%s", text_get(&output));
     text_free(&output);
