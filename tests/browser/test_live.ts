@@ -19,9 +19,11 @@ interface Severd {
   stop: () => void;
 }
 
-/** Runs a program for as long as `body` takes, which gets the first address that it prints. */
+/** Runs a program for as long as `body` takes, which gets the first address that it prints, and
+ * its output so far. */
 async function beside(
-  child: ChildProcessWithoutNullStreams, body: (url: string) => Promise<void>,
+  child: ChildProcessWithoutNullStreams,
+  body: (url: string, output: () => string) => Promise<void>,
 ): Promise<void> {
   const ended = once(child, 'exit');
   let output = '';
@@ -35,7 +37,7 @@ async function beside(
     }
   });
   try {
-    await body(url);
+    await body(url, () => output);
   } finally {
     child.kill();
     await ended;
@@ -136,19 +138,31 @@ testSeverd('the token is in no address, and names stay text', TOKEN, async (seve
   await expectFits(page);
   await press(page, 'Remove');
   await seesCuts(page, 0);
+  await page.reload();
+  await sees(page, '#status', '3 nodes');
   assert.ok(addresses.length > 0 && ![page.url(), ...addresses].join().includes(TOKEN));
+  assert.deepEqual(await page.context().storageState(), {cookies: [], origins: []});
+
+  await page.evaluate(() => sessionStorage.clear());
+  await page.goto('about:blank');
+  await page.goto(`${severd.url}/#token=${TOKEN}`);
+  await sees(page, '#status', '3 nodes');
+  assert.equal(new URL(page.url()).hash, '');
 });
 
 test('in a wrapped cluster, a capture has the packet that a dragged-out node lost', async () => {
   const out = join(folder, 'wrap');
   const wrap = spawn(program('sever'),
     ['wrap', '--page', String(await freePort()), '--out', out, '--', 'sleep', '600']);
-  await beside(wrap, async (url) => {
+  await beside(wrap, async (url, output) => {
+    assert.match(url, /^http:\/\/127\.0\.0\.1:\d+\/$/); // a browser's history would keep a token
     assert.equal((await fetch(new URL('v1/nodes', url))).status, 401);
     const page = await open(url, {reducedMotion: true});
+    await page.fill('#login input', /token: (\S+)/.exec(output())?.[1] ?? '');
+    await press(page, 'Connect');
+    await sees(page, '#status', 'ruleset');
     await drag(page, await outward(page, 'n1', 1.6));
     await seesCuts(page, 2);
-    assert.equal(new URL(page.url()).hash, '');
     assert.equal(await page.locator('.server').count(), 3);
     await page.check('#clients input');
     await sees(page, card('client-1'), 'None of its links is cut');

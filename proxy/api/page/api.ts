@@ -1,5 +1,5 @@
-// Requests to the severd that served the page (API.md). The token is kept in this module alone,
-// and leaves it only in the header Authorization.
+// Requests to the severd that served the page (API.md). The token is sent only in the header
+// Authorization. It is kept in the tab's session storage, so that it survives a reload.
 
 export class Refusal extends Error {
   constructor(readonly status: number, message: string) {
@@ -8,11 +8,21 @@ export class Refusal extends Error {
 }
 
 const TIMEOUT_MS = 15_000;
-let token = '';
+let token = withStorage((storage) => storage.getItem('token')) ?? '';
 
-/** A header holds bytes, one a character. */
+/** A browser that blocks site data refuses access to the storage. A reload then asks again. */
+function withStorage<T>(use: (storage: Storage) => T): T | undefined {
+  try {
+    return use(sessionStorage);
+  } catch {
+    return undefined;
+  }
+}
+
+/** A header holds bytes, so each byte of the UTF-8 text becomes one character. */
 export function setToken(text: string): void {
   token = String.fromCharCode(...new TextEncoder().encode(text.trim()));
+  withStorage((storage) => storage.setItem('token', token));
 }
 
 export async function request(

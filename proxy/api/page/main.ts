@@ -69,7 +69,8 @@ async function askForToken(): Promise<void> {
   wake();
 }
 
-/** From "#token=...", which a browser never sends. It leaves the address bar at once. */
+/** Accepts "#token=..." and removes it from the address bar. The browser has already recorded that
+ * address in its history, which a page cannot change, so Sever itself never prints such a URL. */
 function takeTokenFromAddress(): void {
   const token = /^#token=(.+)/.exec(location.hash)?.[1];
   if (!token) return;
