@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "chaos/lab/lab_internal.h"
 #include "chaos/lab/network.h"
@@ -108,9 +109,12 @@ const char *lab_node_address(const struct lab *lab, size_t node)
     return lab->places[node].own;
 }
 
-const char *lab_node_log(const struct lab *lab, size_t node)
+int64_t lab_node_log_size(const struct lab *lab, size_t node)
 {
-    return lab->nodes[node].log_path;
+    char own[PATH_MAX];
+    struct stat log;
+    const char *path = lab->nodes[node].log_path;
+    return path && lstat(lab_own_path(lab, path, own), &log) == 0 ? log.st_size : -1;
 }
 
 pid_t lab_node_pid(const struct lab *lab, size_t node)

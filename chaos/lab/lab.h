@@ -100,8 +100,8 @@ int lab_go_to_client(const struct lab *lab, unsigned client, struct error *error
 void lab_append_side(const struct lab *lab, size_t node, json_t *group);
 /* Where processes of the node bind and are reached; borrowed. */
 const char *lab_node_address(const struct lab *lab, size_t node);
-const char *lab_node_log(const struct lab *lab, size_t node);
-pid_t lab_node_pid(const struct lab *lab, size_t node); /* of its command */
+int64_t lab_node_log_size(const struct lab *lab, size_t node); /* in bytes; -1 without a log */
+pid_t lab_node_pid(const struct lab *lab, size_t node);        /* of its command */
 /* Wait status of its command, or of the further process whose end was the node's, once it is
  * LAB_DOWN. */
 int lab_node_status(const struct lab *lab, size_t node);

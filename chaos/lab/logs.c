@@ -1,14 +1,14 @@
 /* Warnings about logs that have exceeded their size limit. */
-#include <fcntl.h>
 #include <unistd.h>
 
 #include "chaos/lab/lab_internal.h"
 #include "chaos/process/log_file.h"
+#include "proxy/base/guard.h"
 
 /* name: relative to the run's directory. Returns whether the log has lost its middle. */
 static bool warn_if_long(const struct lab *lab, const char *name, struct text *warnings)
 {
-    int fd = openat(lab->folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int fd = guard_open_beneath(lab->folder, lab->directory, name, NULL);
     if (fd < 0)
         return false;
     bool lost = log_file_describe_loss(fd, name, warnings);

@@ -1,7 +1,6 @@
 /* How long the log of each node was when. Its lines may have no time, or that of a shifted clock;
  * the length when we looked tells when a line was there. */
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #include "chaos/nemesis/nemesis_internal.h"
 #include "proxy/base/monotonic.h"
@@ -16,10 +15,9 @@ void nemesis_note_logs(struct nemesis *nemesis)
 {
     for (size_t i = 0; i < nemesis->state.count; i++) {
         struct nemesis_log *log = &nemesis->logs[i];
-        struct stat now;
-        if (stat(lab_node_log(nemesis->setup.lab, i), &now) == 0 &&
-            (log->count == 0 || log->marks[log->count - 1].length != (uint64_t)now.st_size))
-            add_mark(log, monotonic_now_ns(), (uint64_t)now.st_size);
+        int64_t size = lab_node_log_size(nemesis->setup.lab, i);
+        if (size >= 0 && (log->count == 0 || log->marks[log->count - 1].length != (uint64_t)size))
+            add_mark(log, monotonic_now_ns(), (uint64_t)size);
     }
 }
 

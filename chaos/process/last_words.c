@@ -1,5 +1,6 @@
 #include "chaos/process/last_words.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -8,9 +9,10 @@
 void process_append_last_words(const char *path, struct text *message)
 {
     char buffer[4096];
-    FILE *file = fopen(path, "re");
-    if (!file)
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
         return;
+    FILE *file = memory_must(fdopen(fd, "r"));
     if (fseek(file, 0, SEEK_END) == 0) {
         long size = ftell(file);
         long from = size > (long)sizeof(buffer) ? size - (long)sizeof(buffer) : 0;

@@ -8,6 +8,7 @@
 
 #include "chaos/page/page.h"
 #include "chaos/report/report.h"
+#include "proxy/base/guard.h"
 
 static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.json",
                                             "report.html"};
@@ -19,10 +20,10 @@ static int write_into(int folder, const char *directory, const char *name,
 {
     struct text path = {0}, fresh = {0};
     text_append(&fresh, "%s.new", name);
+    unlinkat(folder, text_get(&fresh), 0); /* it could be a hard link or a FIFO */
     errno = 0;
     int code = 0;
-    int fd = openat(folder, text_get(&fresh), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
-                    0644);
+    int fd = openat(folder, text_get(&fresh), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
     if (!file || fwrite(text_get(content), 1, content->length, file) != content->length)
         code = errno ? -errno : -EIO;
@@ -97,11 +98,6 @@ void report_remove_verdict(const struct report *report)
 
 /* ---- the page -------------------------------------------------------------------------------- */
 
-static int open_beneath(int folder, const char *path)
-{
-    return openat(folder, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-}
-
 /* As much as there is of the bytes from begin to end. */
 static void read_part(int fd, struct page_part *part)
 {
@@ -111,22 +107,25 @@ static void read_part(int fd, struct page_part *part)
     part->end = part->begin + (n > 0 ? (uint64_t)n : 0);
 }
 
-/* What the page shows of a node's log; nothing when there is none. */
-static void read_log(int folder, const char *node, const json_t *marks, struct page_log *log)
+/* Reads what the page shows of a node's log. A missing log is not an error. */
+static int read_log(int folder, const char *directory, const char *node, const json_t *marks,
+                    struct page_log *log, struct error *error)
 {
     struct text path = {0};
     struct page_part parts[PAGE_PARTS_MAX];
     text_append(&path, "%s/log", node);
-    int fd = open_beneath(folder, text_get(&path));
-    off_t size = fd < 0 ? 0 : lseek(fd, 0, SEEK_END);
+    int fd = guard_open_beneath(folder, directory, text_get(&path), error);
+    text_free(&path);
+    if (fd < 0)
+        return fd == -ENOENT ? 0 : fd;
+    off_t size = lseek(fd, 0, SEEK_END);
     *log = (struct page_log){.node = node, .marks = marks};
     log->part_count = size > 0 ? page_choose_parts(marks, (uint64_t)size, parts) : 0;
     for (size_t i = 0; i < log->part_count; i++)
         read_part(fd, &parts[i]);
     log->parts = memory_copy(parts, log->part_count, sizeof(*parts));
-    if (fd >= 0)
-        close(fd);
-    text_free(&path);
+    close(fd);
+    return 0;
 }
 
 static void free_logs(struct page_log *logs, size_t count)
@@ -140,13 +139,14 @@ static void free_logs(struct page_log *logs, size_t count)
 }
 
 /* *value is NULL where the run has no such file. */
-static int read_json(int folder, const char *name, json_t **value, struct error *error)
+static int read_json(int folder, const char *directory, const char *name, json_t **value,
+                     struct error *error)
 {
     json_error_t cause;
-    int fd = open_beneath(folder, name);
+    int fd = guard_open_beneath(folder, directory, name, error);
     *value = NULL;
     if (fd < 0)
-        return 0;
+        return fd == -ENOENT ? 0 : fd;
     *value = json_loadfd(fd, 0, &cause);
     close(fd);
     if (*value)
@@ -164,16 +164,16 @@ int report_make_page(int folder, const char *directory, const json_t *journal, c
     struct page_log *logs = memory_allocate_zeroed(count + 1, sizeof(*logs));
     struct text page = {0};
     json_t *marks, *lesson = NULL, *told = json_deep_copy(journal);
-    int code = read_json(folder, "logs.json", &marks, error);
+    int code = read_json(folder, directory, "logs.json", &marks, error);
     if (code == 0)
-        code = read_json(folder, "lesson.json", &lesson, error);
+        code = read_json(folder, directory, "lesson.json", &lesson, error);
     if (lesson)
         json_object_set_new(told, "lesson", lesson);
     for (size_t i = 0; i < count && code == 0; i++) {
         const char *node = json_string_value(json_array_get(nodes, i));
         if (!node || strchr(node, '/'))
             continue;
-        read_log(folder, node, json_object_get(marks, node), &logs[there]);
+        code = read_log(folder, directory, node, json_object_get(marks, node), &logs[there], error);
         there += logs[there].part_count > 0;
     }
     if (code == 0)

@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "chaos/run/check_finding.h"
+#include "proxy/base/guard.h"
+#include "proxy/base/text_file.h"
 
 /* A key that was not tested proves nothing, but it does not spoil what the other keys prove. The
  * exception is a set or queue with acknowledged elements that nobody looked for at the end. */
@@ -107,30 +109,40 @@ static void check_by_time(const struct check_job *job, struct history_file *file
     check_finding_free(&other);
 }
 
-/* Sets *path to the file to read. Returns false for a directory that has no history file. */
-static bool find_history(const char *argument, struct text *path)
+static int read_cobra(int folder, const char *directory, struct history_file *file,
+                      struct error *error)
+{
+    struct txn_history txns = {0};
+    int code = check_read_cobra(folder, directory, &txns, error);
+    history_file_adopt(file, &txns);
+    file->defines_initial = true;
+    return code;
+}
+
+/* Reads the history file that the argument names or contains into *content, and sets *path to its
+ * path. A directory without one is read as Cobra's logs into *file, and *path stays empty. */
+static int read_input(const char *argument, struct text *path, struct text *content,
+                      struct history_file *file, struct error *error)
 {
     static const char *const names[] = {"history.jsonl", "history.edn", "history.txt"};
     struct stat status;
-    text_append(path, "%s", argument);
-    if (strcmp(argument, "-") == 0 || stat(argument, &status) < 0 || !S_ISDIR(status.st_mode))
-        return true;
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        text_clear(path);
-        text_append(path, "%s%s%s", argument, argument[strlen(argument) - 1] == '/' ? "" : "/",
-                    names[i]);
-        if (access(text_get(path), F_OK) == 0)
-            return true;
+    if (strcmp(argument, "-") == 0 || stat(argument, &status) < 0 || !S_ISDIR(status.st_mode)) {
+        text_append(path, "%s", argument);
+        return text_file_read(argument, CHECK_HISTORY_MAX, content, error);
     }
-    return false;
-}
-
-static int read_cobra(const char *directory, struct history_file *file, struct error *error)
-{
-    struct txn_history txns = {0};
-    int code = check_read_cobra(directory, &txns, error);
-    history_file_adopt(file, &txns);
-    file->defines_initial = true;
+    int folder = guard_find_folder(argument, error), code = -ENOENT;
+    if (folder < 0)
+        return folder;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && code == -ENOENT; i++) {
+        code =
+            text_file_read_beneath(folder, argument, names[i], CHECK_HISTORY_MAX, content, error);
+        if (code == 0)
+            text_append(path, "%s%s%s", argument, argument[strlen(argument) - 1] == '/' ? "" : "/",
+                        names[i]);
+    }
+    if (code == -ENOENT)
+        code = read_cobra(folder, argument, file, error);
+    close(folder);
     return code;
 }
 
@@ -147,26 +159,21 @@ void check_file(const struct check_job *given, struct check_finding *finding)
     own.options = &options;
     bool has_value = options.initial_value.type != EDN_ABSENT;
     struct history_file file = {0};
-    struct text path = {0};
-    char *content = NULL;
-    bool found = find_history(job->path, &path);
+    struct text path = {0}, content = {0};
+    int code = read_input(job->path, &path, &content, &file, &finding->error);
     struct event_source source = {.name = text_get(&path),
+                                  .text = text_get(&content),
+                                  .length = content.length,
                                   .ignored_fields = job->options->ignored_fields,
                                   .ignored_count = job->options->ignored_count,
                                   .error = &finding->error};
-    int code = found ? command_read_file(source.name, CHECK_HISTORY_MAX, &content, &source.length,
-                                         &finding->error)
-                     : read_cobra(job->path, &file, &finding->error);
-    source.text = content;
-    if (code == 0 && found)
+    if (code == 0 && path.length > 0)
         code = history_file_read(
             &source, HISTORY_KIND_ANY & ~(has_value ? (unsigned)HISTORY_KIND_STRINGS : 0), &file);
     if (has_value)
         options.initial = names_number(&file.values, options.initial_value);
-    if (code == 0 && file.calls.count == 0) { /* Only calls refer to the text. */
-        free(content);
-        content = NULL;
-    }
+    if (code == 0 && file.calls.count == 0) /* Only calls refer to the text. */
+        text_free(&content);
     if (code < 0)
         finding->outcome = REPORT_CANNOT_RUN;
     else
@@ -181,6 +188,6 @@ void check_file(const struct check_job *given, struct check_finding *finding)
     names_restore(&file.values, &finding->reason);
     names_restore(&file.values, &finding->why);
     history_file_free(&file);
-    free(content);
+    text_free(&content);
     text_free(&path);
 }

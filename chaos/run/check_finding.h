@@ -54,8 +54,9 @@ void check_part(const struct check_job *job, const struct history_file *file,
                 struct history_part *part, struct check_finding *finding);
 
 /* Reads a directory that has one of Cobra's logs for each session. Returns 0 or -errno; the caller
- * frees the history in either case. */
-int check_read_cobra(const char *directory, struct txn_history *history, struct error *error);
+ * frees the history in either case. `folder` is the open directory. */
+int check_read_cobra(int folder, const char *directory, struct txn_history *history,
+                     struct error *error);
 /* As command_check_kv, for a history that has been read. Only the command's bounds are used. */
 void check_kv_history(const struct kv_history *history, const struct command_kv *command,
                       struct check_linearizable *result, struct text *why,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/run/check_finding.h"
+#include "proxy/base/text_file.h"
 
 struct checking {
     const struct txn_history *history;
@@ -95,35 +96,35 @@ static int is_log(const struct dirent *entry)
     return fnmatch("T*.log", entry->d_name, 0) == 0;
 }
 
-static int read_log(const char *directory, const char *name, uint32_t session, size_t *bytes_left,
-                    struct txn_history *history, struct error *error)
+static int read_log(int folder, const char *directory, const char *name, uint32_t session,
+                    size_t *bytes_left, struct txn_history *history, struct error *error)
 {
-    struct text path = {0};
-    char *content;
-    size_t length;
+    struct text path = {0}, content = {0};
     text_append(&path, "%s%s%s", directory, directory[strlen(directory) - 1] == '/' ? "" : "/",
                 name);
-    int code = command_read_file(text_get(&path), *bytes_left, &content, &length, error);
+    int code = text_file_read_beneath(folder, directory, name, *bytes_left, &content, error);
     if (code == 0) {
-        *bytes_left -= length;
-        code = txn_parse_cobra(content, length, text_get(&path), session, history, error);
-        free(content);
+        *bytes_left -= content.length;
+        code = txn_parse_cobra(text_get(&content), content.length, text_get(&path), session,
+                               history, error);
     }
+    text_free(&content);
     text_free(&path);
     return code;
 }
 
-int check_read_cobra(const char *directory, struct txn_history *history, struct error *error)
+int check_read_cobra(int folder, const char *directory, struct txn_history *history,
+                     struct error *error)
 {
     struct dirent **entries;
     size_t bytes_left = CHECK_HISTORY_MAX;
-    int code = 0, count = scandir(directory, &entries, is_log, versionsort);
+    int code = 0, count = scandirat(folder, ".", &entries, is_log, versionsort);
     if (count < 0)
         return error_set_at(error, -errno, directory, "%s", strerror(errno));
     for (int i = 0; i < count; i++) {
         if (code == 0)
-            code =
-                read_log(directory, entries[i]->d_name, (uint32_t)i, &bytes_left, history, error);
+            code = read_log(folder, directory, entries[i]->d_name, (uint32_t)i, &bytes_left,
+                            history, error);
         free(entries[i]);
     }
     free(entries);

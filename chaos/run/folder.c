@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -18,7 +17,7 @@
 
 #define ELSEWHERE "; use --out DIR to write elsewhere"
 
-enum { FRESH_ATTEMPTS = 10000, DISCARD_FILES = 16 };
+enum { FRESH_ATTEMPTS = 10000, DISCARD_DEPTH_MAX = 64 };
 
 static bool is_empty(const char *path)
 {
@@ -102,21 +101,28 @@ int folder_make(const char *wanted, const char *name, char **told, char **absolu
     return error_set_at(error, -errno, *told, "%s", strerror(errno));
 }
 
-static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *place)
+/* Works on descriptors, because a directory of the nodes' user could become a link meanwhile. */
+static void remove_contents(int parent, const char *name, int depth)
 {
-    (void)status, (void)kind;
-    if (place->level > 0)
-        remove(path);
-    return 0;
+    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *directory = fd < 0 ? NULL : memory_must(fdopendir(fd));
+    for (struct dirent *entry; directory && (entry = readdir(directory));) {
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+            unlinkat(fd, entry->d_name, 0) == 0 || depth == DISCARD_DEPTH_MAX)
+            continue;
+        remove_contents(fd, entry->d_name, depth + 1);
+        unlinkat(fd, entry->d_name, AT_REMOVEDIR);
+    }
+    if (directory)
+        closedir(directory);
 }
 
 /* Above a fresh folder is ./sever-results, which goes with the last one in it. */
 void folder_discard(int folder, const char *absolute, bool keep)
 {
-    char own[64];
     const char *slash = strrchr(absolute, '/');
     struct text above = {0};
-    nftw(own_path(folder, own), remove_entry, DISCARD_FILES, FTW_DEPTH | FTW_PHYS);
+    remove_contents(folder, ".", 0);
     if (keep || rmdir(absolute) < 0)
         return;
     text_append(&above, "%.*s", (int)(slash - absolute), absolute);

@@ -1,14 +1,17 @@
 /* `sever lesson` runs an example as a lesson. It prints the scenario and a question, runs the
  * experiment, and then prints the answer. */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "chaos/run/commands.h"
 #include "chaos/run/folder.h"
 #include "chaos/run/lessons.h"
+#include "proxy/base/guard.h"
 
 static void print_usage(FILE *out)
 {
@@ -87,19 +90,40 @@ static enum report_outcome play(const struct lesson *lesson, const char *folder)
     return outcome;
 }
 
+/* A lesson's programs and templates are opened by path, so a user who could rename its directory
+ * could substitute other files. Where that is possible, the lesson moves to /tmp. */
+static int make_folder(const struct lesson *lesson, char **shown, char **absolute,
+                       struct error *error)
+{
+    char name[NAME_MAX];
+    if (guard_path_is_stable(".")) {
+        snprintf(name, sizeof(name), "lesson-%s", lesson->name);
+        return folder_make(NULL, name, shown, absolute, error);
+    }
+    if (!guard_path_is_stable("/tmp"))
+        return error_set(error, -EPERM,
+                         "another user could replace the lesson's files, both here and in /tmp: "
+                         "run the lesson in your home directory");
+    snprintf(name, sizeof(name), "/tmp/sever-lesson-%s-XXXXXX", lesson->name);
+    if (!mkdtemp(name) || chmod(name, 0755) < 0) /* the nodes may run as another user */
+        return error_set_at(error, -errno, name, "%s", strerror(errno));
+    command_print_line(stderr,
+                       "sever: another user could replace files in the current directory, so this "
+                       "lesson uses %s",
+                       name);
+    return folder_make(name, NULL, shown, absolute, error);
+}
+
 static int write_files(const struct lesson *lesson, char **shown, struct error *error)
 {
-    struct text name = {0};
     char *absolute = NULL;
-    text_append(&name, "lesson-%s", lesson->name);
-    int folder = folder_make(NULL, text_get(&name), shown, &absolute, error);
+    int folder = make_folder(lesson, shown, &absolute, error);
     int code = folder < 0 ? folder : 0;
     for (size_t i = 0; code == 0 && i < INIT_FILES_MAX && lesson->files[i].name; i++)
         code = init_write_file(folder, &lesson->files[i], error);
     if (folder >= 0)
         close(folder);
     free(absolute);
-    text_free(&name);
     return code;
 }
 

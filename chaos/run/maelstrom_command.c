@@ -12,6 +12,7 @@
 #include "chaos/run/commands.h"
 #include "chaos/run/folder.h"
 #include "chaos/run/signals.h"
+#include "proxy/base/guard.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/random.h"
@@ -24,6 +25,7 @@ struct attempt {
     enum maelstrom_verdict verdict;
     int folder;
     char *told, *absolute; /* its path */
+    int logs;              /* node-logs, open */
     struct text last_words;
 };
 
@@ -117,6 +119,7 @@ static void play(struct attempt *attempt, struct maelstrom_live_setup setup)
     atomic_bool never = false;
     text_append(&logs, "%s/node-logs", attempt->absolute);
     setup.logs = text_get(&logs);
+    setup.logs_fd = attempt->logs;
     signals_catch(true);
     attempt->test = maelstrom_live_run(&setup, &attempt->last_words);
     signals_catch(false);
@@ -136,7 +139,7 @@ static void play(struct attempt *attempt, struct maelstrom_live_setup setup)
 static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup, size_t number)
 {
     const struct maelstrom_options *options = setup->options;
-    struct attempt attempt = {.verdict = MAELSTROM_BAD_ARGUMENTS};
+    struct attempt attempt = {.verdict = MAELSTROM_BAD_ARGUMENTS, .logs = -1};
     struct text name = {0};
     struct error error;
     if (!options->out)
@@ -149,8 +152,12 @@ static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup,
         command_print_error(&error);
     else if (mkdirat(attempt.folder, "node-logs", 0755) < 0)
         command_print_line(stderr, "sever: %s/node-logs: %s", attempt.told, strerror(errno));
+    else if ((attempt.logs = guard_open_folder(attempt.folder, "node-logs", &error)) < 0)
+        command_print_error(&error);
     else
         play(&attempt, *setup);
+    if (attempt.logs >= 0)
+        close(attempt.logs);
     if (attempt.folder >= 0)
         close(attempt.folder);
     free(attempt.told);

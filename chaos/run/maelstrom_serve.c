@@ -31,17 +31,19 @@ static int newest_first(const void *left, const void *right)
     return (a->ended.tv_nsec < b->ended.tv_nsec) - (a->ended.tv_nsec > b->ended.tv_nsec);
 }
 
-static int append_run(const struct past_run *run, struct text *page, struct error *error)
+static int append_run(int above, const struct past_run *run, struct text *page, struct error *error)
 {
     static const char *const files[] = {"node-logs/", "messages.txt", "operations.jsonl",
                                         "results.json"};
     struct text results = {0}, name = {0};
     struct tm local;
     char when[32];
-    int code = text_file_read(run->results, RESULTS_BYTES_MAX, &results, error);
+    const char *beneath = run->results + strlen(FOLDER_FRESH "/");
+    int code =
+        text_file_read_beneath(above, FOLDER_FRESH, beneath, RESULTS_BYTES_MAX, &results, error);
     if (code < 0)
         return code;
-    char *folder = memory_copy_text(run->results + strlen(FOLDER_FRESH "/"));
+    char *folder = memory_copy_text(beneath);
     *strchr(folder, '/') = '\0';
     report_append_xml(&name, folder);
     strftime(when, sizeof(when), "%F %T", localtime_r(&run->ended.tv_sec, &local));
@@ -58,13 +60,13 @@ static int append_run(const struct past_run *run, struct text *page, struct erro
     return 0;
 }
 
-static int append_runs(const glob_t *found, struct text *page, struct error *error)
+static int append_runs(int above, const glob_t *found, struct text *page, struct error *error)
 {
     struct past_run *runs = memory_allocate_zeroed(found->gl_pathc, sizeof(*runs));
     int code = 0;
     for (size_t i = 0; i < found->gl_pathc; i++) {
         struct stat file = {0};
-        stat(found->gl_pathv[i], &file); /* reading it tells why not */
+        lstat(found->gl_pathv[i], &file); /* reading it tells why not */
         runs[i] = (struct past_run){found->gl_pathv[i], file.st_mtim};
     }
     qsort(runs, found->gl_pathc, sizeof(*runs), newest_first);
@@ -72,7 +74,7 @@ static int append_runs(const glob_t *found, struct text *page, struct error *err
                       "<meta name=\"color-scheme\" content=\"light dark\">\n"
                       "<title>sever maelstrom</title>\n<h1>Runs of sever maelstrom</h1>\n");
     for (size_t i = 0; i < found->gl_pathc && code == 0; i++)
-        code = append_run(&runs[i], page, error);
+        code = append_run(above, &runs[i], page, error);
     free(runs);
     return code;
 }
@@ -84,7 +86,7 @@ static int write_page(const glob_t *found, struct error *error)
                            .directory = FOLDER_FRESH};
     if (place.folder < 0)
         return place.folder;
-    int code = append_runs(found, &page, error);
+    int code = append_runs(place.folder, found, &page, error);
     if (code == 0)
         code = report_write_file(&place, PAGE_NAME, &page, error);
     close(place.folder);

@@ -1,15 +1,15 @@
 /* `sever report` rebuilds a run's HTML report, and `sever diff` compares two runs. */
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "chaos/page/page.h"
 #include "chaos/report/report.h"
 #include "chaos/run/commands.h"
+#include "proxy/base/guard.h"
+#include "proxy/base/text_file.h"
 
 enum { FILE_MAX = 1 << 30 };
 
@@ -21,58 +21,48 @@ static void print_usage(FILE *out)
                  "exit status: 0 success, 2 error\n");
 }
 
-static int read_beneath(const char *folder, const char *name, char **content, size_t *length,
-                        struct error *error)
-{
-    struct text path = {0};
-    text_append(&path, "%s/%s", folder, name);
-    int code = command_read_file(text_get(&path), FILE_MAX, content, length, error);
-    text_free(&path);
-    return code;
-}
-
 struct run {
+    int folder;
     json_t *journal;
-    char *history; /* NULL: it has none */
-    size_t length;
+    struct text history; /* empty if the run has none */
 };
 
+/* The caller frees the run, also after a failure. */
 static int read_run(const char *path, struct run *run, struct error *error)
 {
-    char *journal = NULL;
-    size_t length;
+    struct text journal = {0};
     json_error_t cause;
-    struct text history = {0};
-    int code = read_beneath(path, "journal.json", &journal, &length, error);
-    run->journal = code < 0 ? NULL : json_loadb(journal, length, 0, &cause);
-    if (code == 0 && !run->journal)
-        code = error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
-    text_append(&history, "%s/history.jsonl", path);
-    if (code == 0 && access(text_get(&history), F_OK) == 0)
-        code = read_beneath(path, "history.jsonl", &run->history, &run->length, error);
-    text_free(&history);
-    free(journal);
-    return code;
+    *run = (struct run){.folder = guard_find_folder(path, error)};
+    if (run->folder < 0)
+        return run->folder;
+    int code = text_file_read_beneath(run->folder, path, "journal.json", FILE_MAX, &journal, error);
+    if (code < 0)
+        return code;
+    run->journal = json_loadb(text_get(&journal), journal.length, 0, &cause);
+    text_free(&journal);
+    if (!run->journal)
+        return error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
+    code =
+        text_file_read_beneath(run->folder, path, "history.jsonl", FILE_MAX, &run->history, error);
+    return code == -ENOENT ? 0 : code;
 }
 
 static void free_run(struct run *run)
 {
+    if (run->folder >= 0)
+        close(run->folder);
     json_decref(run->journal);
-    free(run->history);
+    text_free(&run->history);
 }
 
 static int make_page(const char *path, struct error *error)
 {
-    struct run run = {0};
-    int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (folder < 0)
-        return error_set_at(error, -errno, path, "cannot open the directory: %s", strerror(errno));
+    struct run run;
     int code = read_run(path, &run, error);
     if (code == 0)
-        code = report_make_page(folder, path, run.journal, run.history ? run.history : "",
-                                run.length, error);
+        code = report_make_page(run.folder, path, run.journal, text_get(&run.history),
+                                run.history.length, error);
     free_run(&run);
-    close(folder);
     return code;
 }
 
@@ -98,7 +88,7 @@ int report_command(int argc, char **argv)
 
 int diff_command(int argc, char **argv)
 {
-    struct run runs[2] = {{0}};
+    struct run runs[2] = {{.folder = -1}, {.folder = -1}};
     struct page_run compared[2] = {{0}};
     struct text out = {0};
     struct error error = {0};
@@ -114,8 +104,8 @@ int diff_command(int argc, char **argv)
     int code = 0;
     for (size_t i = 0; i < 2 && code == 0; i++) {
         code = read_run(argv[i + 1], &runs[i], &error);
-        compared[i] = (struct page_run){runs[i].journal, runs[i].history ? runs[i].history : "",
-                                        runs[i].length};
+        compared[i] =
+            (struct page_run){runs[i].journal, text_get(&runs[i].history), runs[i].history.length};
     }
     if (code == 0)
         code = page_compare(compared, &out, &error);

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -79,12 +80,13 @@ static int take_name(char rest[PATH_MAX], char name[NAME_MAX + 1])
     return 0;
 }
 
-/* Opens what has the name, the link itself if it is one. The last one is made if it isn't there. */
+/* Opens what has the name, the link itself if it is one. With `made`, a missing last one
+ * is created. */
 static int open_step(int at, const char *name, bool last, bool *made)
 {
     const int flags = O_PATH | O_NOFOLLOW | O_CLOEXEC;
     int next = openat(at, name, flags);
-    if (next >= 0 || errno != ENOENT || !last)
+    if (next >= 0 || errno != ENOENT || !last || !made)
         return next < 0 ? -errno : next;
     *made = mkdirat(at, name, 0755) == 0;
     if (*made || errno == EEXIST)
@@ -121,20 +123,110 @@ static int walk(const char *path, bool *made)
     return code ? code : at;
 }
 
+static int refuse_path(int code, const char *path, struct error *error)
+{
+    return error_set_at(
+        error, code, path, "%s",
+        code == -EPERM
+            ? "the path contains another user's symbolic link: give the directory's real path"
+            : strerror(-code));
+}
+
 int guard_make_folder(const char *path, bool *made, struct error *error)
 {
     struct error cause = {0};
     *made = false;
     int at = walk(path, made);
     if (at < 0)
-        return error_set_at(
-            error, at, path, "%s",
-            at == -EPERM
-                ? "the path contains another user's symbolic link: give the directory's real path"
-                : strerror(-at));
+        return refuse_path(at, path, error);
     int folder = guard_open_folder(at, ".", &cause);
     close(at);
     return folder < 0 ? error_set_at(error, folder, path, "%s", cause.message) : folder;
+}
+
+int guard_find_folder(const char *path, struct error *error)
+{
+    struct stat status;
+    int at = walk(path, NULL);
+    if (at < 0)
+        return refuse_path(at, path, error);
+    if (fstat(at, &status) == 0 && S_ISDIR(status.st_mode))
+        return at;
+    close(at);
+    return refuse_path(-ENOTDIR, path, error);
+}
+
+/* Returns why an entry below a directory of `owner` is refused, or NULL. */
+static const char *find_objection(const struct stat *entry, bool last, uid_t owner)
+{
+    if (S_ISLNK(entry->st_mode))
+        return "is a symbolic link, and Sever follows none inside a run directory";
+    if (last ? !S_ISREG(entry->st_mode) : !S_ISDIR(entry->st_mode))
+        return last ? "is not a regular file" : "is not a directory";
+    if (entry->st_uid != owner && !(entry->st_mode & (last ? S_IROTH : S_IXOTH)))
+        return "is private to a user who does not own the run directory";
+    return NULL;
+}
+
+/* Examines the entry before it is opened, because opening a device can have effects, and again
+ * afterwards, because it may have been replaced in between. */
+static int open_entry(int at, const char *name, bool last, uid_t owner, const char **objection)
+{
+    struct stat entry;
+    if (fstatat(at, name, &entry, AT_SYMLINK_NOFOLLOW))
+        return -errno;
+    bool leaves = strcmp(name, "..") == 0 || strcmp(name, "/") == 0;
+    *objection = leaves ? "leads out of the run directory" : find_objection(&entry, last, owner);
+    if (*objection)
+        return -EPERM;
+    int fd = openat(at, name,
+                    O_NOFOLLOW | O_CLOEXEC | (last ? O_RDONLY | O_NONBLOCK | O_NOCTTY : O_PATH));
+    if (fd < 0)
+        return -errno;
+    if (fstat(fd, &entry) == 0 && !(*objection = find_objection(&entry, last, owner)))
+        return fd;
+    close(fd);
+    return -EPERM;
+}
+
+int guard_open_beneath(int folder, const char *shown, const char *name, struct error *error)
+{
+    char rest[PATH_MAX], step[NAME_MAX + 1], place[ERROR_PLACE_MAX];
+    const char *objection = NULL;
+    struct stat top;
+    int at = fstat(folder, &top) ? -errno : *name ? folder : -ENOENT;
+    if (snprintf(rest, sizeof(rest), "%s", name) >= (int)sizeof(rest))
+        at = -ENAMETOOLONG;
+    while (at >= 0 && *rest) {
+        int code = take_name(rest, step);
+        int next = code ? code : open_entry(at, step, !*rest, top.st_uid, &objection);
+        if (at != folder)
+            close(at);
+        at = next;
+    }
+    if (at >= 0)
+        return at;
+    bool has_slash = !*shown || shown[strlen(shown) - 1] == '/';
+    snprintf(place, sizeof(place), "%s%s%s", shown, has_slash ? "" : "/", name);
+    return objection ? error_set_at(error, at, place, "'%s' %s", step, objection)
+                     : error_set_at(error, at, place, "%s", strerror(-at));
+}
+
+bool guard_path_is_stable(const char *path)
+{
+    char real[PATH_MAX];
+    struct stat status;
+    if (!realpath(path, real))
+        return false;
+    for (;;) {
+        if (lstat(real, &status) || !is_own_or_roots(&status) ||
+            (others_can_write(&status) && !(status.st_mode & S_ISVTX)))
+            return false;
+        if (strcmp(real, "/") == 0)
+            return true;
+        char *slash = strrchr(real, '/');
+        slash[slash == real] = '\0';
+    }
 }
 
 int guard_open_file(const char *path, struct error *error)

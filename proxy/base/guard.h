@@ -19,6 +19,22 @@ int guard_open_folder(int parent, const char *name, struct error *error);
  * Links on the way to it are followed when they are his own or root's. */
 int guard_make_folder(const char *path, bool *made, struct error *error);
 
+/* Opens an existing directory that the user has named, to read from it with guard_open_beneath. It
+ * may belong to anyone. Links in the path are followed only if they are this user's or root's.
+ * Returns the descriptor, or -errno with the path as place. */
+int guard_find_folder(const char *path, struct error *error);
+
+/* Opens a regular file below a directory for reading. `name` is relative and may have several
+ * components. No link is followed, ".." is refused, and a FIFO or a device is not opened. An entry
+ * that does not belong to the directory's owner must be readable by everyone, so the owner cannot
+ * reach someone else's private file through a hard link or a renamed directory. Returns the
+ * descriptor, or -errno (-EPERM for a refusal) with "SHOWN/NAME" as place. */
+int guard_open_beneath(int folder, const char *shown, const char *name, struct error *error);
+
+/* Returns whether only this user and root can rename the directory, a directory above it, or an
+ * entry that this user creates in it. Only then is it safe to use such an entry by its path. */
+bool guard_path_is_stable(const char *path);
+
 /* Opens for reading a file that somebody else has named: a regular one, this user's own or root's,
  * that nobody else can write to or has under another name. path: without a link at its end. The
  * descriptor, or -errno (-EPERM when it isn't such a file) with the path as place. */

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proxy/base/guard.h"
+
 /* All of it, or more than limit bytes. 0 or -errno. */
 static int read_all(int fd, size_t limit, struct text *content)
 {
@@ -34,13 +36,10 @@ size_t text_mark_length(const char *bytes, size_t length)
     return length >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 }
 
-int text_file_read(const char *path, size_t limit, struct text *content, struct error *error)
+/* code: the result of reading the content. */
+static int finish(int code, const char *path, size_t limit, struct text *content,
+                  struct error *error)
 {
-    bool standard_input = strcmp(path, "-") == 0;
-    int fd = standard_input ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    int code = fd < 0 ? -errno : read_all(fd, limit, content);
-    if (fd >= 0 && !standard_input)
-        close(fd);
     if (code)
         error_set_at(error, code, path, "%s", strerror(-code));
     else if (content->length > limit)
@@ -58,6 +57,29 @@ int text_file_read(const char *path, size_t limit, struct text *content, struct 
         memmove(content->data, content->data + mark, content->length + 1);
     }
     return 0;
+}
+
+int text_file_read(const char *path, size_t limit, struct text *content, struct error *error)
+{
+    bool standard_input = strcmp(path, "-") == 0;
+    int fd = standard_input ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    int code = fd < 0 ? -errno : read_all(fd, limit, content);
+    if (fd >= 0 && !standard_input)
+        close(fd);
+    return finish(code, path, limit, content, error);
+}
+
+int text_file_read_beneath(int folder, const char *shown, const char *name, size_t limit,
+                           struct text *content, struct error *error)
+{
+    char path[ERROR_PLACE_MAX];
+    int fd = guard_open_beneath(folder, shown, name, error);
+    if (fd < 0)
+        return fd;
+    int code = read_all(fd, limit, content);
+    close(fd);
+    snprintf(path, sizeof(path), "%s/%s", shown, name);
+    return finish(code, path, limit, content, error);
 }
 
 void text_file_name(struct error *error, const char *path)

@@ -19,6 +19,7 @@
 #include "chaos/maelstrom/live/node_clock.h"
 #include "chaos/process/log_file.h"
 #include "chaos/process/process.h"
+#include "proxy/base/guard.h"
 #include "proxy/base/monotonic.h"
 
 #define LOOK_NS (50 * NS_PER_MS) /* how often processes and logs are looked at */
@@ -192,11 +193,13 @@ static const char *working_folder(void)
 static int start(struct live *self, struct node *node, struct error *error)
 {
     int input[2] = {-1, -1}, output[2] = {-1, -1}, code;
-    struct text log = {0};
+    struct text log = {0}, own_log = {0};
     if (!node->clock.page && shifts_clocks(self->setup->options) &&
-        (code = node_clock_create(&node->clock, self->setup->logs, node->name, error)) < 0)
+        (code = node_clock_create(&node->clock, self->setup->logs_fd, self->setup->logs, node->name,
+                                  error)) < 0)
         return code;
     text_append(&log, "%s/%s.log", self->setup->logs, node->name);
+    text_append(&own_log, "/proc/self/fd/%d/%s.log", self->setup->logs_fd, node->name);
     if (pipe2(input, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ||
         fcntl(input[1], F_SETFL, O_NONBLOCK) < 0 || fcntl(output[0], F_SETFL, O_NONBLOCK) < 0) {
         code = error_set(error, -errno, "can't create a pipe: %s", strerror(errno));
@@ -207,6 +210,7 @@ static int start(struct live *self, struct node *node, struct error *error)
                                       .clock = {.page = node->clock.path.data, .insist = true},
                                       .directory = working_folder(),
                                       .log_path = text_get(&log),
+                                      .own_log_path = text_get(&own_log),
                                       .input = input[0],
                                       .output = output[1]};
         code = process_start(&setup, &node->process, error);
@@ -216,7 +220,9 @@ static int start(struct live *self, struct node *node, struct error *error)
     node->input = input[1];
     node->output = output[0];
     if (node->log < 0)
-        node->log = open(text_get(&log), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        node->log = guard_open_beneath(self->setup->logs_fd, self->setup->logs,
+                                       strrchr(text_get(&log), '/') + 1, NULL);
+    text_free(&own_log);
     text_free(&log);
     return code;
 }

@@ -1,7 +1,6 @@
 #include "chaos/maelstrom/live/node_clock.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,12 +38,18 @@ static void make_environment(struct node_clock *self)
     }
 }
 
-int node_clock_create(struct node_clock *self, const char *folder, const char *name,
+static const char *file_name(const struct node_clock *self)
+{
+    return self->path.length ? strrchr(text_get(&self->path), '/') + 1 : "";
+}
+
+int node_clock_create(struct node_clock *self, int folder_fd, const char *folder, const char *name,
                       struct error *error)
 {
     text_append(&self->path, "%s/%s.clock", folder, name);
     make_environment(self);
-    return clock_page_create(AT_FDCWD, text_get(&self->path), &self->page, error);
+    self->folder = folder_fd;
+    return clock_page_create(folder_fd, file_name(self), &self->page, error);
 }
 
 /* One that is in the middle of an exec has its clock a moment later. */
@@ -77,7 +82,7 @@ int node_clock_set(struct node_clock *self, const struct process *process,
 
 void node_clock_destroy(struct node_clock *self)
 {
-    clock_page_destroy(self->page, AT_FDCWD, text_get(&self->path));
+    clock_page_destroy(self->page, self->folder, file_name(self));
     text_free(&self->path);
     for (size_t i = 0; i < NODE_CLOCK_VARIABLES; i++)
         text_free(&self->variables[i]);

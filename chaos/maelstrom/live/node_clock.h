@@ -10,12 +10,14 @@ enum { NODE_CLOCK_VARIABLES = 3 };
 
 struct node_clock { /* all zero: it has none */
     struct clock_page_file *page;
+    int folder; /* borrowed; the directory that contains the page */
     struct text path, variables[NODE_CLOCK_VARIABLES];
     char **environment; /* ours, with those variables */
 };
 
-/* Makes the page FOLDER/NAME.clock, with true time. To be destroyed in any case. */
-int node_clock_create(struct node_clock *self, const char *folder, const char *name,
+/* Makes the page FOLDER/NAME.clock, with true time. `folder_fd` is FOLDER, and must stay open until
+ * the clock is destroyed. Destroy the clock also after a failure. */
+int node_clock_create(struct node_clock *self, int folder_fd, const char *folder, const char *name,
                       struct error *error);
 /* -ENOTSUP, with the reason, when a process of the node would not read it. */
 int node_clock_set(struct node_clock *self, const struct process *process,
