@@ -48,7 +48,8 @@
 #define CARRIER_NS (5 * NS_PER_S) /* a working kernel needs far less, however busy the machine */
 enum {
     OUTER_INDEX = 1000, /* and the node's number */
-    ROUTER_METRIC = 65535
+    ROUTER_METRIC = 65535,
+    NOTIFICATIONS_MAX = 64 /* that are read in one turn of the keeper */
 };
 
 /* libnl has error numbers of its own. */
@@ -311,7 +312,7 @@ static int add_route(struct nl_sock *socket, int index, const char *destination,
     if (hop)
         rtnl_route_nh_free(hop);
     rtnl_route_put(route);
-    return result;
+    return result == -NLE_EXIST ? 0 : result;
 }
 
 /* Nobody is asked for its Ethernet address. */
@@ -402,7 +403,18 @@ static void set_device_sysctl(const struct device_spec *spec, const char *settin
     set_sysctl(path, value);
 }
 
-static int configure_inside(const struct device_spec *spec, int *diagnosis, struct error *error)
+static int open_watch(struct device_watch *watch, struct error *error)
+{
+    const struct sockaddr_nl links = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_LINK};
+    watch->index = (int)if_nametoindex(INNER_NAME);
+    watch->fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    if (watch->fd < 0 || bind(watch->fd, (const struct sockaddr *)&links, sizeof(links)))
+        return error_set(error, -errno, "cannot watch the node's device: %s", strerror(errno));
+    return 0;
+}
+
+static int configure_inside(const struct device_spec *spec, int *diagnosis,
+                            struct device_watch *watch, struct error *error)
 {
     struct nl_sock *socket_route = connect_socket(error);
     if (!socket_route)
@@ -423,6 +435,8 @@ static int configure_inside(const struct device_spec *spec, int *diagnosis, stru
         if (lock >= 0)
             close(lock);
     }
+    if (result == 0 && !spec->host_name[0])
+        result = open_watch(watch, error);
     if (result && *diagnosis >= 0) {
         close(*diagnosis);
         *diagnosis = -1;
@@ -432,12 +446,12 @@ static int configure_inside(const struct device_spec *spec, int *diagnosis, stru
 }
 
 int devices_configure(struct devices *devices, const struct device_spec *spec, int pidfd,
-                      int *diagnosis, struct error *error)
+                      int *diagnosis, struct device_watch *watch, struct error *error)
 {
     if (setns(pidfd, CLONE_NEWNET))
         return error_set(error, -errno, "cannot access the node's network namespace: %s",
                          strerror(errno));
-    int result = configure_inside(spec, diagnosis, error);
+    int result = configure_inside(spec, diagnosis, watch, error);
     if (setns(devices->namespace, CLONE_NEWNET))
         abort();
     if (result || (result = await_carrier(devices->socket, outer_index(spec))) == 0)
@@ -445,6 +459,55 @@ int devices_configure(struct devices *devices, const struct device_spec *spec, i
     close(*diagnosis);
     *diagnosis = -1;
     return fail(result, "the outer device is not running", error);
+}
+
+/* Reads a bounded number of notifications. The kernel sends each in a datagram of its own, and only
+ * its headers matter here. If some were lost, the device may have come up. */
+static bool has_come_up(const struct device_watch *watch)
+{
+    bool up = false;
+    for (int i = 0; i < NOTIFICATIONS_MAX; i++) {
+        struct {
+            struct nlmsghdr header;
+            struct ifinfomsg link;
+        } message;
+        ssize_t length = recv(watch->fd, &message, sizeof(message), 0);
+        if (length < 0)
+            return up || errno == ENOBUFS;
+        up |= length == (ssize_t)sizeof(message) && message.header.nlmsg_type == RTM_NEWLINK &&
+              message.link.ifi_index == watch->index &&
+              (message.link.ifi_change & message.link.ifi_flags & IFF_UP);
+    }
+    return up;
+}
+
+/* Failures are ignored, because the node is free to configure its own network. It may have added
+ * an address itself, switched IPv6 off, or taken the device down again. */
+static void restore_here(struct nl_sock *socket, const struct device_spec *spec, int index)
+{
+    for (size_t i = 0; i < spec->address_count; i++) {
+        uint8_t host[16];
+        if (address_get_ipv4(&spec->addresses[i], host) ||
+            !address_get_ipv6(&spec->addresses[i], host))
+            continue;
+        add_link_local(socket, index, spec->mac);
+        add_address(socket, index, AF_INET6, host, sizeof(host), spec->prefixes[i]);
+    }
+    add_routes(socket, index);
+}
+
+void devices_restore(struct devices *devices, const struct device_spec *spec, int pidfd,
+                     const struct device_watch *watch)
+{
+    struct error ignored;
+    if (!has_come_up(watch) || setns(pidfd, CLONE_NEWNET))
+        return;
+    struct nl_sock *socket = connect_socket(&ignored);
+    if (setns(devices->namespace, CLONE_NEWNET))
+        abort();
+    if (socket)
+        restore_here(socket, spec, watch->index);
+    nl_socket_free(socket);
 }
 
 int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,

@@ -33,6 +33,12 @@ struct devices {
     bool ipv6;     /* what is made from there can have it */
 };
 
+/* Reports the changes of a node's device. */
+struct device_watch {
+    int fd;    /* a netlink socket in the node's namespace; -1 if the device is not watched */
+    int index; /* of the device in that namespace */
+};
+
 int devices_open(struct devices *devices, struct error *error);
 
 /* Makes the pair: eth0 in the network namespace of process `pid`, which is not up yet, and the
@@ -42,9 +48,14 @@ int devices_create(struct devices *devices, const struct device_spec *spec, pid_
                    struct error *error);
 /* The rest, in the node's namespace: lo, eth0 with its addresses (usable at once), the routes for
  * broadcast and multicast, settings. *diagnosis: a NETLINK_SOCK_DIAG socket of that namespace, the
- * caller's. pidfd: of a process there. The process must have one thread. */
+ * caller's. pidfd: of a process there. The process must have one thread. The caller closes
+ * watch->fd, even after a failure. A device in the host's own network is not watched. */
 int devices_configure(struct devices *devices, const struct device_spec *spec, int pidfd,
-                      int *diagnosis, struct error *error);
+                      int *diagnosis, struct device_watch *watch, struct error *error);
+/* Call this when watch->fd is readable. If the node has brought its device up again, it restores
+ * the IPv6 addresses and the routes, which the kernel removed when the device went down. */
+void devices_restore(struct devices *devices, const struct device_spec *spec, int pidfd,
+                     const struct device_watch *watch);
 /* A TCP socket that listens on an address of the node, or -errno. It hears the node's device alone:
  * the host's other networks don't get to it. */
 int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,

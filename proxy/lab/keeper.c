@@ -1,6 +1,7 @@
 /* Theory of operation
  *
- * One thread, one loop: it waits for a request, or for a holder to end. It lives as long as severd
+ * One thread, one loop: it waits for a request, for a holder to end, or for a node to bring its
+ * device up again. It lives as long as severd
  * holds the other end of its control socket, and not longer than severd (PR_SET_PDEATHSIG, for the
  * moments when it does not look at the socket). The terminal's signals are not for it: severd
  * decides when a lab ends.
@@ -38,6 +39,7 @@ struct node {
     struct device_spec device;
     struct holder holder;
     int index; /* of the outer device */
+    struct device_watch watch;
 };
 
 struct keeper {
@@ -96,7 +98,7 @@ static int equip(struct keeper *keeper, struct node *node, uint64_t ring_bytes, 
         fds[0] = fds[1] = -1;
     } else {
         result = devices_configure(&keeper->devices, &node->device, node->holder.pidfd,
-                                   &fds[PACKET_RINGS], error);
+                                   &fds[PACKET_RINGS], &node->watch, error);
     }
     if (result)
         devices_delete(&keeper->devices, node->index);
@@ -109,7 +111,7 @@ static int add_to(struct keeper *keeper, const struct keeper_request *request, i
 {
     struct node *node = &keeper->nodes[keeper->node_count];
     struct error *error = &reply->error;
-    *node = (struct node){.serial = request->serial, .device = request->device};
+    *node = (struct node){.serial = request->serial, .device = request->device, .watch.fd = -1};
     snprintf(node->name, sizeof(node->name), "%s", request->name);
     if (network >= 0)
         snprintf(node->device.host_name, sizeof(node->device.host_name), "sever%d", (int)getpid());
@@ -127,6 +129,7 @@ static int add_to(struct keeper *keeper, const struct keeper_request *request, i
         keeper->node_count--;
         devices_delete(&keeper->devices, node->index);
     }
+    close_if_open(node->watch.fd);
     holder_kill(&node->holder);
     holder_reap(&node->holder, monotonic_now_ns() + REMOVE_NS);
     return result;
@@ -156,6 +159,7 @@ static struct node *find_node(struct keeper *keeper, const char *name)
 /* Its device goes at once: sockets that are still open somewhere would keep the namespace. */
 static void drop(struct keeper *keeper, struct node *node)
 {
+    close_if_open(node->watch.fd);
     holder_kill(&node->holder);
     devices_delete(&keeper->devices, node->index);
     holder_reap(&node->holder, monotonic_now_ns() + REMOVE_NS);
@@ -244,13 +248,21 @@ static bool tell_end(struct keeper *keeper, struct node *node)
 /* One turn; false: the lab ends. */
 static bool turn(struct keeper *keeper)
 {
-    struct pollfd polled[LAB_NODES_MAX + 1];
+    struct pollfd polled[2 * LAB_NODES_MAX + 1];
     size_t count = keeper->node_count;
-    for (size_t i = 0; i < count; i++)
+    struct pollfd *watches = &polled[count + 1];
+    for (size_t i = 0; i < count; i++) {
         polled[i] = (struct pollfd){.fd = keeper->nodes[i].holder.pidfd, .events = POLLIN};
+        watches[i] = (struct pollfd){.fd = keeper->nodes[i].watch.fd, .events = POLLIN};
+    }
     polled[count] = (struct pollfd){.fd = KEEPER_CONTROL_FD, .events = POLLIN};
-    if (poll(polled, count + 1, -1) < 0)
+    if (poll(polled, 2 * count + 1, -1) < 0)
         return errno == EINTR;
+    for (size_t i = 0; i < count; i++) {
+        const struct node *node = &keeper->nodes[i];
+        if (watches[i].revents)
+            devices_restore(&keeper->devices, &node->device, node->holder.pidfd, &node->watch);
+    }
     for (size_t i = count; i-- > 0;) /* from the end: drop moves those behind */
         if (polled[i].revents && !tell_end(keeper, &keeper->nodes[i]))
             return false;

@@ -92,6 +92,29 @@ static void nodes_are_what_they_were_asked_to_be(void **state)
     lab_destroy(lab);
 }
 
+/* The kernel removes a device's IPv6 addresses, routes and neighbours when it goes down. */
+static void a_device_that_comes_up_again_is_restored(void **state)
+{
+    (void)state;
+    struct lab *lab = rig_lab();
+    struct lab_node node;
+    rig_add(lab, "n1", &node);
+    rig_shell(&node, "PATH=$PATH:/usr/sbin:/sbin; set -e\n"
+                     "show() { ip -br address show eth0 | tr -s ' ' '\\n' | sort; ip route;\n"
+                     "         ip neighbour show nud permanent; }\n"
+                     "before=$(show)\n"
+                     "for round in 1 2; do\n"
+                     "    ip link set eth0 down; test -z \"$(ip route)\"; ip link set eth0 up\n"
+                     "    tries=0\n"
+                     "    until [ \"$(show)\" = \"$before\" ]; do\n"
+                     "        tries=$((tries + 1)); [ $tries -lt 500 ] || { show; exit 1; }\n"
+                     "        sleep 0.02\n"
+                     "    done\n"
+                     "done");
+    rig_close(&node);
+    lab_destroy(lab);
+}
+
 static void resolve(const void *argument)
 {
     const char *const *names = argument;
@@ -586,6 +609,7 @@ int main(int argc, char **argv)
     lab_keeper_main(argc, argv);
     const struct CMUnitTest tests[] = {
         rig_test_both(nodes_are_what_they_were_asked_to_be),
+        rig_test_both(a_device_that_comes_up_again_is_restored),
         rig_test_both(nodes_find_each_other_by_name),
         rig_test_both(programs_may_do_with_the_network_what_they_like),
         rig_test_both(ping_needs_no_privilege),
