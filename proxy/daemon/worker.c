@@ -14,6 +14,7 @@
 #include "proxy/datagram/datagram.h"
 #include "proxy/io/pool.h"
 #include "proxy/io/slice.h"
+#include "proxy/io/sparse.h"
 #include "proxy/packet/packet.h"
 #include "proxy/stream/stream.h"
 
@@ -44,7 +45,8 @@ struct workers {
     uint64_t settled;                      /* sequence that all have settled on; under lock */
     atomic_bool stopping;
     struct workers_options options;
-    struct descriptors descriptors; /* of all workers' connections and sessions */
+    struct descriptors descriptors;        /* of all workers' connections and sessions */
+    struct fault_connections *connections; /* of labs and adopted nodes */
     unsigned count;
     struct worker list[];
 };
@@ -132,6 +134,7 @@ static int worker_start(struct worker *worker, const struct publication *first, 
                                     .pool = worker->pool,
                                     .counters = worker->counters,
                                     .states = options->states,
+                                    .connections = worker->workers->connections,
                                     .worker = worker->index};
     if ((result = stream_plane_create(&stream, &worker->stream, error)) ||
         (result = datagram_plane_create(&datagram, &worker->datagram, error)) ||
@@ -165,6 +168,11 @@ int workers_create(const struct workers_options *options, const struct publicati
         workers->list[i].workers = workers;
         workers->list[i].index = i;
     }
+    workers->connections = sparse_allocate(1, sizeof(*workers->connections));
+    if (!workers->connections) {
+        workers_destroy(workers);
+        return error_set(error, -ENOMEM, "out of memory for the table of connections");
+    }
     for (unsigned i = 0; i < count; i++) {
         int result = worker_start(&workers->list[i], first, error);
         if (result) {
@@ -195,6 +203,7 @@ void workers_destroy(struct workers *workers)
         loop_destroy(worker->loop);
         free(worker->counters);
     }
+    sparse_free(workers->connections);
     pthread_cond_destroy(&workers->changed);
     pthread_mutex_destroy(&workers->lock);
     free(workers);

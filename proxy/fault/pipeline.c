@@ -32,6 +32,11 @@ const char *fault_cause_name(enum fault_cause cause)
     return (unsigned)cause < FAULT_CAUSES ? names[cause] : "unknown";
 }
 
+bool fault_acts_on_packets(enum ruleset_fault_type type)
+{
+    return fault_type_of(type)->on_datagrams || type == RULESET_RESET_PEER;
+}
+
 static void touch(struct fault_pipeline *pipeline, const struct fault_stage *stage)
 {
     if (pipeline->sink.touched)
@@ -51,16 +56,34 @@ void pipeline_end(struct fault_pipeline *pipeline, const struct fault_stage *sta
 static void release(struct fault_pipeline *pipeline, size_t index, uint64_t until_ns);
 static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_unit *unit);
 
-/* Whether the fault of this stage is for this unit. */
-static bool is_meant(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
-                     const struct fault_unit *unit)
+bool pipeline_matches(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
+                      const struct fault_unit *unit)
 {
     const struct fault_sink *sink = &pipeline->sink;
-    if (!stage->acts || stage->idle || unit->at_ns < stage->from_ns)
-        return false;
     if (!stage->spec->match[0])
         return true;
     return sink->matches && sink->matches(sink->context, unit, stage->spec, stage->fault_slot);
+}
+
+enum stage_verdict pipeline_push_stage(const struct fault_pipeline *pipeline,
+                                       struct fault_stage *stage, struct fault_unit *unit,
+                                       struct stage_outcome *outcome)
+{
+    enum stage_verdict verdict =
+        stage_operations_of(stage->type)->push(stage, pipeline, unit, outcome);
+    stage->sequence++;
+    return verdict;
+}
+
+/* A unit that the stage's fault does not apply to passes. */
+static enum stage_verdict judge(const struct fault_pipeline *pipeline, struct fault_stage *stage,
+                                struct fault_unit *unit, struct stage_outcome *outcome)
+{
+    if (stage->per_connection)
+        return pipeline_push_per_connection(pipeline, stage, unit, outcome);
+    return pipeline_matches(pipeline, stage, unit)
+               ? pipeline_push_stage(pipeline, stage, unit, outcome)
+               : STAGE_PASS;
 }
 
 static void drop(struct fault_pipeline *pipeline, const struct fault_stage *stage,
@@ -121,11 +144,9 @@ static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_
         struct fault_stage *stage = &pipeline->stages[i];
         struct stage_outcome outcome = {.cause = FAULT_CAUSES};
         release(pipeline, i, unit->at_ns);
-        if (!is_meant(pipeline, stage, unit))
+        if (!stage->acts || stage->idle || unit->at_ns < stage->from_ns)
             continue;
-        enum stage_verdict verdict =
-            stage_operations_of(stage->type)->push(stage, pipeline, unit, &outcome);
-        stage->sequence++;
+        enum stage_verdict verdict = judge(pipeline, stage, unit, &outcome);
         if (verdict != STAGE_PASS)
             touch(pipeline, stage);
         if (!obey(pipeline, i, unit, verdict, &outcome))

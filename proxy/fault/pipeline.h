@@ -15,7 +15,8 @@
  * A stage is idle on a flow that its fault spares (toxicity, first_connections); units that come
  * before after_ns, that a match doesn't mean, or that are of a medium on which the fault does
  * nothing, pass it as if it weren't there, and are no part of its sequence. The end of a stream is
- * only ever delayed.
+ * only ever delayed. On a link that carries packets, these restrictions and reset_peer apply to
+ * each packet's connection instead (pipeline_packets.c).
  *
  * What the stages do, for the unit that arrives at time t:
  *
@@ -93,6 +94,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proxy/fault/connections.h"
 #include "proxy/fault/plan.h"
 #include "proxy/fault/states.h"
 
@@ -111,7 +113,13 @@ struct fault_unit {
      * packets makes the checksums right before it leaves, and the length fields of one cut short
      * (packet/repair.h). Who delivers payloads (a UDP route) has nothing to do. */
     bool repair;
+    /* Set by reset_peer on a TCP segment: whoever delivers it resets its connection instead. */
+    bool resets;
+    uint16_t reset_by; /* the slot of that fault */
 };
+
+/* Whether faults of this type act on a link that carries packets. */
+bool fault_acts_on_packets(enum ruleset_fault_type type);
 
 enum fault_medium {
     FAULT_STREAM,   /* bytes must all arrive, in order: a stage may only delay */
@@ -154,6 +162,9 @@ struct fault_sink {
     /* Whether the unit is one that spec->match, which is not empty, means. Datagrams only. */
     bool (*matches)(void *context, const struct fault_unit *unit, const struct ruleset_fault *spec,
                     uint16_t fault_slot);
+    /* Finds the unit's connection, or returns false if it has none. Required with a table of
+     * connections. */
+    bool (*identify)(void *context, const struct fault_unit *unit, struct fault_packet *packet);
     /* A stream's connection is to end now, both its directions; from push, run or apply, and at
      * most once in a pipeline's life. Streams only. */
     void (*end)(void *context, enum fault_end how, uint16_t fault_slot);
@@ -183,6 +194,8 @@ struct fault_stage {
     uint32_t generation;
     bool downstream;                  /* the direction of the flow on its route */
     bool drawn;                       /* last_draw is there */
+    bool per_connection;              /* it decides for each packet's connection */
+    uint64_t tracked_ns;              /* since when it has done so */
     const struct ruleset_fault *spec; /* owned by the plan last applied, like the table */
     const struct ruleset_table *table;
     uint64_t table_edition;
@@ -226,6 +239,9 @@ struct fault_flow {
     /* The pipeline of the connection's other direction, so that the two count as one connection;
      * initialised before either is first applied. NULL: there is none. */
     const struct fault_pipeline *opposite;
+    /* Borrowed, for a link that carries the packets of many connections; it needs `states`. If it
+     * is NULL, the flow is one connection. */
+    struct fault_connections *connections;
 };
 
 struct fault_pipeline {

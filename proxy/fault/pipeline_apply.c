@@ -50,15 +50,16 @@ static bool is_acting(const struct fault_stage *stage, uint64_t now_ns)
     return stage->acts && !stage->idle && stage->from_ns <= now_ns;
 }
 
-/* What a fault does before the first byte is admission's to decide, and to count. */
+/* What a fault does before the first byte is admission's to decide, and to count. A link
+ * that carries packets is not a connection, and is not counted either. */
 static struct fault_reach meet(const struct fault_pipeline *pipeline,
                                const struct fault_stage *stage, const struct fault_entry *entry)
 {
     const struct fault_flow *flow = &pipeline->flow;
     const struct fault_type *type = fault_type_of(stage->type);
     bool before = type->of_connections && (flow->medium == FAULT_STREAM || !type->on_datagrams);
-    return before ? (struct fault_reach){.number = FAULT_REACH_UNCOUNTED}
-                  : fault_reach_meet(entry, flow, stage->key);
+    return before || flow->connections ? (struct fault_reach){.number = FAULT_REACH_UNCOUNTED}
+                                       : fault_reach_meet(entry, flow, stage->key);
 }
 
 /* Takes a stage in with the parameters of its entry: one that was there before, or a zeroed one. */
@@ -81,14 +82,20 @@ static void adopt(const struct fault_pipeline *pipeline, struct fault_stage *sta
     stage->fault_key = entry->fault_key;
     if (is_new)
         stage->reach = meet(pipeline, stage, entry);
-    stage->acts = stage_acts(stage, pipeline);
-    stage->idle = fault_reach_spares(&stage->reach, entry->spec);
+    if (!stage->per_connection)
+        stage->tracked_ns = now_ns;
+    stage->per_connection = pipeline_is_per_connection(pipeline, entry->spec);
+    stage->acts =
+        stage_acts(stage, pipeline) || (stage->per_connection && stage->type == RULESET_RESET_PEER);
+    stage->idle = !stage->per_connection && fault_reach_spares(&stage->reach, entry->spec);
     stage->met_ns = was_idle ? now_ns : stage->met_ns;
-    stage->from_ns =
-        entry->spec->after_ns ? stage_time_add(flow->begun_ns, entry->spec->after_ns) : 0;
+    stage->from_ns = entry->spec->after_ns && !stage->per_connection
+                         ? stage_time_add(flow->begun_ns, entry->spec->after_ns)
+                         : 0;
     if (is_new && type->begin)
         type->begin(stage, pipeline);
-    bool has_alarm = type->alarm && stage->acts && !stage->idle && !pipeline->ended;
+    bool has_alarm =
+        type->alarm && stage->acts && !stage->idle && !pipeline->ended && !stage->per_connection;
     stage->alarm_ns = has_alarm ? type->alarm(stage) : FAULT_NEVER;
 }
 

@@ -25,7 +25,7 @@ static bool began_since(const struct fault_state *state, const struct fault_flow
 }
 
 /* The counter stops far above every first_connections, so that it never wraps. */
-static uint32_t take_number(struct fault_state *state)
+uint32_t fault_reach_take_number(struct fault_state *state)
 {
     static_assert(RULESET_CONNECTIONS_MAX < FAULT_REACH_UNCOUNTED / 2, "a number is never above");
     if (atomic_load_explicit(&state->connections, memory_order_relaxed) > FAULT_REACH_UNCOUNTED / 2)
@@ -33,17 +33,21 @@ static uint32_t take_number(struct fault_state *state)
     return atomic_fetch_add_explicit(&state->connections, 1, memory_order_relaxed);
 }
 
+uint32_t fault_reach_draw(uint64_t key)
+{
+    return (uint32_t)random_below(random_draw(key, 0, STAGE_DRAW_TOXICITY), RANDOM_PPB_ONE);
+}
+
 struct fault_reach fault_reach_meet(const struct fault_entry *entry, const struct fault_flow *flow,
                                     uint64_t key)
 {
-    struct fault_reach reach = {.number = FAULT_REACH_UNCOUNTED};
-    reach.toxicity_draw =
-        (uint32_t)random_below(random_draw(key, 0, STAGE_DRAW_TOXICITY), RANDOM_PPB_ONE);
+    struct fault_reach reach = {.toxicity_draw = fault_reach_draw(key),
+                                .number = FAULT_REACH_UNCOUNTED};
     if (!flow->states || !began_since(&flow->states->by_slot[entry->slot], flow))
         return reach;
     reach.number = number_of_opposite(entry, flow);
     if (reach.number == FAULT_REACH_UNCOUNTED)
-        reach.number = take_number(&flow->states->by_slot[entry->slot]);
+        reach.number = fault_reach_take_number(&flow->states->by_slot[entry->slot]);
     return reach;
 }
 

@@ -17,6 +17,9 @@
  * that meets it in both directions counts once (flow->opposite). */
 struct fault_reach fault_reach_meet(const struct fault_entry *entry, const struct fault_flow *flow,
                                     uint64_t key);
+/* The two halves of that: the toxicity_draw of a key, and the number of the next connection. */
+uint32_t fault_reach_draw(uint64_t key);
+uint32_t fault_reach_take_number(struct fault_state *state);
 /* Whether the fault leaves the connection alone. */
 bool fault_reach_spares(const struct fault_reach *reach, const struct ruleset_fault *spec);
 

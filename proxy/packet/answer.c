@@ -170,6 +170,20 @@ uint32_t answer_reject(const unsigned char *bytes, const struct frame *frame,
                : write_unreachable(bytes, frame, port_unreachable, answer);
 }
 
+/* It is the reply to the RST that the sender gets, with the sequence number of the segment. */
+uint32_t answer_reset_receiver(const unsigned char *bytes, const struct frame *frame,
+                               unsigned char answer[ANSWER_BYTES_MAX])
+{
+    unsigned char back[ANSWER_BYTES_MAX];
+    struct frame parsed;
+    if (frame->protocol != IPPROTO_TCP || !may_be_answered(bytes, frame))
+        return 0;
+    frame_parse(back, write_reset(bytes, frame, back), &parsed);
+    back[parsed.transport + 13] = TCP_ACK;
+    memcpy(back + parsed.transport + 8, bytes + frame->transport + 4, 4);
+    return write_reset(back, &parsed, answer);
+}
+
 uint32_t answer_outside(const unsigned char *bytes, const struct frame *frame,
                         unsigned char answer[ANSWER_BYTES_MAX])
 {

@@ -66,9 +66,8 @@ struct packet_link {
     struct loop_timer timer;
     struct answer_limit limits[FAULT_ANSWERS]; /* of those that it tells of a reject */
     uint64_t charge;                           /* pool bytes of its units */
-    uint64_t begun_ns, begun_version;
-    uint64_t number;    /* in the log; 0 until that has something to say */
-    uint64_t told;      /* what it met when the log last said so */
+    uint64_t number;                           /* in the log; 0 until that has something to say */
+    uint64_t told;                             /* what it met when the log last said so */
     uint64_t healed_ns; /* what had arrived by then has met a cut; 0: there was none */
     uint16_t from, to;
     bool pipeline_ready, piped, cut;
@@ -144,6 +143,7 @@ struct packet_plane {
     struct pool *pool;
     struct fault_counters *counters;
     struct fault_states *states;
+    struct fault_connections *connections;
     struct capture_set *captures;
     uint64_t link_bytes_max;
     unsigned worker;

@@ -22,6 +22,7 @@
 #include "proxy/fault/type.h"
 #include "proxy/packet/answer.h"
 #include "proxy/packet/checksum.h"
+#include "proxy/packet/identify.h"
 #include "proxy/packet/internal.h"
 #include "proxy/packet/repair.h"
 
@@ -57,24 +58,6 @@ static bool unit_complete(struct packet_link *link, struct packet_unit *unit)
            checksum_complete(&unit->own->header, unit->own->frame, unit->length);
 }
 
-static void sink_deliver(void *context, struct fault_unit *fault_unit)
-{
-    struct packet_link *link = context;
-    struct packet_unit *unit = packet_unit_of(fault_unit);
-    bool is_short = packet_unit_bytes(unit) < unit->length - unit->network;
-    if (link->cut || unit->arrived_ns < link->healed_ns) {
-        drop_unit(link, unit, FAULT_CAUSE_CUT, UINT16_MAX);
-        return;
-    }
-    if (is_short && !unit_complete(link, unit)) {
-        drop_unit(link, unit, FAULT_CAUSE_QUEUE, UINT16_MAX);
-        return;
-    }
-    if (fault_unit->repair && unit->own) /* what was changed has bytes of its own */
-        repair_packet(unit->own->frame, unit->length, unit->network + packet_unit_bytes(unit));
-    packet_leave_unit(link, unit);
-}
-
 /* Says it in the receiver's place, unless the way back is cut, or there are too many. */
 static void tell_sender(struct packet_link *link, const struct packet_port *port,
                         enum fault_answer kind, const struct packet_view *answer,
@@ -91,7 +74,8 @@ static void tell_sender(struct packet_link *link, const struct packet_port *port
 }
 
 /* Drops it, and tells the sender. */
-static void reject_unit(struct packet_link *link, struct packet_unit *unit, uint16_t fault_slot)
+static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum fault_cause cause,
+                        uint16_t fault_slot)
 {
     struct {
         struct virtio_net_hdr header;
@@ -106,7 +90,7 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, uint
                                 .bytes = answer.frame,
                                 .length = answer_reject(view.bytes, &frame, answer.frame),
                                 .network = frame.network};
-    drop_unit(link, unit, FAULT_CAUSE_REJECT, fault_slot);
+    drop_unit(link, unit, cause, fault_slot);
     if (!view.length || !tells)
         return;
     const struct packet_port *port = tap ? packet_tap_way_back(tap, answer.frame, view.length)
@@ -116,12 +100,56 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, uint
                 &view, fault_slot);
 }
 
+/* Drops a TCP segment, and sends a RST to both ends of its connection. */
+static void reset_unit(struct packet_link *link, struct packet_unit *unit)
+{
+    struct {
+        struct virtio_net_hdr header;
+        unsigned char frame[ANSWER_BYTES_MAX];
+    } reset = {.header = {0}};
+    struct packet_plane *plane = link->plane;
+    struct packet_view view = packet_unit_view(plane, unit);
+    struct frame frame;
+    frame_parse(view.bytes, view.length, &frame);
+    view = (struct packet_view){.header = &reset.header,
+                                .bytes = reset.frame,
+                                .length = answer_reset_receiver(view.bytes, &frame, reset.frame),
+                                .network = frame.network};
+    packet_leave_flush(plane); /* the RST must not overtake the segments before it */
+    if (view.length)
+        packet_say(plane, unit->tap ? unit->tap->reader.port : plane->nodes[link->to].spec->port,
+                   link->from, link->to, &view, unit->unit.reset_by);
+    reject_unit(link, unit, FAULT_CAUSE_DISCARD, unit->unit.reset_by);
+}
+
+static void sink_deliver(void *context, struct fault_unit *fault_unit)
+{
+    struct packet_link *link = context;
+    struct packet_unit *unit = packet_unit_of(fault_unit);
+    bool is_short = packet_unit_bytes(unit) < unit->length - unit->network;
+    if (link->cut || unit->arrived_ns < link->healed_ns) {
+        drop_unit(link, unit, FAULT_CAUSE_CUT, UINT16_MAX);
+        return;
+    }
+    if (fault_unit->resets) {
+        reset_unit(link, unit);
+        return;
+    }
+    if (is_short && !unit_complete(link, unit)) {
+        drop_unit(link, unit, FAULT_CAUSE_QUEUE, UINT16_MAX);
+        return;
+    }
+    if (fault_unit->repair && unit->own) /* what was changed has bytes of its own */
+        repair_packet(unit->own->frame, unit->length, unit->network + packet_unit_bytes(unit));
+    packet_leave_unit(link, unit);
+}
+
 static void sink_drop(void *context, struct fault_unit *fault_unit, enum fault_cause cause,
                       uint16_t fault_slot)
 {
     struct packet_link *link = context;
     if (cause == FAULT_CAUSE_REJECT)
-        reject_unit(link, packet_unit_of(fault_unit), fault_slot);
+        reject_unit(link, packet_unit_of(fault_unit), cause, fault_slot);
     else
         drop_unit(link, packet_unit_of(fault_unit), cause, fault_slot);
 }
@@ -183,6 +211,20 @@ static bool sink_matches(void *context, const struct fault_unit *fault_unit,
            match_packet(program, view.bytes + view.network, bytes, bytes);
 }
 
+/* A segment of a super-packet has the ports of the whole, so it need not be written out. */
+static bool sink_identify(void *context, const struct fault_unit *fault_unit,
+                          struct fault_packet *packet)
+{
+    const struct packet_link *link = context;
+    const struct packet_unit *unit = packet_unit_of(fault_unit);
+    struct frame frame;
+    if (unit->super)
+        return identify_packet(unit->super->bytes.frame, &unit->super->segmenter.frame, link->from,
+                               link->to, packet);
+    frame_parse(unit->own->frame, unit->length, &frame);
+    return identify_packet(unit->own->frame, &frame, link->from, link->to, packet);
+}
+
 static void link_arm(struct packet_link *link)
 {
     uint64_t due_ns = link->piped ? fault_pipeline_next_due(link->pipeline) : FAULT_NEVER;
@@ -236,8 +278,6 @@ static void link_begin(struct packet_plane *plane, uint16_t from, uint16_t to)
                                  .counters = fault_counters_link(plane->counters, from, to),
                                  .pipeline = &plane->pipelines[link - plane->links],
                                  .timer = {.fn = link_on_timer, .precise = true},
-                                 .begun_ns = loop_now_ns(plane->loop),
-                                 .begun_version = fault_plan_version(plane->plan),
                                  .from = from,
                                  .to = to};
 }
@@ -251,11 +291,11 @@ static void link_start_pipeline(struct packet_link *link)
                               .payload = sink_payload,
                               .copy = sink_copy,
                               .matches = sink_matches,
+                              .identify = sink_identify,
                               .context = link};
     struct fault_flow told = {.medium = FAULT_DATAGRAM,
-                              .begun_ns = link->begun_ns,
-                              .begun_version = link->begun_version,
-                              .states = link->plane->states};
+                              .states = link->plane->states,
+                              .connections = link->plane->connections};
     fault_pipeline_init(link->pipeline, &told, &sink);
     link->pipeline_ready = true;
 }

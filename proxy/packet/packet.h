@@ -70,8 +70,9 @@ struct packet_options {
     struct pool *pool;               /* for packets on their way; may be shared with other planes */
     struct fault_counters *counters; /* this worker's */
     struct fault_states *states;     /* NULL: no fault shares a rate */
-    uint64_t link_bytes_max;         /* held on one link; 0: 16 MiB */
-    unsigned worker;                 /* its number, for captures */
+    struct fault_connections *connections; /* shared by all workers; it needs `states` */
+    uint64_t link_bytes_max;               /* held on one link; 0: 16 MiB */
+    unsigned worker;                       /* its number, for captures */
 };
 
 struct packet_plane;

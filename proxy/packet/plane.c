@@ -32,6 +32,7 @@ int packet_plane_create(const struct packet_options *options, struct packet_plan
     plane->pool = options->pool;
     plane->counters = options->counters;
     plane->states = options->states;
+    plane->connections = options->connections;
     plane->link_bytes_max = options->link_bytes_max ? options->link_bytes_max : DEFAULT_LINK_BYTES;
     plane->worker = options->worker;
     *out = plane;

@@ -14,6 +14,7 @@
 #include <linux/if_packet.h>
 
 #include "proxy/base/monotonic.h"
+#include "proxy/io/sparse.h"
 #include "proxy/packet/packet.h"
 
 enum { RIG_WORKERS_MAX = 2, RIG_ETHERTYPE = 0x88b5 /* for local experiments */, RIG_HEADER = 14 };
@@ -30,6 +31,7 @@ struct rig {
     struct rig_worker workers[RIG_WORKERS_MAX];
     unsigned worker_count;
     struct fault_states *states;
+    struct fault_connections *connections;
     struct ruleset ruleset;
     struct fault_plan *plan;
     struct match_set *matches;
@@ -152,6 +154,7 @@ static inline void rig_open_worker(struct rig *rig, unsigned index, uint64_t poo
                                      .pool = worker->pool,
                                      .counters = worker->counters,
                                      .states = rig->states,
+                                     .connections = rig->connections,
                                      .worker = index};
     assert_int_equal(packet_plane_create(&options, &worker->plane, NULL), 0);
 }
@@ -164,6 +167,8 @@ static inline void rig_open(struct rig *rig, struct rig_options options)
     rig->ring_bytes = options.ring_bytes ? options.ring_bytes : 6 << 20;
     rig->states = calloc(1, sizeof(*rig->states));
     assert_non_null(rig->states);
+    rig->connections = sparse_allocate(1, sizeof(*rig->connections));
+    assert_non_null(rig->connections);
     for (unsigned i = 0; i < rig->worker_count; i++)
         rig_open_worker(rig, i, options.pool_bytes);
     rig->ruleset.seed = 1;
@@ -194,6 +199,7 @@ static inline void rig_close(struct rig *rig)
     match_set_destroy(rig->matches);
     ruleset_free(&rig->ruleset);
     free(rig->states);
+    sparse_free(rig->connections);
     network_close(&rig->network);
 }
 

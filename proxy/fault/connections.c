@@ -1,0 +1,112 @@
+/* Theory of operation
+ *
+ * A worker takes an entry by swapping its key for KEY_BUSY, fills it in, and then publishes the new
+ * key. Every field is atomic, so a worker that still uses an entry while it is replaced misjudges
+ * at most the one packet that it has in hand. */
+#include "proxy/fault/connections.h"
+
+#include <stddef.h>
+
+#include "proxy/base/random.h"
+#include "proxy/fault/reach.h"
+
+enum { KEY_BUSY = 1, KEY_USED = 2 /* this bit is set in every real key */ };
+
+/* Both are above every number that a fault gives out. */
+#define NUMBER_NONE (FAULT_REACH_UNCOUNTED - 1)
+#define NUMBER_BUSY (FAULT_REACH_UNCOUNTED - 2)
+
+#define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
+#define STORE(field, value) atomic_store_explicit(&(field), value, memory_order_relaxed)
+
+static struct fault_connection *find(struct fault_connection *set, uint64_t key)
+{
+    for (size_t i = 0; i < FAULT_CONNECTION_WAYS; i++)
+        if (atomic_load_explicit(&set[i].key, memory_order_acquire) == key)
+            return &set[i];
+    return NULL;
+}
+
+/* Returns a free entry, or else an ended one, or else the one that has been silent for longest. */
+static struct fault_connection *find_oldest(struct fault_connection *set)
+{
+    struct fault_connection *oldest = set;
+    uint64_t oldest_ns = UINT64_MAX;
+    for (size_t i = 0; i < FAULT_CONNECTION_WAYS; i++) {
+        uint64_t key = LOAD(set[i].key), seen_ns = LOAD(set[i].seen_ns);
+        if (key == 0)
+            return &set[i];
+        if (key != KEY_BUSY && seen_ns < oldest_ns) {
+            oldest = &set[i];
+            oldest_ns = seen_ns;
+        }
+    }
+    return oldest;
+}
+
+/* Whether the packet begins another connection with the same ports. A retransmitted SYN and the
+ * reply to a SYN have the same handshake, so they don't. */
+static bool begins_anew(struct fault_connection *entry, const struct fault_packet *packet,
+                        uint64_t now_ns)
+{
+    if (packet->kind == FAULT_PACKET_SESSION)
+        return now_ns > LOAD(entry->seen_ns) + FAULT_SESSION_IDLE_NS;
+    return packet->kind == FAULT_PACKET_SYN && packet->handshake != LOAD(entry->handshake);
+}
+
+/* Returns false if another worker was faster. */
+static bool take(struct fault_connection *entry, uint64_t key, const struct fault_packet *packet,
+                 uint64_t now_ns)
+{
+    uint64_t old = LOAD(entry->key);
+    if (old == KEY_BUSY || !atomic_compare_exchange_strong(&entry->key, &old, KEY_BUSY))
+        return false;
+    STORE(entry->begun_ns, now_ns);
+    STORE(entry->seen_ns, now_ns);
+    STORE(entry->handshake, packet->handshake);
+    STORE(entry->number, NUMBER_NONE);
+    atomic_store_explicit(&entry->key, key, memory_order_release);
+    return true;
+}
+
+static void note_packet(struct fault_connection *entry, const struct fault_packet *packet,
+                        uint64_t now_ns)
+{
+    bool ends = packet->kind == FAULT_PACKET_FIN || packet->kind == FAULT_PACKET_RST;
+    if (ends || packet->kind != FAULT_PACKET_ACK || LOAD(entry->seen_ns))
+        STORE(entry->seen_ns, ends ? 0 : now_ns); /* the last ACK doesn't revive a connection */
+}
+
+struct fault_connection *fault_connections_track(struct fault_connections *table, uint64_t fault,
+                                                 const struct fault_packet *packet, uint64_t now_ns)
+{
+    uint64_t key = random_key_fold(fault, packet->connection) | KEY_USED;
+    struct fault_connection *set = table->sets[random_below(key, FAULT_CONNECTION_SETS)];
+    for (size_t attempt = 0; attempt < FAULT_CONNECTION_WAYS; attempt++) {
+        struct fault_connection *entry = find(set, key);
+        if (entry && !begins_anew(entry, packet, now_ns)) {
+            note_packet(entry, packet, now_ns);
+            return entry;
+        }
+        if (packet->kind != FAULT_PACKET_SYN && packet->kind != FAULT_PACKET_SESSION)
+            return NULL;
+        if (!entry)
+            entry = find_oldest(set);
+        if (take(entry, key, packet, now_ns))
+            return entry;
+    }
+    return NULL;
+}
+
+bool fault_connection_number(struct fault_connection *connection, struct fault_state *state,
+                             uint32_t *number)
+{
+    *number = LOAD(connection->number);
+    if (*number == NUMBER_NONE &&
+        atomic_compare_exchange_strong(&connection->number, number, NUMBER_BUSY)) {
+        uint32_t busy = NUMBER_BUSY; /* it is something else if the entry was replaced meanwhile */
+        *number = fault_reach_take_number(state);
+        atomic_compare_exchange_strong(&connection->number, &busy, *number);
+    }
+    return *number != NUMBER_BUSY;
+}

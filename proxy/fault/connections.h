@@ -1,0 +1,66 @@
+/* The connections on links that carry packets, for faults that act per connection.
+ *
+ * A route knows its connections, but a lab sees only packets. This table remembers when a
+ * connection began and which number a fault gave it. It has one entry for each pair of a connection
+ * and a fault, and only faults that act per connection use it. All workers share it, so both
+ * directions of a connection find the same entry. It needs no lock and allocates nothing.
+ *
+ * The table is set-associative. A new entry replaces an ended connection of its set if there is
+ * one, and otherwise the one that has been silent for longest. If both ends of a session send their
+ * first datagram at the same instant, the session may be counted twice. */
+#ifndef SEVER_FAULT_CONNECTIONS_H
+#define SEVER_FAULT_CONNECTIONS_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proxy/fault/states.h"
+
+enum { FAULT_CONNECTION_SETS = 16384, FAULT_CONNECTION_WAYS = 8 };
+
+/* A session ends after this long without a packet, as it does on a UDP route. */
+#define FAULT_SESSION_IDLE_NS UINT64_C(60000000000)
+
+enum fault_packet_kind {
+    FAULT_PACKET_SESSION, /* a UDP datagram, or an ICMP echo request or reply */
+    FAULT_PACKET_SYN,     /* with or without ACK */
+    FAULT_PACKET_ACK,     /* without data */
+    FAULT_PACKET_DATA,
+    FAULT_PACKET_FIN,
+    FAULT_PACKET_RST,
+};
+
+/* What a packet says about its connection. */
+struct fault_packet {
+    enum fault_packet_kind kind;
+    uint64_t connection; /* a hash that is the same in both directions */
+    uint32_t handshake;  /* of a SYN: the client's initial sequence number */
+};
+
+struct fault_connection {
+    _Atomic uint64_t key; /* 0 if the entry is free */
+    _Atomic uint64_t begun_ns;
+    _Atomic uint64_t seen_ns; /* 0 after a FIN or RST */
+    _Atomic uint32_t handshake;
+    _Atomic uint32_t number;
+};
+
+/* Zeroed memory is an empty table. */
+struct fault_connections {
+    struct fault_connection sets[FAULT_CONNECTION_SETS][FAULT_CONNECTION_WAYS];
+};
+
+/* Returns the entry of the packet's connection for the fault that `fault` identifies. A SYN or the
+ * first packet of a session creates it. Returns NULL for a TCP connection whose start the table has
+ * not seen, or has forgotten. */
+struct fault_connection *fault_connections_track(struct fault_connections *table, uint64_t fault,
+                                                 const struct fault_packet *packet,
+                                                 uint64_t now_ns);
+
+/* Stores the connection's number among those that have met the fault, which the first call takes
+ * from `state`. Returns false while another worker is taking it. */
+bool fault_connection_number(struct fault_connection *connection, struct fault_state *state,
+                             uint32_t *number);
+
+#endif

@@ -1,0 +1,52 @@
+#include "proxy/packet/identify.h"
+
+#include <netinet/in.h>
+
+#include "proxy/base/random.h"
+#include "proxy/packet/bytes.h"
+
+enum { TCP_FIN = 0x01, TCP_SYN = 0x02, TCP_RST = 0x04, TCP_ACK = 0x10 };
+
+static bool is_echo(uint8_t protocol, uint8_t type)
+{
+    enum { REPLY = 0, REQUEST = 8, REQUEST6 = 128, REPLY6 = 129 };
+    return protocol == IPPROTO_ICMP
+               ? type == REQUEST || type == REPLY
+               : protocol == IPPROTO_ICMPV6 && (type == REQUEST6 || type == REPLY6);
+}
+
+static void read_tcp(const unsigned char *tcp, bool has_data, struct fault_packet *packet)
+{
+    unsigned flags = tcp[13];
+    if (flags & TCP_RST) {
+        packet->kind = FAULT_PACKET_RST;
+    } else if (flags & TCP_SYN) {
+        packet->kind = FAULT_PACKET_SYN;
+        packet->handshake = flags & TCP_ACK ? bytes_get32(tcp + 8) - 1 : bytes_get32(tcp + 4);
+    } else if (flags & TCP_FIN) {
+        packet->kind = FAULT_PACKET_FIN;
+    } else {
+        packet->kind = has_data ? FAULT_PACKET_DATA : FAULT_PACKET_ACK;
+    }
+}
+
+bool identify_packet(const unsigned char *bytes, const struct frame *frame, uint16_t from,
+                     uint16_t to, struct fault_packet *packet)
+{
+    if (!frame_is_ip(frame) || !frame->payload)
+        return false;
+    const unsigned char *header = bytes + frame->transport;
+    bool has_ports = frame->protocol == IPPROTO_TCP || frame->protocol == IPPROTO_UDP;
+    if (!has_ports && !is_echo(frame->protocol, header[0]))
+        return false;
+    /* The identifier of an echo stands for both ports. */
+    uint64_t sender = (uint64_t)from << 16 | bytes_get16(header + (has_ports ? 0 : 4));
+    uint64_t receiver = (uint64_t)to << 16 | bytes_get16(header + (has_ports ? 2 : 4));
+    uint64_t ends = sender < receiver ? sender << 32 | receiver : receiver << 32 | sender;
+    *packet = (struct fault_packet){
+        .kind = FAULT_PACKET_SESSION,
+        .connection = random_key_fold((uint64_t)frame->kind << 8 | frame->protocol, ends)};
+    if (frame->protocol == IPPROTO_TCP)
+        read_tcp(header, frame->transport_end > frame->payload, packet);
+    return true;
+}

@@ -1,0 +1,16 @@
+/* Finds the connection that a packet belongs to. */
+#ifndef SEVER_PACKET_IDENTIFY_H
+#define SEVER_PACKET_IDENTIFY_H
+
+#include "proxy/fault/connections.h"
+#include "proxy/packet/frame.h"
+
+/* Fills *packet for a TCP segment, a UDP datagram, or an ICMP echo request or reply that travels
+ * between the nodes in the slots `from` and `to`. Returns false for every other frame.
+ *
+ * The two nodes, their ports, the protocol and the IP version identify a connection. Addresses play
+ * no part, because address translation can make them differ between the two directions. */
+bool identify_packet(const unsigned char *bytes, const struct frame *frame, uint16_t from,
+                     uint16_t to, struct fault_packet *packet);
+
+#endif

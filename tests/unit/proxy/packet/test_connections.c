@@ -1,0 +1,178 @@
+/* Faults that act per connection on the links of a lab. Two workers carry the two directions. */
+#include "tests/unit/proxy/packet/traffic.h"
+
+enum { PORT = 7001, CONNECTIONS = 24 };
+
+static const struct rig_options two_workers = {.nodes = 2, .workers = 2};
+static const struct ruleset_fault refusal = {
+    .name = "f", .type = RULESET_REJECT, .reject.probability_ppb = RULESET_PROBABILITY_MAX};
+
+static int pending_error(int fd)
+{
+    int code = 0;
+    socklen_t size = sizeof(code);
+    assert_int_equal(getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &size), 0);
+    return code;
+}
+
+/* Connects from n1 to n2 `count` times. Writes y for each connection that is accepted, and n for
+ * each that is refused. */
+static const char *dial(struct rig *rig, int family, size_t count, char *answers)
+{
+    struct sockaddr_storage address;
+    socklen_t length = network_address(1, family, PORT, &address);
+    int listener = network_socket(&rig->network, 1, family, SOCK_STREAM), on = 1;
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    bind_to(listener, 1, family, PORT);
+    assert_int_equal(listen(listener, 1), 0);
+    for (size_t i = 0; i < count; i++) {
+        int client = network_socket(&rig->network, 0, family, SOCK_STREAM), server = -1;
+        assert_int_equal(connect(client, (const struct sockaddr *)&address, length), -1);
+        await(rig, (server = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0 ||
+                       pending_error(client) == ECONNREFUSED);
+        answers[i] = server >= 0 ? 'y' : 'n';
+        close(client);
+        if (server >= 0)
+            close(server);
+    }
+    close(listener);
+    answers[count] = '\0';
+    return answers;
+}
+
+static void exchange(struct rig *rig, const struct connection *connection)
+{
+    char byte;
+    assert_int_equal(send(connection->client, "?", 1, MSG_NOSIGNAL), 1);
+    await(rig, recv(connection->server, &byte, 1, 0) == 1);
+    assert_int_equal(send(connection->server, "!", 1, MSG_NOSIGNAL), 1);
+    await(rig, recv(connection->client, &byte, 1, 0) == 1);
+}
+
+/* Sends a byte, which must never arrive, and waits until both ends are reset. */
+static void expect_reset(struct rig *rig, const struct connection *connection)
+{
+    char byte;
+    assert_int_equal(send(connection->client, "?", 1, MSG_NOSIGNAL), 1);
+    await(rig, pending_error(connection->client) == ECONNRESET);
+    await(rig, pending_error(connection->server) == ECONNRESET);
+    assert_int_equal(recv(connection->server, &byte, 1, 0), 0);
+}
+
+static void first_counts_the_next_connections(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        struct rig rig;
+        char answers[5];
+        struct ruleset_fault fault = refusal;
+        rig_open(&rig, two_workers);
+        struct connection before = connect_nodes(&rig, 0, 1, families[i]);
+        fault.first_connections = 2;
+        fault.both_ways = true;
+        rig_add_fault(&rig, 0, 1, fault);
+        exchange(&rig, &before);
+        assert_string_equal(dial(&rig, families[i], 4, answers), "nnyy");
+        disconnect(&before);
+        rig_close(&rig);
+    }
+}
+
+static void first_counts_only_connections_that_match(void **state)
+{
+    (void)state;
+    struct rig rig;
+    char answers[3];
+    struct ruleset_fault fault = refusal;
+    rig_open(&rig, two_workers);
+    fault.first_connections = 1;
+    snprintf(fault.match, sizeof(fault.match), "tcp port %d", PORT);
+    rig_add_fault(&rig, 0, 1, fault);
+    struct connection other = connect_nodes(&rig, 0, 1, AF_INET);
+    assert_string_equal(dial(&rig, AF_INET, 2, answers), "ny");
+    disconnect(&other);
+    rig_close(&rig);
+}
+
+/* If the directions disagreed, a rejected SYN-ACK would leave a connection waiting. */
+static void toxicity_is_drawn_once_for_both_directions(void **state)
+{
+    (void)state;
+    char answers[2][CONNECTIONS + 1];
+    for (size_t i = 0; i < 2; i++) {
+        struct rig rig;
+        struct ruleset_fault fault = refusal;
+        rig_open(&rig, two_workers);
+        fault.spared_ppb = RULESET_PROBABILITY_MAX / 2;
+        fault.both_ways = true;
+        rig_add_fault(&rig, 0, 1, fault);
+        dial(&rig, families[i], CONNECTIONS, answers[i]);
+        assert_int_equal(rig_dropped(&rig, 1, 0, FAULT_CAUSE_REJECT), 0);
+        rig_close(&rig);
+    }
+    assert_non_null(strchr(answers[0], 'y'));
+    assert_non_null(strchr(answers[0], 'n'));
+    assert_string_equal(answers[0], answers[1]); /* the ports differ, but the seed is the same */
+}
+
+static void after_counts_from_the_start_of_each_connection(void **state)
+{
+    (void)state;
+    struct rig rig;
+    struct ruleset_fault fault = refusal;
+    rig_open(&rig, two_workers);
+    fault.after_ns = RULESET_DELAY_NS_MAX;
+    rig_add_fault(&rig, 0, 1, fault);
+    struct connection connection = connect_nodes(&rig, 0, 1, AF_INET);
+    exchange(&rig, &connection);
+    uint64_t begin_ns = monotonic_now_ns();
+    await(&rig, monotonic_now_ns() - begin_ns > 200 * NS_PER_MS);
+    ruleset_find_fault(&rig.ruleset, "f")->after_ns = 200 * NS_PER_MS;
+    rig_apply(&rig);
+    assert_int_equal(send(connection.client, "?", 1, 0), 1);
+    await(&rig, pending_error(connection.client) == ECONNRESET);
+    /* A SYN has the age 0, however old the link and the fault are. */
+    int client = network_socket(&rig.network, 0, AF_INET, SOCK_STREAM);
+    struct sockaddr_storage address;
+    socklen_t length = network_address(1, AF_INET, PORT, &address);
+    uint64_t touched = rig_touched(&rig, "f");
+    assert_int_equal(connect(client, (const struct sockaddr *)&address, length), -1);
+    await(&rig, pending_error(client) == ECONNREFUSED); /* by n2, where nobody listens */
+    assert_int_equal(rig_touched(&rig, "f"), touched);
+    close(client);
+    disconnect(&connection);
+    rig_close(&rig);
+}
+
+static void reset_ends_both_sides_when_it_is_due(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 4; i++) {
+        struct rig rig;
+        struct ruleset_fault fault = {.name = "f", .type = RULESET_RESET_PEER};
+        fault.reset_peer.timeout_ns = i / 2 * 50 * NS_PER_MS;
+        rig_open(&rig, two_workers);
+        struct connection connection = connect_nodes(&rig, 0, 1, families[i % 2]);
+        rig_turn(&rig); /* it reads the loops' clocks */
+        uint64_t begin_ns = loop_now_ns(rig.workers[0].loop);
+        rig_add_fault(&rig, 0, 1, fault);
+        expect_reset(&rig, &connection);
+        assert_compare(monotonic_now_ns() - begin_ns, >=, fault.reset_peer.timeout_ns);
+        assert_compare(rig_dropped(&rig, 0, 1, FAULT_CAUSE_DISCARD), >=, 1);
+        ping(&rig, 0, 1, families[i % 2]); /* datagrams pass */
+        disconnect(&connection);
+        rig_close(&rig);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(first_counts_the_next_connections),
+        cmocka_unit_test(first_counts_only_connections_that_match),
+        cmocka_unit_test(toxicity_is_drawn_once_for_both_directions),
+        cmocka_unit_test(after_counts_from_the_start_of_each_connection),
+        cmocka_unit_test(reset_ends_both_sides_when_it_is_due),
+    };
+    return cmocka_run_group_tests_name("proxy/packet/connections", tests, NULL, NULL);
+}
