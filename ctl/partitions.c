@@ -31,7 +31,8 @@ static bool has_routes(struct session *session)
 }
 
 /* "split n1 / n2 as split-1 for 30s: 2 links cut (ruleset 9)", the links only when `counted`; then
- * says so when a TCP route's cut is less than a cut cable (in a lab without routes there is none).
+ * warns if nothing carries its links, or if a TCP route's cut is less than a cut cable (in a lab
+ * without routes there is none).
  * Takes partition. */
 static int report(struct session *session, json_t *partition, const char *verb, const char *target,
                   bool counted)
@@ -53,7 +54,10 @@ static int report(struct session *session, json_t *partition, const char *verb, 
     json_t *mechanism = json_object_get(partition, "mechanism");
     const char *tcp = format_string(mechanism, "tcp");
     bool packets = json_object_get(mechanism, "lab") || json_object_get(mechanism, "adopted");
-    if (strncmp(tcp, "stall", 5) == 0 && (!packets || has_routes(session)))
+    const char *applied = format_string(mechanism, "applied");
+    if (applied[0])
+        text_append(out, "applies to %s\n", applied);
+    else if (strncmp(tcp, "stall", 5) == 0 && (!packets || has_routes(session)))
         text_append(out, "TCP routes: %s\n", tcp);
     json_decref(partition);
     return SESSION_DONE;

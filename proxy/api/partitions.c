@@ -1,5 +1,6 @@
 /* /v1/partitions */
 #include <stdlib.h>
+#include <string.h>
 
 #include "proxy/api/internal.h"
 #include "proxy/wire/codec.h"
@@ -38,6 +39,22 @@ static const char *default_prefix(json_t *body)
     return json_object_get(body, "isolate") ? "isolate" : "cut";
 }
 
+/* Adds "applied" to the mechanism if nothing carries any of the partition's links. A partition
+ * reaches exactly what a fault without restrictions would reach. */
+static void flag_if_idle(const struct api_backend *backend,
+                         const struct ruleset_partition *partition, json_t *mechanism)
+{
+    struct ruleset_fault probe = {.type = RULESET_LATENCY};
+    const char *applied = "";
+    for (size_t i = 0; i < partition->link_count; i++) {
+        probe.link = ruleset_partition_link(partition, i);
+        applied = backend->fault_applied(backend->context, &probe);
+        if (strncmp(applied, "nothing", strlen("nothing")) != 0)
+            return;
+    }
+    json_object_set_new(mechanism, "applied", api_json_text(applied));
+}
+
 int api_add_partition(struct api_call *call, struct error *error)
 {
     struct ruleset_partition partition;
@@ -58,8 +75,10 @@ int api_add_partition(struct api_call *call, struct error *error)
     if (code < 0)
         return code;
     backend->status(backend->context, &status);
-    wire_print_partition(ruleset_find_partition(api_current(call), partition.name),
-                         api_cut_mechanism(&status), &call->text);
+    const struct ruleset_partition *set = ruleset_find_partition(api_current(call), partition.name);
+    json_t *mechanism = api_cut_mechanism(&status);
+    flag_if_idle(backend, set, mechanism);
+    wire_print_partition(set, mechanism, &call->text);
     return API_CREATED;
 }
 

@@ -4,9 +4,11 @@
  * acts otherwise than its name promises with a note. */
 #include "proxy/daemon/applied.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "proxy/fault/pipeline.h"
 #include "proxy/fault/type.h"
 
 /* Kinds of carriers. Unix sockets are streams as TCP is, but have no segments to lose: HALF has one
@@ -31,14 +33,27 @@ static bool end_is(const char *pattern, const char *name)
     return strcmp(pattern, "*") == 0 || strcmp(pattern, name) == 0;
 }
 
-/* Can bytes of this route be on from->to? Upstream they are on (who dials)->(route's to),
- * downstream on the reverse; a route that does not say who dials is dialled by anybody. */
-static bool route_carries(const struct ruleset_route *route, const char *from, const char *to)
+/* Whether the node can be the route's client. A route without `from` recognizes its clients by
+ * their source addresses, so it never recognizes a node that has none. */
+static bool can_dial(const struct ruleset *ruleset, const struct ruleset_route *route,
+                     const char *name)
 {
-    bool upstream = end_is(to, route->to) && (route->from[0] == '\0' || end_is(from, route->from));
-    bool downstream =
-        end_is(from, route->to) && (route->from[0] == '\0' || end_is(to, route->from));
-    return route->to[0] != '\0' && (upstream || downstream);
+    if (route->from[0])
+        return end_is(name, route->from);
+    for (size_t i = 0; i < ruleset->node_count; i++) {
+        const struct ruleset_node *node = &ruleset->nodes[i];
+        if (node->address_count > 0 && end_is(name, node->name) &&
+            strcmp(node->name, route->to) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* Whether the route carries connections that `client` opens to `server`. */
+static bool route_connects(const struct ruleset *ruleset, const struct ruleset_route *route,
+                           const char *client, const char *server)
+{
+    return route->to[0] != '\0' && end_is(server, route->to) && can_dial(ruleset, route, client);
 }
 
 static unsigned carrier_between(enum applied_place a, enum applied_place b)
@@ -75,13 +90,37 @@ static const char *name_packets(unsigned carriers)
     return carriers & ADOPTED ? "adopted nodes" : "";
 }
 
-static bool meets(const struct ruleset_fault *fault, const struct ruleset_route *route)
+/* Whether the fault is on the route's requests, or else on its responses. */
+static bool meets_direction(const struct ruleset *ruleset, const struct ruleset_fault *fault,
+                            const struct ruleset_route *route, enum ruleset_direction direction)
 {
     const struct ruleset_link *link = &fault->link;
     if (fault->route[0])
-        return strcmp(fault->route, route->name) == 0;
-    return route_carries(route, link->from, link->to) ||
-           (fault->both_ways && route_carries(route, link->to, link->from));
+        return strcmp(fault->route, route->name) == 0 &&
+               (fault->direction == RULESET_BOTH || fault->direction == direction);
+    return ((fault->both_ways || direction == RULESET_UPSTREAM) &&
+            route_connects(ruleset, route, link->from, link->to)) ||
+           ((fault->both_ways || direction == RULESET_DOWNSTREAM) &&
+            route_connects(ruleset, route, link->to, link->from));
+}
+
+static bool meets(const struct ruleset *ruleset, const struct ruleset_fault *fault,
+                  const struct ruleset_route *route)
+{
+    return meets_direction(ruleset, fault, route, RULESET_UPSTREAM) ||
+           meets_direction(ruleset, fault, route, RULESET_DOWNSTREAM);
+}
+
+/* Whether the fault acts when a client connects, but is only on the responses of TCP routes. */
+static bool misses_dialling(const struct ruleset *ruleset, const struct ruleset_fault *fault)
+{
+    if (!fault_type_of(fault->type)->of_connections)
+        return false;
+    for (size_t i = 0; i < ruleset->route_count; i++)
+        if (ruleset->routes[i].protocol == RULESET_TCP &&
+            meets_direction(ruleset, fault, &ruleset->routes[i], RULESET_UPSTREAM))
+            return false;
+    return true;
 }
 
 /* Of the routes that the fault meets (NULL: of all) those on which the kernel refuses a filter:
@@ -95,7 +134,8 @@ static bool name_refusals(const struct ruleset *ruleset, const struct ruleset_fa
     size_t count = 0;
     for (size_t i = 0; refusals && i < ruleset->route_count; i++) {
         const struct ruleset_route *route = &ruleset->routes[i];
-        if ((fault && !meets(fault, route)) || !refusals->has(refusals->context, route->name))
+        if ((fault && !meets(ruleset, fault, route)) ||
+            !refusals->has(refusals->context, route->name))
             continue;
         if (count++ == 0)
             first = route->name;
@@ -119,11 +159,9 @@ static unsigned met_by(const struct ruleset *ruleset, const struct ruleset_fault
         return route ? kind_of(route) : ANY;
     }
     for (size_t i = 0; i < ruleset->route_count && (met & enough) != enough; i++)
-        if (meets(fault, &ruleset->routes[i]))
+        if (meets(ruleset, fault, &ruleset->routes[i]))
             met |= kind_of(&ruleset->routes[i]);
-    if (lab) /* both ways: the same two nodes */
-        return met | packet_carriers(ruleset, lab, link);
-    return ruleset->route_count > 0 ? met : ANY;
+    return lab ? met | packet_carriers(ruleset, lab, link) : met; /* the same in both directions */
 }
 
 /* Where its type, its match and the machine let it act; *why: what keeps it from the rest. */
@@ -131,7 +169,8 @@ static unsigned can_act(const struct ruleset_fault *fault,
                         const struct applied_mechanisms *mechanisms, const char **why)
 {
     unsigned can = ruleset_fault_acts_on(fault->type, RULESET_TCP) ? STREAMS : 0;
-    can |= ruleset_fault_acts_on(fault->type, RULESET_UDP) ? UDP | PACKETS : 0;
+    can |= ruleset_fault_acts_on(fault->type, RULESET_UDP) ? UDP : 0;
+    can |= fault_acts_on_packets(fault->type) ? PACKETS : 0;
     *why = "";
     if (!(can & STREAMS))
         *why = "a stream would be corrupted by it";
@@ -175,8 +214,8 @@ static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
         return mechanisms->icmp_unreachable
                    ? "on udp routes: dropped, and answered with ICMP port unreachable"
                    : "on udp routes: dropped without an ICMP answer";
-    if ((acts & PACKETS) && (fault->spared_ppb || fault->first_connections))
-        return acts & LAB ? "in the lab a link is one connection" : "a link is one connection";
+    if (fault->type == RULESET_RESET_PEER && (acts & PACKETS))
+        return "an idle connection is reset when it sends its next packet";
     return "";
 }
 
@@ -208,6 +247,10 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
     char carriers[64];
     unsigned met = met_by(ruleset, fault, lab);
     unsigned acts = met & can_act(fault, mechanisms, &why);
+    if ((acts & STREAMS) && misses_dialling(ruleset, fault)) {
+        acts &= ~(unsigned)STREAMS;
+        why = "on tcp routes it acts only in the direction from the client to the server";
+    }
     note = note_on(fault, acts, mechanisms);
     const char *stop = note[0] ? "; " : "";
     if (!met)
@@ -228,6 +271,32 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
     if (fault->type == RULESET_LOSS && (acts & STREAMS))
         add_refusals(ruleset, fault, mechanisms, buffer);
     return buffer;
+}
+
+/* Whether every node that this end of a link stands for exchanges packets through severd. */
+static bool has_only_packets(const struct ruleset *ruleset, const struct applied_lab *lab,
+                             const char *end)
+{
+    for (size_t i = 0; i < ruleset->node_count; i++)
+        if (end_is(end, ruleset->nodes[i].name) &&
+            lab->place_of(lab->context, ruleset->nodes[i].name) == APPLIED_ELSEWHERE)
+            return false;
+    return true;
+}
+
+int applied_check(const struct ruleset *ruleset, const struct ruleset_fault *fault,
+                  const struct applied_lab *lab, struct error *error)
+{
+    if (fault->route[0] || fault_acts_on_packets(fault->type))
+        return 0;
+    unsigned met = met_by(ruleset, fault, lab);
+    if (!(met & PACKETS) || (met & STREAMS) || !has_only_packets(ruleset, lab, fault->link.from) ||
+        !has_only_packets(ruleset, lab, fault->link.to))
+        return 0;
+    return error_set(error, -EINVAL,
+                     "a %s fault acts on the byte stream of a TCP route, but this link carries the "
+                     "packets of %s: use reset, reject, delay or loss, or add a route first",
+                     ruleset_fault_type_name(fault->type), name_packets(met));
 }
 
 const char *applied_describe_cut(const struct ruleset *ruleset,

@@ -31,11 +31,17 @@ enum { APPLIED_TEXT_MAX = 384 };
 
 /* "all routes", "the lab", "all routes and the lab", "the route", "udp routes only: ...", "nothing:
  * ...", each perhaps with a note behind a semicolon. A fault on a link is judged by the routes that
- * carry that link, and by whether both ends are in the lab; while there is neither a route nor a
- * lab, by its type. buffer: APPLIED_TEXT_MAX bytes. Returns buffer. */
+ * carry that link, and by whether both ends are in the lab. buffer: APPLIED_TEXT_MAX bytes. Returns
+ * buffer. */
 const char *applied_describe(const struct ruleset *ruleset, const struct ruleset_fault *fault,
                              const struct applied_mechanisms *mechanisms,
                              const struct applied_lab *lab, char *buffer);
+
+/* Returns -EINVAL for a fault that cannot act on packets, if its link carries nothing else and all
+ * its nodes are in the lab or adopted. Other idle faults are allowed, because their routes may be
+ * added later. lab: not NULL. */
+int applied_check(const struct ruleset *ruleset, const struct ruleset_fault *fault,
+                  const struct applied_lab *lab, struct error *error);
 
 /* What a cut is on TCP routes: "filter: ...", "stall: ...", or, where it differs, "stall on ROUTE
  * ...; elsewhere filter: ...". The same buffer. */

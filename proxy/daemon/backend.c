@@ -149,6 +149,39 @@ static void destroy_publication(struct backend_publication *published)
     free(published);
 }
 
+static enum applied_place place_of(const void *context, const char *name)
+{
+    const struct backend *backend = context;
+    const struct packet_cables *cables = backend->published->cables;
+    uint16_t slot = fault_plan_node_slot(backend->plan, name);
+    if (cables && slot != FAULT_NO_NODE && cables->adopted[slot])
+        return APPLIED_ADOPTED;
+    return lab_state_has(backend->lab, name)    ? APPLIED_IN_LAB
+           : backend_has_adopted(backend, name) ? APPLIED_BEYOND
+                                                : APPLIED_ELSEWHERE;
+}
+
+/* Refuses a new fault that cannot act on the packets of its link. Faults that are already set stay,
+ * even if their nodes have joined a lab since. */
+static int check_new_faults(struct backend *backend, const struct ruleset *next,
+                            struct error *error)
+{
+    const struct applied_lab lab = {place_of, backend};
+    if (!backend->plan || !backend_has_packets(backend, NULL))
+        return 0;
+    for (size_t i = 0; i < next->fault_count; i++) {
+        const struct ruleset_fault *fault = &next->faults[i];
+        struct error why;
+        if (fault_plan_fault_slot(backend->plan, fault->name, NULL) != UINT16_MAX ||
+            applied_check(next, fault, &lab, &why) == 0)
+            continue;
+        char place[ERROR_PLACE_MAX];
+        snprintf(place, sizeof(place), "faults[%zu].type", i);
+        return error_set_at(error, why.code, place, "%s", why.message);
+    }
+    return 0;
+}
+
 static int prepare(struct backend *backend, const struct ruleset *next, const char *by,
                    struct prepared *prepared, struct error *error)
 {
@@ -160,6 +193,8 @@ static int prepare(struct backend *backend, const struct ruleset *next, const ch
         result = lab_state_check(backend->lab, &prepared->ruleset, error);
     if (!result)
         result = backend_adopt_check(backend, &prepared->ruleset, error);
+    if (!result)
+        result = check_new_faults(backend, &prepared->ruleset, error);
     if (result)
         goto fail_ruleset;
     result = fault_plan_create(&prepared->ruleset, backend->plan, &prepared->plan, error);
@@ -371,17 +406,6 @@ bool backend_has_packets(const struct backend *backend, const char *name)
 {
     return backend_has_adopted(backend, name) ||
            (name ? lab_state_has(backend->lab, name) : lab_state_is_up(backend->lab));
-}
-
-static enum applied_place place_of(const void *context, const char *name)
-{
-    const struct backend *backend = context;
-    const struct packet_cables *cables = backend->published->cables;
-    if (cables && cables->adopted[fault_plan_node_slot(backend->plan, name)])
-        return APPLIED_ADOPTED;
-    return lab_state_has(backend->lab, name)    ? APPLIED_IN_LAB
-           : backend_has_adopted(backend, name) ? APPLIED_BEYOND
-                                                : APPLIED_ELSEWHERE;
 }
 
 static bool is_unfiltered(const void *context, const char *route)

@@ -1,6 +1,7 @@
 /* What a fault is said to do, for each way in which that is less than its name promises. */
 #include "tests/lib/test.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -33,6 +34,13 @@ static void add_route(const char *name, enum ruleset_protocol protocol, const ch
     snprintf(route.from, sizeof(route.from), "%s", from);
     snprintf(route.to, sizeof(route.to), "%s", to);
     ruleset_add_route(&ruleset, &route);
+    /* A route without `from` needs clients that have addresses. */
+    static const struct ruleset_node clients[] = {{.name = "n1", .address_count = 1},
+                                                  {.name = "n4", .address_count = 1},
+                                                  {.name = "n9", .address_count = 1}};
+    for (size_t i = 0; !from[0] && i < sizeof(clients) / sizeof(clients[0]); i++)
+        if (!ruleset_find_node(&ruleset, clients[i].name))
+            ruleset_add_node(&ruleset, &clients[i]);
 }
 
 /* target: a link, or the name of a route. */
@@ -52,13 +60,35 @@ static void expect(struct ruleset_fault fault, const char *target, const char *w
         .type = fault_type                                                                         \
     }
 
-static void by_type_alone_while_there_is_no_route(void **state)
+static void nothing_is_reached_while_there_is_no_route(void **state)
 {
     (void)state;
-    expect(A(RULESET_LATENCY), "n1->n2", "all routes");
-    expect(A(RULESET_NOOP), "n1->n2", "all routes");
-    expect(A(RULESET_SLICER), "n1->n2", "tcp routes only: it is for streams");
-    expect(A(RULESET_DUPLICATE), "n1->n2", "udp routes only: a stream would be corrupted by it");
+    expect(A(RULESET_LATENCY), "n1->n2", "nothing: no route carries this link");
+}
+
+static void a_client_without_an_address_is_never_recognized(void **state)
+{
+    (void)state;
+    ruleset_add_node(&ruleset, &(struct ruleset_node){.name = "app"});
+    add_route("t", RULESET_TCP, "", "n2");
+    expect(A(RULESET_LATENCY), "app<->n2", "nothing: no route carries this link");
+    add_route("named", RULESET_TCP, "app", "n2");
+    expect(A(RULESET_LATENCY), "app<->n2", "all routes");
+}
+
+static void connections_are_refused_only_in_the_dialling_direction(void **state)
+{
+    (void)state;
+    static const char nothing[] =
+        "nothing: on tcp routes it acts only in the direction from the client to the server";
+    add_route("t", RULESET_TCP, "app", "db");
+    expect(A(RULESET_REJECT), "db->app", nothing);
+    expect(A(RULESET_ACCEPT_DELAY), "db->*", nothing);
+    expect((struct ruleset_fault){.type = RULESET_REJECT, .direction = RULESET_DOWNSTREAM}, "t",
+           nothing);
+    expect(A(RULESET_REJECT), "app->db", "all routes");
+    expect(A(RULESET_ACCEPT_DELAY), "db<->app", "all routes");
+    expect(A(RULESET_LATENCY), "db->app", "all routes");
 }
 
 static void by_the_routes_that_carry_the_link(void **state)
@@ -184,20 +214,43 @@ static void in_a_lab(void **state)
     expect(A(RULESET_SLICER), "L1->L2", "nothing: it is for streams");
     expect(A(RULESET_LATENCY), "L1->n1",
            "nothing: no route carries this link, and it is not in the lab");
-    expect(limited, "L1->L2", "the lab; in the lab a link is one connection");
+    expect(A(RULESET_RESET_PEER), "L1->L2",
+           "the lab; an idle connection is reset when it sends its next packet");
     snprintf(limited.match, sizeof(limited.match), "icmp");
-    expect(limited, "L1->L2", "the lab; in the lab a link is one connection");
+    expect(limited, "L1->L2", "the lab");
     add_route("t", RULESET_TCP, "n1", "n2");
     expect(A(RULESET_LATENCY), "n1->n2", "all routes");
     expect(A(RULESET_LATENCY), "*->*", "all routes and the lab");
     expect(A(RULESET_DUPLICATE), "*->*", "the lab only: a stream would be corrupted by it");
     expect(A(RULESET_SLICER), "*->*", "tcp routes only: it is for streams");
-    expect(limited, "*->*",
-           "the lab only: a match is for datagrams; in the lab a link is one connection");
+    expect(limited, "*->*", "the lab only: a match is for datagrams");
     add_route("u", RULESET_UDP, "n1", "n2");
     expect(A(RULESET_TRUNCATE), "*->*",
            "udp routes and the lab only: a stream would be corrupted by it");
     expect(A(RULESET_LATENCY), "t", "the route");
+}
+
+static int check(enum ruleset_fault_type type, const char *link)
+{
+    static const struct applied_lab some = {is_in_lab, NULL};
+    struct ruleset_fault fault = {.type = type};
+    struct error error;
+    assert_int_equal(ruleset_parse_link(link, &fault.link, &fault.both_ways, NULL), 0);
+    return applied_check(&ruleset, &fault, &some, &error);
+}
+
+static void stream_faults_are_refused_where_there_are_only_packets(void **state)
+{
+    (void)state;
+    ruleset_add_node(&ruleset, &(struct ruleset_node){.name = "L1"});
+    ruleset_add_node(&ruleset, &(struct ruleset_node){.name = "L2"});
+    assert_int_equal(check(RULESET_SLICER, "L1->L2"), -EINVAL);
+    assert_int_equal(check(RULESET_TIMEOUT, "*->*"), -EINVAL);
+    assert_int_equal(check(RULESET_RESET_PEER, "L1->L2"), 0);
+    ruleset_add_node(&ruleset, &(struct ruleset_node){.name = "n1"});
+    assert_int_equal(check(RULESET_TIMEOUT, "*->*"), 0); /* n1 may get a route later */
+    add_route("t", RULESET_TCP, "L1", "L2");
+    assert_int_equal(check(RULESET_SLICER, "L1->L2"), 0);
 }
 
 static bool is_refused(const void *context, const char *route)
@@ -255,7 +308,7 @@ static void one_end_must_be_adopted(void **state)
     expect(A(RULESET_SLICER), "A1->A2", "nothing: it is for streams");
     expect(A(RULESET_LATENCY), "*->*", "the lab and adopted nodes");
     expect((struct ruleset_fault){.type = RULESET_LATENCY, .spared_ppb = 1}, "A1->A2",
-           "adopted nodes; a link is one connection");
+           "adopted nodes");
     add_route("t", RULESET_TCP, "A1", "A2");
     expect(A(RULESET_LATENCY), "A1->A2", "all routes and adopted nodes");
     expect(A(RULESET_DUPLICATE), "A1->A2", "adopted nodes only: a stream would be corrupted by it");
@@ -265,7 +318,10 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(by_type_alone_while_there_is_no_route),
+        TEST(nothing_is_reached_while_there_is_no_route),
+        TEST(a_client_without_an_address_is_never_recognized),
+        TEST(connections_are_refused_only_in_the_dialling_direction),
+        TEST(stream_faults_are_refused_where_there_are_only_packets),
         TEST(by_the_routes_that_carry_the_link),
         TEST(on_a_route),
         TEST(what_the_kernel_refuses_is_named),
