@@ -135,6 +135,14 @@ static void play(struct attempt *attempt, struct maelstrom_live_setup setup)
     text_free(&logs);
 }
 
+/* Returns the descriptor of the new directory, or -errno. */
+static int make_logs_folder(const struct attempt *attempt, struct error *error)
+{
+    if (mkdirat(attempt->folder, "node-logs", 0755) < 0)
+        return error_set(error, -errno, "%s/node-logs: %s", attempt->told, strerror(errno));
+    return guard_open_folder(attempt->folder, "node-logs", error);
+}
+
 /* number: from 1; later ones go into folders below --out. */
 static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup, size_t number)
 {
@@ -148,11 +156,9 @@ static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup,
         text_append(&name, "%s/%zu", options->out, number);
     attempt.folder = folder_make(options->out && number > 1 ? text_get(&name) : options->out,
                                  text_get(&name), &attempt.told, &attempt.absolute, &error);
-    if (attempt.folder < 0)
-        command_print_error(&error);
-    else if (mkdirat(attempt.folder, "node-logs", 0755) < 0)
-        command_print_line(stderr, "sever: %s/node-logs: %s", attempt.told, strerror(errno));
-    else if ((attempt.logs = guard_open_folder(attempt.folder, "node-logs", &error)) < 0)
+    if (attempt.folder >= 0)
+        attempt.logs = make_logs_folder(&attempt, &error);
+    if (attempt.logs < 0)
         command_print_error(&error);
     else
         play(&attempt, *setup);
