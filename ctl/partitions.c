@@ -59,6 +59,8 @@ static int report(struct session *session, json_t *partition, const char *verb, 
         text_append(out, "applies to %s\n", applied);
     else if (strncmp(tcp, "stall", 5) == 0 && (!packets || has_routes(session)))
         text_append(out, "TCP routes: %s\n", tcp);
+    if (json_object_get(mechanism, "adopted"))
+        adopt_warn_of_bypasses(session);
     json_decref(partition);
     return SESSION_DONE;
 }

@@ -161,6 +161,56 @@ int lab_check_hold(struct lab *lab, bool faulty, struct error *error)
     return code;
 }
 
+static bool publishes(json_t *node, unsigned long port)
+{
+    json_t *ports = json_object_get(node, "published");
+    for (size_t i = 0; i < json_array_size(ports); i++)
+        if (json_integer_value(json_array_get(ports, i)) == (json_int_t)port)
+            return true;
+    return false;
+}
+
+/* A masqueraded connection appears to come from the host, and a relayed one goes to a published
+ * port. severd itself cuts the published ports at addresses that it knows as the host's. */
+static int check_connection(const struct lab *lab, size_t node, json_t *connection,
+                            struct error *error)
+{
+    const char *owner, *remote, *to, *bypass = adopted_text(lab, node, "bypass");
+    json_t *told = adopted_told(lab, node);
+    if (!*bypass ||
+        json_unpack(connection, "{s:s, s:s, s:s}", "node", &owner, "remote", &remote, "to", &to))
+        return 0;
+    const char *colon = strrchr(remote, ':');
+    bool own = strcmp(owner, lab_node_name(lab, node)) == 0;
+    bool suspect =
+        own ? json_is_false(json_object_get(told, "conntrack")) && strcmp(to, "host") == 0
+            : (strcmp(to, "world") == 0 || strcmp(to, "peers") == 0) && colon &&
+                  publishes(told, strtoul(colon + 1, NULL, 10));
+    if (!suspect)
+        return 0;
+    return error_set(error, -EREMOTE,
+                     "the connection between %s and %s may bypass a partition of %s (%s): let the "
+                     "nodes connect to each other's own addresses",
+                     owner, remote, lab_node_name(lab, node), bypass);
+}
+
+static int check_bypass(struct lab *lab, struct error *error)
+{
+    json_t *answer = NULL;
+    bool possible = false;
+    for (size_t node = 0; node < lab->node_count; node++)
+        possible |= adopted_text(lab, node, "bypass")[0] != '\0';
+    if (!possible)
+        return 0;
+    int code = wire_client_request(lab->client, "GET", "/v1/lab/connections", NULL, &answer, error);
+    json_t *connections = json_object_get(answer, "connections");
+    for (size_t i = 0; code == 0 && i < json_array_size(connections); i++)
+        for (size_t node = 0; code == 0 && node < lab->node_count; node++)
+            code = check_connection(lab, node, json_array_get(connections, i), error);
+    json_decref(answer);
+    return code;
+}
+
 static const char *useless(const struct ruleset_fault *fault)
 {
     return ruleset_fault_acts_on(fault->type, RULESET_UDP)
@@ -177,5 +227,6 @@ const struct network network_adopt = {
     .describe = describe,
     .go_to_node = site_enter,
     .go_to_client = go_to_client,
+    .check_bypass = check_bypass,
     .useless = useless,
 };

@@ -348,6 +348,8 @@ static void a_possible_bypass_is_reported(void **state)
     publish(idlers[A].pid, 6000, 512);
     start_severd(NULL);
     expect_script("severctl adopt a=shop b", 0, warning);
+    expect_script("severctl isolate b", 0, warning);
+    expect_script("severctl split a / b", 0, warning);
 }
 
 /* --- rights --- */

@@ -250,6 +250,24 @@ static void a_cut_that_has_lapsed_is_no_pass(void **state)
     expect_end(&child, CANNOT_RUN, "packets may have bypassed an active fault");
 }
 
+/* severd admits a possible bypass for n2, which publishes too many ports. n1 connects to one of
+ * them at an address that is not known as the host's. */
+static void a_connection_that_may_bypass_a_partition_is_no_pass(void **state)
+{
+    (void)state;
+    struct child child, dialler;
+    start_cluster("");
+    shell("seq -s, -f '{\"HostPort\": \"%g\"}' 7000 7512 >$ENGINE/2.ports; nsenter "
+          "--net=$ENGINE/n1 ip neighbour add 10.78.0.77 lladdr 02:00:00:00:00:77 dev eth0");
+    start_program(&dialler, (const char *const[]){"sh", "-c",
+                                                  "exec nsenter --net=$ENGINE/n1 redis-cli -h "
+                                                  "10.78.0.77 -p 7000 ping",
+                                                  NULL});
+    begin(&child, "bypass", "shop", ENDLESS "timeline: [{at: 1ms, isolate: n2}]\n");
+    expect_end(&child, CANNOT_RUN, "n1 and 10.78.0.77:7000 may bypass a partition of n2");
+    child_kill(&dialler);
+}
+
 static void what_can_not_be_done_is_refused_before_the_load(void **state)
 {
     (void)state;
@@ -298,6 +316,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_server_that_a_script_starts_again_is_no_pass),
         cmocka_unit_test(what_others_do_to_a_node_is_no_pass),
         cmocka_unit_test(a_cut_that_has_lapsed_is_no_pass),
+        cmocka_unit_test(a_connection_that_may_bypass_a_partition_is_no_pass),
         cmocka_unit_test(what_can_not_be_done_is_refused_before_the_load),
     };
     inside = argc > 1 && getppid() == 1;
