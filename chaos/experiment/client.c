@@ -274,7 +274,7 @@ static int check_variables(const struct reader *reader, const struct document_no
 
 static int read_questions(const struct reader *reader, const struct document_node *node)
 {
-    enum { KEYS = EXPERIMENT_QUESTIONS + EXPERIMENT_PATTERNS + 1 };
+    enum { KEYS = (int)EXPERIMENT_QUESTIONS + (int)EXPERIMENT_PATTERNS + 1 };
     struct experiment_client *client = &reader->experiment->cluster.client;
     const char *keys[KEYS] = {[KEYS - 1] = "environment"};
     memcpy(keys, questions, sizeof(questions));

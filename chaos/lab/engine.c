@@ -40,7 +40,7 @@ static bool ask_socket(const struct engine_container *container, enum engine_ver
     snprintf(url, sizeof(url), "http://localhost/containers/%s/%s", container->id,
              verb == ENGINE_INSPECT ? "json" : verbs[verb]);
     curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, container->engine + strlen("unix:"));
+    curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, &container->engine[strlen("unix:")]);
     curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)PATIENCE_MS);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);

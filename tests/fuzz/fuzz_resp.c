@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (command.count < 2)
             continue;
         struct bytes encoded = {0};
-        unsigned operation = command.arguments[0].length % (KV_OPERATION_END + 1);
+        size_t operation = command.arguments[0].length % (KV_OPERATION_END + 1);
         kv_encode(&encoded, (enum kv_operation)operation, &command.arguments[1], command.count - 1);
         kv_apply(kv, bytes_get(&encoded), bytes_length(&encoded), &reply);
         bytes_free(&encoded);

@@ -34,11 +34,12 @@
 #include "proxy/base/crc32c.h"
 #include "proxy/base/text.h"
 
-static const char log_magic[12] = {"raftkv log 2"};
+static const char log_magic[] = "raftkv log 2"; /* The file does not contain the NUL. */
 
 enum {
     SALT_BYTES = 4,
-    SALTED_BYTES = sizeof(log_magic) + SALT_BYTES,
+    MAGIC_BYTES = sizeof(log_magic) - 1,
+    SALTED_BYTES = MAGIC_BYTES + SALT_BYTES,
     FILE_HEADER_BYTES = SALTED_BYTES + 4
 };
 
@@ -76,8 +77,8 @@ static int write_at(int fd, const uint8_t *bytes, size_t length, size_t offset)
 static int create_log(const struct store *store)
 {
     uint8_t header[FILE_HEADER_BYTES];
-    memcpy(header, log_magic, sizeof(log_magic));
-    if (getrandom(header + sizeof(log_magic), SALT_BYTES, 0) != SALT_BYTES)
+    memcpy(header, log_magic, MAGIC_BYTES);
+    if (getrandom(header + MAGIC_BYTES, SALT_BYTES, 0) != SALT_BYTES)
         return -errno;
     uint32_t crc = crc32c(0, header, SALTED_BYTES);
     memcpy(header + SALTED_BYTES, &crc, sizeof(crc));
@@ -131,13 +132,13 @@ static int play_log(struct store *store, const uint8_t *bytes, size_t size,
                     struct error *error)
 {
     size_t at = FILE_HEADER_BYTES, last = at;
-    if (size < at || memcmp(bytes, log_magic, sizeof(log_magic)) != 0)
+    if (size < at || memcmp(bytes, log_magic, MAGIC_BYTES) != 0)
         return error_set(error, -EBADMSG, "%s: offset 0: this is not a raftkv log", store->path);
     uint32_t crc;
     memcpy(&crc, bytes + SALTED_BYTES, sizeof(crc));
     if (crc != crc32c(0, bytes, SALTED_BYTES))
         return error_set(error, -EBADMSG, "%s: offset 0: the header is damaged", store->path);
-    memcpy(&store->salt, bytes + sizeof(log_magic), SALT_BYTES);
+    memcpy(&store->salt, bytes + MAGIC_BYTES, SALT_BYTES);
     while (at < size) {
         struct batch_header header;
         if (!batch_is_intact(bytes + at, size - at, store->salt, &header)) {

@@ -91,8 +91,7 @@ static void tell_offset(void)
 static void *execute(void *arguments)
 {
     char **argv = arguments;
-    execvp(argv[0], argv);
-    REQUIRE(!"executed");
+    REQUIRE(execvp(argv[0], argv) == 0);
     return NULL;
 }
 
