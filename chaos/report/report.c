@@ -236,6 +236,8 @@ static void append_case(struct cases *cases, const char *name, const char *tag, 
     text_append(out, ">\n    <%s message=\"", tag);
     report_append_xml(out, message);
     text_append(out, "\">");
+    report_append_xml(out, message); /* GitLab shows the body, but not the attribute. */
+    text_append(out, "\n");
     report_append_xml(out, body);
     text_append(out, "</%s>\n  </testcase>\n", tag);
 }

@@ -95,8 +95,11 @@ static void junit_has_one_case_per_expectation(void **state)
         strstr(text_get(&xml), "tests=\"2\" failures=\"1\" errors=\"1\" time=\"2.000\""));
     assert_non_null(strstr(text_get(&xml), "<testsuite name=\"a &amp; b\""));
     assert_non_null(strstr(text_get(&xml), "name=\"recovers within &lt;5s&gt;\""));
-    assert_non_null(strstr(text_get(&xml), "<error message=\"&quot;2&quot; s\">"));
-    assert_non_null(strstr(text_get(&xml), "read &lt;3&gt; &amp; died"));
+    assert_non_null(strstr(text_get(&xml), "<error message=\"&quot;2&quot; s\">&quot;2&quot; s\n"));
+    struct text failure = {0};
+    text_append(&failure, "\">%s\nread &lt;3&gt; &amp; died\nagain: ", fixture.results[0].summary);
+    assert_non_null(strstr(text_get(&xml), text_get(&failure)));
+    text_free(&failure);
     assert_non_null(strstr(text_get(&xml), "sever run 'my file.yaml' --seed 7"));
     assert_null(strstr(text_get(&xml), "every fault took effect"));
     text_free(&xml);
@@ -119,7 +122,7 @@ static void junit_tells_faults_without_effect_and_obstacles(void **state)
     report_append_junit(&fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"3\" failures=\"0\" errors=\"1\""));
     assert_non_null(strstr(text_get(&xml), "name=\"the run got through\""));
-    assert_non_null(strstr(text_get(&xml), "<error message=\"n1 ended\">again: "));
+    assert_non_null(strstr(text_get(&xml), "<error message=\"n1 ended\">n1 ended\nagain: "));
     assert_null(strstr(text_get(&xml), "every fault took effect"));
     text_clear(&xml);
     fixture.report.results = NULL;
@@ -127,7 +130,7 @@ static void junit_tells_faults_without_effect_and_obstacles(void **state)
     strncpy(fixture.report.obstacle, "no severd", sizeof(fixture.report.obstacle) - 1);
     report_append_junit(&fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"2\" failures=\"0\" errors=\"2\""));
-    assert_non_null(strstr(text_get(&xml), "<error message=\"no severd\">"));
+    assert_non_null(strstr(text_get(&xml), "<error message=\"no severd\">no severd\nagain: "));
     text_free(&xml);
 }
 
