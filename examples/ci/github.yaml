@@ -2,27 +2,47 @@
 # expectations become annotations, the report becomes the job summary, and all result files are kept
 # as an artifact.
 #
-# Build the image with `make image`, and push it to your registry:
-#     skopeo copy docker-archive:build/sever-image.tar:sever:latest docker://ghcr.io/OWNER/sever
+# Set it up once. OWNER is the user or organization that owns the repository, in lower case.
+#  1. Build the image with `make image`.
+#  2. Push it. The password is a personal access token (classic) with the scope write:packages.
+#         skopeo login ghcr.io
+#         skopeo copy docker-archive:build/sever-image.tar:sever:latest docker://ghcr.io/OWNER/sever
+#  3. A new package is private, and no workflow can read it yet. Open its "Package settings" on
+#     GitHub, and add this repository under "Manage Actions access" with the role Read.
 #
 # To add your cluster's programs, write a Dockerfile that begins with FROM ghcr.io/OWNER/sever.
+#
+# For an experiment with `network: lab`, replace --user "$(id -u)" below with these options:
+#     --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined
 name: sever
 on: push
 jobs:
   split-brain:
     runs-on: ubuntu-latest
+    permissions: {contents: read, packages: read}
     env:
-      IMAGE: ghcr.io/OWNER/sever
+      IMAGE: ghcr.io/${{ github.repository_owner }}/sever
       EXPERIMENT: /usr/share/doc/sever/examples/split-brain/three.yaml # or your own, such as tests/split.yaml
     steps:
       - uses: actions/checkout@v4
+      - name: Pull the image
+        env:
+          TOKEN: ${{ secrets.GITHUB_TOKEN }}
+        run: |
+          echo "$TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
+          image=${IMAGE,,} # An image name must be in lower case.
+          docker pull "$image" || {
+            echo "::error::Cannot pull $image: add this repository under 'Manage Actions access' in the package's settings."
+            exit 1
+          }
+          docker tag "$image" sever
       - name: Run the experiment
         run: |
           # The cluster's output is untrusted: the runner would obey a ##[command] anywhere in it.
           token=$(cat /proc/sys/kernel/random/uuid)
           echo "::stop-commands::$token"
           trap 'echo "::$token::"' EXIT
-          docker run --rm --user "$(id -u)" --volume "$PWD:/work" --workdir /work "$IMAGE" \
+          docker run --rm --user "$(id -u)" --volume "$PWD:/work" --workdir /work sever \
             sever run "$EXPERIMENT" --out results 2>&1
       - name: Report the results
         if: always()

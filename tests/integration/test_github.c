@@ -5,7 +5,7 @@
 static int run_step(const char *name, const char *step, const char *before, struct text *told)
 {
     static const char script[] =
-        "step=$(sed -n \"/- name: $3/,/^      - /s/^          //p\" "
+        "step=$(sed -n \"/- name: $3/,/^      - /{/^ *TOKEN: /d; s/^          //p}\" "
         "\"$1/examples/ci/github.yaml\")\n"
         "mkdir -p \"$2/results\" && cd \"$2\" || exit 99\n"
         "GITHUB_STEP_SUMMARY=summary exec bash -eo pipefail -c \"$4; $step\"";
@@ -28,6 +28,23 @@ static void what_a_cluster_says_is_no_command(void **state)
     text_append(&expected, "::stop-commands::%s\nn1: ##[error]no\n::%s::\n", token, token);
     assert_string_equal(text_get(&told), text_get(&expected));
     text_free(&expected);
+    text_free(&told);
+}
+
+/* This stand-in for Docker pulls only after a login with the job's token. */
+#define PRIVATE_REGISTRY                                                                           \
+    "IMAGE=ghcr.io/Some-Owner/sever GITHUB_ACTOR=someone; "                                        \
+    "docker() { case $1 in login) cat >token ;; pull) grep -qx right token ;; "                    \
+    "*) echo \"$@\" ;; esac; }"
+
+static void a_private_image_is_pulled_after_a_login(void **state)
+{
+    (void)state;
+    struct text told = {0};
+    expect_code(run_step("pull", "Pull the", PRIVATE_REGISTRY "; TOKEN=right", &told), 0, &told);
+    assert_string_equal(text_get(&told), "tag ghcr.io/some-owner/sever sever\n");
+    expect_code(run_step("pull", "Pull the", PRIVATE_REGISTRY "; TOKEN=wrong", &told), 1, &told);
+    assert_non_null(strstr(text_get(&told), "Manage Actions access"));
     text_free(&told);
 }
 
@@ -63,6 +80,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_a_cluster_says_is_no_command),
+        cmocka_unit_test(a_private_image_is_pulled_after_a_login),
         cmocka_unit_test(a_long_story_keeps_its_verdict),
         cmocka_unit_test(nothing_is_added_to_a_pass_or_to_no_run),
     };
