@@ -15,7 +15,12 @@
 #include "proxy/fault/ruleset.h"
 #include "proxy/wire/lab.h"
 
-enum { API_CHECKS_MAX = 32, API_CHECK_FOUND_MAX = 192, API_NEWS_MAX = 256 };
+enum {
+    API_CHECKS_MAX = 32,
+    API_CHECK_FOUND_MAX = 192,
+    API_CHECK_ADVICE_MAX = 400,
+    API_NEWS_MAX = 256
+};
 
 /* Sums over all workers since the thing was set. */
 struct api_link_state {
@@ -62,8 +67,8 @@ struct api_check {
     bool ok;
     bool needed; /* severd's own work needs it; without the others some feature is missing */
     char found[API_CHECK_FOUND_MAX];
-    const char *means;  /* what follows from it, for what severd can do */
-    const char *advice; /* what to do when it isn't ok; "" when nothing can or need be done */
+    const char *means;                 /* what follows from it, for what severd can do */
+    char advice[API_CHECK_ADVICE_MAX]; /* what to do if it is not ok; otherwise "" */
 };
 
 enum api_lab_verb {

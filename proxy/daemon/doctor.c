@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proxy/daemon/doctor_probes.h"
+#include "proxy/lab/advice.h"
 
 struct check {
     const char *name;
@@ -65,9 +66,7 @@ static const struct check checks[] = {
      "routes cannot be spread over the workers", "upgrade to Linux 3.9 or newer"},
     {"namespaces", false, doctor_namespaces, "lab nodes can have their own network namespaces",
      "labs are not available: severctl lab up will fail",
-     "start severd as root, or allow user namespaces with sysctl -w user.max_user_namespaces=10000 "
-     "and, if it exists, kernel.apparmor_restrict_unprivileged_userns=0; a container also needs "
-     "the capability SYS_ADMIN and a seccomp profile that allows unshare and mount"},
+     "use a kernel with CONFIG_NET_NS and CONFIG_USER_NS"},
     {"veth", false, doctor_veth, "lab nodes can have network devices",
      "labs are not available: severctl lab up will fail",
      "run modprobe veth as root (on the host, if severd is in a container), or use a kernel with "
@@ -86,13 +85,14 @@ static const struct check checks[] = {
      "containers with a veth device can be adopted, including your rootless ones",
      "containers can be adopted only with eBPF",
      "use Linux 5.12 or newer with namespaces and netdev nftables, and run modprobe nft_fwd_netdev "
-     "as root"},
+     "as root; a container also needs the capabilities SYS_ADMIN and NET_ADMIN"},
     {"container engines", false, doctor_engines, "containers can be adopted by name",
      "only PIDs and namespaces can be adopted",
      "start severd with DOCKER_HOST=unix://PATH, or with podman in its PATH"},
 };
 #define CHECK_COUNT (sizeof(checks) / sizeof(checks[0]))
 _Static_assert(CHECK_COUNT <= API_CHECKS_MAX, "as many as the API takes");
+_Static_assert((int)ADVICE_MAX <= (int)API_CHECK_ADVICE_MAX, "the advice for labs must fit");
 
 bool doctor_tell(char *found, const char *what, int result)
 {
@@ -104,12 +104,20 @@ bool doctor_tell(char *found, const char *what, int result)
 size_t doctor_examine(const struct doctor_options *options, struct api_check out[])
 {
     struct doctor doctor = {.options = options};
+    struct advice_facts facts;
+    advice_observe(&facts);
     doctor_try_lab(&doctor.lab);
     for (size_t i = 0; i < CHECK_COUNT; i++) {
         out[i] = (struct api_check){.name = checks[i].name, .needed = checks[i].needed};
         out[i].ok = checks[i].probe(&doctor, out[i].found);
         out[i].means = out[i].ok ? checks[i].means : checks[i].lacking;
-        out[i].advice = out[i].ok ? "" : checks[i].advice;
+        if (out[i].ok)
+            continue;
+        int refusal = doctor_lab_refusal(&doctor.lab, checks[i].probe);
+        if (refusal)
+            advice_write(&facts, refusal, out[i].advice, sizeof(out[i].advice));
+        else
+            snprintf(out[i].advice, sizeof(out[i].advice), "%s", checks[i].advice);
     }
     return CHECK_COUNT;
 }

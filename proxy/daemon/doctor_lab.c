@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <sched.h>
 #include <signal.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -75,6 +76,7 @@ static int try_packet(void)
 static int in_namespace(void *context)
 {
     struct lab_outcome *outcome = context;
+    outcome->mount = mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) ? -errno : 0;
     outcome->veth = try_veth();
     outcome->packet = try_packet();
     return 0;
@@ -82,15 +84,40 @@ static int in_namespace(void *context)
 
 void doctor_try_lab(struct lab_outcome *outcome)
 {
-    *outcome = (struct lab_outcome){.veth = -ENOTSUP, .packet = -ENOTSUP};
-    outcome->user_namespace = child_call(CLONE_NEWUSER | CLONE_NEWNET, in_namespace, outcome);
-    /* This has the last word, and allows no less. */
-    outcome->network_namespace = child_call(CLONE_NEWNET, in_namespace, outcome);
+    int flags = CLONE_NEWNET | CLONE_NEWNS;
+    *outcome = (struct lab_outcome){0};
+    outcome->user_namespace = child_call(CLONE_NEWUSER | flags, in_namespace, outcome);
+    /* A lab prefers this way, so these results replace those from the user namespace. */
+    outcome->network_namespace = child_call(flags, in_namespace, outcome);
+}
+
+static bool has_namespaces(const struct lab_outcome *lab)
+{
+    return lab->user_namespace == 0 || lab->network_namespace == 0;
+}
+
+int doctor_lab_refusal(const struct lab_outcome *lab, doctor_probe probe)
+{
+    int result;
+    if (probe == doctor_namespaces)
+        result = lab->mount;
+    else if (probe == doctor_veth)
+        result = lab->veth;
+    else if (probe == doctor_packet)
+        result = lab->packet;
+    else
+        return 0;
+    if (!has_namespaces(lab))
+        result = lab->user_namespace;
+    return result == -EPERM || result == -EACCES || result == -ENOSPC || result == -ENOSYS ? result
+                                                                                           : 0;
 }
 
 bool doctor_namespaces(const struct doctor *doctor, char *found)
 {
     const struct lab_outcome *lab = &doctor->lab;
+    if (lab->mount)
+        return doctor_tell(found, "namespaces, but no mounts in them", lab->mount);
     if (lab->user_namespace == 0 && lab->network_namespace == 0)
         return doctor_tell(found, "user and network namespaces", 0);
     if (lab->user_namespace == 0)
@@ -100,21 +127,21 @@ bool doctor_namespaces(const struct doctor *doctor, char *found)
     return doctor_tell(found, "none", lab->user_namespace);
 }
 
-static bool tell_lab(char *found, int result)
+static bool tell_lab(const struct lab_outcome *lab, char *found, int result)
 {
-    if (result == -ENOTSUP)
+    if (!has_namespaces(lab))
         return doctor_tell(found, "not tested, because it needs namespaces", 0) && false;
     return doctor_tell(found, result ? "refused" : "there", result);
 }
 
 bool doctor_veth(const struct doctor *doctor, char *found)
 {
-    return tell_lab(found, doctor->lab.veth);
+    return tell_lab(&doctor->lab, found, doctor->lab.veth);
 }
 
 bool doctor_packet(const struct doctor *doctor, char *found)
 {
-    return tell_lab(found, doctor->lab.packet);
+    return tell_lab(&doctor->lab, found, doctor->lab.packet);
 }
 
 /* Only looked for: trying it could load a module into the kernel for nothing. */

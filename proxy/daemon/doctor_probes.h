@@ -11,9 +11,9 @@
 
 /* What a lab can have, 0 or -errno each. */
 struct lab_outcome {
-    int user_namespace;    /* a user namespace with a network namespace */
-    int network_namespace; /* one of the latter alone */
-    int veth, packet;      /* inside of either; -ENOTSUP when there is neither */
+    int user_namespace;      /* a user namespace with network and mount namespaces */
+    int network_namespace;   /* network and mount namespaces alone */
+    int mount, veth, packet; /* inside either; not tested if there is neither */
 };
 
 struct doctor {
@@ -54,6 +54,9 @@ bool doctor_engines(const struct doctor *doctor, char *found);
 
 /* doctor_lab.c */
 void doctor_try_lab(struct lab_outcome *outcome);
+/* Returns -errno if `probe` is one of the lab's and failed because of a permission or a limit.
+ * Returns 0 otherwise, for example if the kernel lacks the feature. */
+int doctor_lab_refusal(const struct lab_outcome *lab, doctor_probe probe);
 bool doctor_namespaces(const struct doctor *doctor, char *found);
 bool doctor_veth(const struct doctor *doctor, char *found);
 bool doctor_packet(const struct doctor *doctor, char *found);

@@ -8,38 +8,14 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-/* Whether a setting is there and has this value. */
-static bool setting_is(const char *path, char value)
-{
-    char first = '\0';
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool is = read(fd, &first, 1) == 1 && first == value;
-    close(fd);
-    return is;
-}
+#include "proxy/lab/advice.h"
 
-/* Settings by which systems keep ordinary users from namespaces. */
-static const char *find_advice(int code)
+static int refuse(const struct advice_facts *facts, int code, const char *what, struct error *error)
 {
-    if (code == -ENOSPC)
-        return "one of the sysctl limits user.max_user_namespaces, max_net_namespaces and "
-               "max_mnt_namespaces is 0 or has been reached: raise it, or run severd as root";
-    if (setting_is("/proc/sys/kernel/unprivileged_userns_clone", '0'))
-        return "user namespaces are disabled for ordinary users: set sysctl "
-               "kernel.unprivileged_userns_clone=1, or run severd as root";
-    if (setting_is("/proc/sys/kernel/apparmor_restrict_unprivileged_userns", '1'))
-        return "AppArmor blocks user namespaces for ordinary users: set sysctl "
-               "kernel.apparmor_restrict_unprivileged_userns=0, or run severd as root";
-    return "run severd as root; a container also needs the capability SYS_ADMIN and a seccomp "
-           "profile that allows unshare and mount";
-}
-
-static int refuse(int code, const char *what, struct error *error)
-{
+    char advice[ADVICE_MAX];
+    advice_write(facts, code, advice, sizeof(advice));
     return error_set(error, code, "the kernel refused to create %s (%s): %s", what, strerror(-code),
-                     find_advice(code));
+                     advice);
 }
 
 static int write_file(const char *path, const char *value)
@@ -65,32 +41,37 @@ static int map_ids(unsigned uid, unsigned gid)
     return result ? result : write_file("/proc/self/gid_map", map);
 }
 
-static int enter_user_namespace(struct error *error)
+static int enter_user_namespace(const struct advice_facts *facts, struct error *error)
 {
     unsigned uid = geteuid(), gid = getegid();
     if (unshare(CLONE_NEWUSER))
-        return refuse(-errno, "a user namespace", error);
+        return refuse(facts, -errno, "a user namespace", error);
     int result = map_ids(uid, gid);
     if (result)
-        return refuse(result, "the ID map of a user namespace", error);
+        return refuse(facts, result, "the ID map of a user namespace", error);
     if (unshare(CLONE_NEWNET | CLONE_NEWNS))
-        return refuse(-errno, "network and mount namespaces in a user namespace", error);
+        return refuse(facts, -errno, "network and mount namespaces in a user namespace", error);
     return 0;
 }
 
 int namespaces_enter(bool *user_namespace, struct error *error)
 {
+    struct advice_facts facts;
+    advice_observe(&facts);
     *user_namespace = false;
     if (unshare(CLONE_NEWNET | CLONE_NEWNS)) {
         if (errno != EPERM)
-            return refuse(-errno, "network and mount namespaces", error);
+            return refuse(&facts, -errno, "network and mount namespaces", error);
         *user_namespace = true;
-        int result = enter_user_namespace(error);
+        int result = enter_user_namespace(&facts, error);
         if (result)
             return result;
+    } else if ((facts.effective & ADVICE_NETWORK) != ADVICE_NETWORK) {
+        /* Without this check the lab would start, and adding its first node would fail. */
+        return refuse(&facts, -EPERM, "network devices", error);
     }
     /* What is unmounted outside later goes here, too: a lab holds no disk. */
     if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL))
-        return refuse(-errno, "private mounts", error);
+        return refuse(&facts, -errno, "private mounts", error);
     return 0;
 }

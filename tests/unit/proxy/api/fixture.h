@@ -167,7 +167,6 @@ static inline size_t fixture_doctor(void *context, struct api_check checks[])
         eventfd_read(fixture->doctor_fd, &ignored);
     checks[0] = (struct api_check){
         .name = "open files", .ok = true, .needed = true, .found = "20000", .means = "fine"};
-    checks[0].advice = "";
     checks[1] = (struct api_check){
         .name = "veth", .found = "odd \xff text", .means = "no labs", .advice = "load veth"};
     return 2;
