@@ -18,6 +18,7 @@
 #include "chaos/lab/lab_internal.h"
 #include "chaos/lab/network.h"
 #include "chaos/lab/steward.h"
+#include "chaos/process/postgres_path.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
@@ -155,6 +156,8 @@ int lab_create(const struct lab_setup *setup, struct lab **out, struct error *er
     lab->public_addresses = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
     lab->subnet.lock = -1;
 
+    if (setup->experiment->cluster.system == EXPERIMENT_POSTGRES)
+        postgres_path_add("/usr");
     int code = lab_make_room(setup->experiment, error);
     if (code == 0)
         code = lab->network->take(lab, error);

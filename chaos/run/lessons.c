@@ -210,7 +210,7 @@ const struct lesson lessons[] = {
      "partition the total is briefly wrong, because the two updates of a transfer arrive "
      "separately."},
     {"isolation",
-     "lost updates in one database (needs Debian's postgresql-15)",
+     "lost updates in one database (needs PostgreSQL)",
      "Clients transfer money within one PostgreSQL server, without any fault. Does the total stay "
      "the same?",
      {{"isolation.yaml", lesson_bank, false},

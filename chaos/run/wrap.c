@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "chaos/lab/lab.h"
+#include "chaos/process/postgres_path.h"
 #include "chaos/process/process.h"
 #include "chaos/run/commands.h"
 #include "chaos/run/folder.h"
@@ -238,6 +239,8 @@ static int read_cluster(struct wrap *wrap, struct error *error)
 static int check_program(const struct wrap *wrap, struct error *error)
 {
     const char *name = wrap->experiment.cluster.launches[0].command.items[0];
+    if (wrap->experiment.cluster.system == EXPERIMENT_POSTGRES)
+        postgres_path_add("/usr");
     char *program = strchr(name, '{') ? NULL : process_find_program(name, error);
     int code = program || strchr(name, '{') ? 0 : -ENOENT;
     free(program);

@@ -9,7 +9,6 @@ postgresql:
   listen: "0.0.0.0:5432"
   connect_address: "{address}:5432"
   data_dir: "{dir}/main"
-  bin_dir: /usr/lib/postgresql/15/bin
   pgpass: "{dir}/pgpass"
   pg_hba: [local all all trust, host all all all trust, host replication all all trust]
   parameters: {unix_socket_directories: "{dir}"}

@@ -21,9 +21,8 @@ cluster:
   nodes: 1
   user: postgres                  # PostgreSQL does not run as root
   files: [postgresql.conf, pg_hba.conf]
-  init: [/usr/lib/postgresql/15/bin/initdb, --pgdata, "{dir}/main", --username, postgres,
-         --auth, trust, --no-sync]
-  command: [/usr/lib/postgresql/15/bin/postgres, -D, "{dir}/main",
+  init: [initdb, --pgdata, "{dir}/main", --username, postgres, --auth, trust, --no-sync]
+  command: [postgres, -D, "{dir}/main",
             -c, "config_file={dir}/postgresql.conf", -c, synchronous_standby_names=, -c, fsync=off,
             -c, deadlock_timeout=10ms]   # by default, a deadlock blocks clients for a second
   ports: {client: 5432}

@@ -16,14 +16,12 @@ cluster:
   nodes: 3
   user: postgres                  # PostgreSQL does not run as root
   files: [postgresql.conf, pg_hba.conf]
-  command: [/usr/lib/postgresql/15/bin/postgres, -D, "{dir}/main",
-            -c, "config_file={dir}/postgresql.conf"]
-  init: [/usr/lib/postgresql/15/bin/pg_basebackup, --pgdata, "{dir}/main", --write-recovery-conf,
+  command: [postgres, -D, "{dir}/main", -c, "config_file={dir}/postgresql.conf"]
+  init: [pg_basebackup, --pgdata, "{dir}/main", --write-recovery-conf,
          --wal-method, stream, --checkpoint, fast,
          --dbname, "host={address.n1} port=5432 user=postgres application_name={name}"]
   overrides:
-    n1: {init: [/usr/lib/postgresql/15/bin/initdb, --pgdata, "{dir}/main", --username, postgres,
-                --auth, trust, --no-sync]}
+    n1: {init: [initdb, --pgdata, "{dir}/main", --username, postgres, --auth, trust, --no-sync]}
   first: n1
   ports: {client: 5432}
   leader: "role:primary"

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/process/postgres_path.h"
 #include "chaos/workload/driver.h"
 #include "proxy/base/monotonic.h"
 #include "tests/integration/net.h"
@@ -19,7 +20,6 @@
 #include "tests/lib/files.h"
 
 #define PATIENCE_NS (30 * NS_PER_S)
-#define POSTGRES_PROGRAMS "/usr/lib/postgresql/15/bin" /* not in PATH */
 
 static char folder[] = "/tmp/sever-drivers-XXXXXX";
 
@@ -454,10 +454,7 @@ static void postgres_waits_for_a_standby(void **state)
 static int set_up(void **state)
 {
     (void)state;
-    struct text path = {0};
-    text_append(&path, "%s:%s", getenv("PATH"), POSTGRES_PROGRAMS);
-    setenv("PATH", text_get(&path), 1);
-    text_free(&path);
+    postgres_path_add("/usr");
     return files_begin(folder) && chmod(folder, 0777) == 0 ? 0 : -1;
 }
 
