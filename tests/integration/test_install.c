@@ -73,12 +73,49 @@ static void severctl_finds_the_clock_library(void **state)
         "yes\n");
 }
 
-/* The next release of Debian has no lld-14. */
-static void the_packages_to_build_it_name_no_release_of_llvm(void **state)
+/* Debian's lintian warns about both kinds of file. */
+static void no_git_file_or_executable_document_is_installed(void **state)
 {
     (void)state;
-    expect_output("awk '$2 ~ /(clang|lld|llvm).*-[0-9]/' \"$SEVER_SOURCE_DIR/.ci/packages.txt\"",
+    expect_output("find $TMPDIR/root/usr/share -name .gitignore -print -o -type f -perm /111 "
+                  "-exec awk '!/^#!/ { print FILENAME } { exit }' {} ';'",
                   "");
+}
+
+/* Prints the commands of a fresh build, without the settings of the make that runs this test. */
+#define DRY_RUN                                                                                    \
+    "cd \"$SEVER_SOURCE_DIR\"; b=$TMPDIR/dry; dry() { env -i PATH=\"$PATH\" make -n V=1 "          \
+    "BUILD=$b \"$@\" | sed -z 's/\\\\\\n//g'; }; "
+
+static void the_flags_of_a_packager_are_added_to_ours(void **state)
+{
+    (void)state;
+    expect_output(DRY_RUN "dry CPPFLAGS=-DP CFLAGS=-DC LDFLAGS=-Lx LDLIBS=-ly $b/bin/apkv "
+                          "$b/lib/libsever-clock.so >$b.log\n"
+                          "grep -e ' -c ' $b.log | grep -vc -e '-I. -D_GNU_SOURCE -DP .* -DC '\n"
+                          "grep -c -e '-DC -Lx .* -ly -o .*/apkv$' -e '-DC -Lx -shared' $b.log",
+                  "0\n2\n");
+}
+
+static void warnings_stop_only_the_builds_of_developers(void **state)
+{
+    (void)state;
+    expect_output(DRY_RUN "o=obj/proxy/base/text.o\n"
+                          "dry $b/$o $b/wasm/proxy/base/text.o $b/lib/libsever-clock.so | "
+                          "grep -c -e -Werror\n"
+                          "dry WERROR=1 $b/$o | grep -c -e -Werror\n"
+                          "dry CONFIG=debug $b/$o | grep -c -e -Werror\n"
+                          "dry ci | grep -c '^WERROR=1 tests/ci.sh'",
+                  "0\n1\n1\n1\n");
+}
+
+/* The next release of Debian has neither lld-14 nor postgresql-15. */
+static void the_packages_to_build_it_name_no_version(void **state)
+{
+    (void)state;
+    expect_output(
+        "awk '$2 ~ /(clang|lld|llvm|postgresql).*-[0-9]/' \"$SEVER_SOURCE_DIR/.ci/packages.txt\"",
+        "");
 }
 
 static void nothing_is_left_of_it(void **state)
@@ -106,7 +143,10 @@ int main(void)
         cmocka_unit_test(every_program_says_what_it_is),
         cmocka_unit_test(a_run_finds_its_parts),
         cmocka_unit_test(severctl_finds_the_clock_library),
-        cmocka_unit_test(the_packages_to_build_it_name_no_release_of_llvm),
+        cmocka_unit_test(no_git_file_or_executable_document_is_installed),
+        cmocka_unit_test(the_flags_of_a_packager_are_added_to_ours),
+        cmocka_unit_test(warnings_stop_only_the_builds_of_developers),
+        cmocka_unit_test(the_packages_to_build_it_name_no_version),
         cmocka_unit_test(nothing_is_left_of_it),
     };
     return cmocka_run_group_tests_name("install", tests, set_up, sever_tear_down);
