@@ -12,6 +12,7 @@
 #include "proxy/packet/bytes.h"
 #include "proxy/packet/cable.h"
 #include "proxy/packet/checksum.h"
+#include "proxy/packet/identify.h"
 #include "proxy/packet/nat.h"
 #include "proxy/packet/neighbour.h"
 #include "proxy/packet/segment.h"
@@ -130,6 +131,25 @@ static const unsigned char *know_all(const void *context, const unsigned char *a
     return address[size - 1] & 1 ? mac : NULL;
 }
 
+/* The RSTs for both ends of a segment belong to its connection. */
+static void check_connection(const unsigned char *input, const struct frame *frame)
+{
+    unsigned char reset[ANSWER_BYTES_MAX];
+    struct fault_packet packet, other;
+    struct frame parsed;
+    bool known = identify_packet(input, frame, 1, 2, &packet);
+    uint32_t size = answer_reset_receiver(input, frame, reset);
+    if (!size)
+        return;
+    require_packet(reset, size);
+    frame_parse(reset, size, &parsed);
+    require(known && identify_packet(reset, &parsed, 1, 2, &other));
+    require(other.kind == FAULT_PACKET_RST && other.connection == packet.connection);
+    frame_parse(reset, answer_reject(input, frame, reset), &parsed);
+    require(identify_packet(reset, &parsed, 2, 1, &other));
+    require(other.kind == FAULT_PACKET_RST && other.connection == packet.connection);
+}
+
 static void check_answers(const unsigned char *input, uint32_t length)
 {
     unsigned char answer[ANSWER_BYTES_MAX], second[ANSWER_BYTES_MAX];
@@ -148,6 +168,7 @@ static void check_answers(const unsigned char *input, uint32_t length)
     require(size == 0 || neighbour_answer(answer, size, know_all, NULL, second) == 0);
     frame_parse(input, length, &frame);
     require_frame(&frame, length);
+    check_connection(input, &frame);
     size = answer_reject(input, &frame, answer);
     if (!size)
         return;
