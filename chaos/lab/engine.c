@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proxy/base/foreign_json.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 
@@ -134,6 +135,8 @@ static int ask(const struct engine_container *container, enum engine_verb verb,
     struct text said = {0};
     bool socket = strncmp(container->engine, "unix:", strlen("unix:")) == 0;
     bool done = (socket ? ask_socket : ask_podman)(container, verb, &said);
+    if (said.length)
+        foreign_json_normalize(said.data);
     /* A limit can be more than an integer of jansson's holds. */
     json_t *answer = json_loadb(text_get(&said), said.length, JSON_DECODE_INT_AS_REAL, NULL);
     const char *message = json_string_value(json_object_get(answer, "message"));
