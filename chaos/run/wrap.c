@@ -20,6 +20,7 @@
 #include "chaos/run/signals.h"
 #include "chaos/run/wrap_options.h"
 #include "chaos/run/wrap_watch.h"
+#include "proxy/base/address.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab.h"
 
@@ -178,7 +179,58 @@ static void print_hints(const struct wrap *wrap)
     print_hint("list TCP connections", "lab connections");
     print_hint("run a command inside the lab", "lab exec %s -- COMMAND",
                wrap->options.clients ? "client-1" : first);
-    printf("\nCtrl-C ends everything.\n");
+}
+
+/* Returns the errno of an attempt to bind the address, or 0. */
+static int try_binding(const char *listen)
+{
+    struct address address;
+    int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return errno;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    int code = address_parse(listen, &address, NULL)                           ? EINVAL
+               : bind(fd, (struct sockaddr *)&address.storage, address.length) ? errno
+                                                                               : 0;
+    close(fd);
+    return code;
+}
+
+static void print_moved_port(const struct wire_lab_port *port, const char *usual)
+{
+    enum { REDIS_PORT = 6379 };
+    const char *colon = strrchr(port->listen, ':');
+    int code = try_binding(usual);
+    if (code == EADDRINUSE)
+        printf("WARNING: %s belongs to ANOTHER PROGRAM, not to %s.\n", usual, port->node);
+    else
+        printf("WARNING: %s does not lead to %s (%s).\n", usual, port->node,
+               code ? strerror(code) : "it was in use");
+    if (port->port == REDIS_PORT && colon)
+        printf("  To reach %s, use: redis-cli -h %.*s -p %s\n", port->node,
+               (int)(colon - port->listen), port->listen, colon + 1);
+    else
+        printf("  To reach %s, connect to %s.\n", port->node, port->listen);
+}
+
+/* The documents name the usual addresses, so a user who follows them would send commands to
+ * whatever listens there. This is printed last, where it cannot scroll out of sight. */
+static void print_moved_ports(const struct wire_lab *made)
+{
+    bool any = false;
+    for (size_t i = 0; i < made->port_count; i++) {
+        const struct wire_lab_port *port = &made->ports[i];
+        const struct wire_lab_node *node = wire_lab_find_node(made, port->node);
+        char usual[WIRE_LAB_LISTEN_MAX];
+        if (!node || !node->address_count ||
+            !wrap_listen_address(node->addresses[0], port->port, usual, sizeof(usual)) ||
+            strcmp(usual, port->listen) == 0)
+            continue;
+        if (!any)
+            printf("\n");
+        any = true;
+        print_moved_port(port, usual);
+    }
 }
 
 static int print_lab(struct wrap *wrap, struct error *error)
@@ -191,6 +243,8 @@ static int print_lab(struct wrap *wrap, struct error *error)
     if (code == 0) {
         print_nodes(wrap, made);
         print_hints(wrap);
+        print_moved_ports(made);
+        printf("\nCtrl-C ends everything.\n");
         fflush(stdout);
     }
     json_decref(answer);
@@ -275,7 +329,7 @@ static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const cha
     return code;
 }
 
-/* If the preferred address is in use, any free port will do, because it is printed. */
+/* If the preferred address is in use, any free port will do. print_moved_ports warns of it. */
 static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *error)
 {
     char listen[WIRE_LAB_LISTEN_MAX];

@@ -7,7 +7,8 @@
 /* A wrap that is up, as it told. */
 struct wrapped {
     struct child child;
-    char url[512], port[128]; /* of severd; where this host publishes n1's first port */
+    char url[512], port[128];         /* of severd; where this host publishes n1's first port */
+    char warning[1024], advice[1024]; /* what it printed if n1's usual address was in use */
 };
 
 /* The first word of the line that is "address:number"; "" when there is none. */
@@ -30,6 +31,10 @@ static void wrap(struct wrapped *wrapped, const char *const words[])
             snprintf(wrapped->url, sizeof(wrapped->url), "%s", url);
         if (strncmp(line, "  n1 ", 5) == 0)
             take_port(line, wrapped->port, sizeof(wrapped->port));
+        if (strstr(line, "WARNING") && strstr(line, " n1"))
+            snprintf(wrapped->warning, sizeof(wrapped->warning), "%s", line);
+        if (strstr(line, "To reach n1"))
+            snprintf(wrapped->advice, sizeof(wrapped->advice), "%s", line);
         if (strcmp(line, "Ctrl-C ends everything.") == 0)
             return;
     }
@@ -186,6 +191,12 @@ static void two_labs_are_no_trouble_to_each_other(void **state)
     assert_string_not_equal(one.port, two.port);
     await_answer(one.port);
     await_answer(two.port);
+    assert_true(strcmp(one.port, "127.77.0.1:6379") != 0 || !one.warning[0]);
+    assert_non_null(strstr(two.warning, "WARNING: 127.77.0.1:6379 "));
+    char command[256];
+    snprintf(command, sizeof(command), "use: redis-cli -h 127.0.0.1 -p %s",
+             strchr(two.port, ':') + 1);
+    assert_non_null(strstr(two.advice, command));
     expect_end(&one, SIGTERM, 0, names[0]);
     assert_true(answers(two.port));
     expect_end(&two, SIGTERM, 0, names[1]);
