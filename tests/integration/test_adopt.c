@@ -164,11 +164,10 @@ static void a_delay_is_added_once(void **state)
         await(is_delayed_once(path, 10 * NS_PER_MS));
 }
 
-static bool is_refused(const struct path *path, int version, int type)
+static bool is_refused_at(enum place from, enum place to, const char *address, int type)
 {
     int code = 0;
-    struct pair pair =
-        open_pair(path->from, path->to, address_of(path->to, path->net, version), type);
+    struct pair pair = open_pair(from, to, address, type);
     struct pollfd ends[] = {{.fd = pair.sender}, {.fd = pair.receiver, .events = POLLIN}};
     if (type == SOCK_DGRAM)
         send_byte(pair.sender, 'x');
@@ -176,6 +175,11 @@ static bool is_refused(const struct path *path, int version, int type)
     getsockopt(pair.sender, SOL_SOCKET, SO_ERROR, &code, &(socklen_t){sizeof(code)});
     close_pair(pair);
     return code == ECONNREFUSED && !ends[1].revents;
+}
+
+static bool is_refused(const struct path *path, int version, int type)
+{
+    return is_refused_at(path->from, path->to, address_of(path->to, path->net, version), type);
 }
 
 static void a_reject_answers_the_sender(void **state)
@@ -342,6 +346,112 @@ static void a_tunnel_loses_none_of_its_super_packets(void **state)
     expect_cut_at(A, B, address_of(B, 5, 4));
 }
 
+/* --- address translation --- */
+
+/* The host forwards 10.96.0.P and fd96::P to the place P. It masquerades for 10.97.0.P and
+ * fd97::P, too. b has the same bridge as a, and c is behind the router. */
+static void add_services(void)
+{
+    child_needs("nft");
+    visit(HOST);
+    must("nft -f - <<END\n"
+         "table inet services {\n"
+         "  chain before {\n"
+         "    type nat hook prerouting priority -100\n"
+         "    ip daddr { 10.97.0.3, 10.97.0.4 } meta mark set 1\n"
+         "    ip6 daddr { fd97::3, fd97::4 } meta mark set 1\n"
+         "    ip daddr 10.97.0.3 dnat ip to 10.1.0.3\n"
+         "    ip6 daddr fd97::3 dnat ip6 to fd01::3\n"
+         "    ip daddr { 10.96.0.4, 10.97.0.4 } dnat ip to 10.2.0.4\n"
+         "    ip6 daddr { fd96::4, fd97::4 } dnat ip6 to fd02::4\n"
+         "  }\n"
+         "  chain after {\n"
+         "    type nat hook postrouting priority 100\n"
+         "    meta mark 1 masquerade\n"
+         "  }\n"
+         "}\nEND");
+    visit(HOME);
+}
+
+static const struct service {
+    enum place place;
+    const char *address;
+} services[] = {{C, "10.96.0.4"}, {C, "fd96::4"},   {C, "10.97.0.4"},
+                {C, "fd97::4"},   {B, "10.97.0.3"}, {B, "fd97::3"}};
+enum { SERVICES = sizeof(services) / sizeof(services[0]) };
+
+/* A UDP flow from a to the service, in which both ends have sent a datagram. */
+static struct pair open_flow(const struct service *service, uint16_t port)
+{
+    char byte;
+    struct address client = {.length = sizeof(client.storage)};
+    struct pair pair = open_pair_on(A, service->place, service->address, SOCK_DGRAM, port);
+    send_byte(pair.sender, 'x');
+    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    recvfrom(pair.receiver, &byte, 1, 0, (struct sockaddr *)&client.storage, &client.length);
+    assert_int_equal(connect(pair.receiver, (struct sockaddr *)&client.storage, client.length), 0);
+    send_byte(pair.receiver, 'x');
+    assert_true(is_ready(pair.sender, POLLIN, PATIENCE_MS));
+    assert_int_equal(read(pair.sender, &byte, 1), 1);
+    return pair;
+}
+
+static struct pair way_back(struct pair pair)
+{
+    return (struct pair){pair.receiver, pair.sender};
+}
+
+static struct pair copy_of(struct pair pair)
+{
+    return (struct pair){dup(pair.sender), dup(pair.receiver)};
+}
+
+static bool is_translated_flow_judged_once(const struct service *service)
+{
+    static uint16_t port = 20000;
+    struct pair flow = open_flow(service, ++port);
+    must("severctl duplicate '*->*' 100%");
+    bool once = count_copies(copy_of(flow)) == 2;
+    once &= count_copies(way_back(flow)) == 2;
+    /* The host has no entry yet for the first packet of the next flow to that service. */
+    once &= count_copies(open_pair_on(A, service->place, service->address, SOCK_DGRAM, port)) == 2;
+    severd_tell(&severd, "DELETE", "/v1/faults", NULL);
+    flow = open_flow(service, ++port);
+    severd_tell(&severd, "POST", "/v1/partitions",
+                json_pack("{s:[ss]}", "links", "a->world", "world->a"));
+    must(words("severctl duplicate '%s' 100%%", link_of(service->place, A)));
+    once &= count_copies(copy_of(flow)) == 1;
+    once &= count_copies(way_back(flow)) == 2;
+    severd_tell(&severd, "DELETE", "/v1/faults", NULL);
+    heal();
+    return once;
+}
+
+static void a_translated_packet_is_judged_once_on_its_real_link(void **state)
+{
+    (void)state;
+    add_services();
+    for (size_t i = 0; i < SERVICES; i++)
+        while (!is_translated_flow_judged_once(&services[i]))
+            excuse(words("%s: a datagram did not meet its fault once", services[i].address));
+}
+
+static void cuts_and_rejects_apply_to_translated_flows(void **state)
+{
+    (void)state;
+    add_services();
+    must("severctl isolate a");
+    assert_null(strstr(text_get(&said), "may bypass"));
+    for (size_t i = 0; i < SERVICES; i++)
+        expect_cut_at(A, services[i].place, services[i].address);
+    heal();
+    must("severctl reject a b; severctl reject a c");
+    for (size_t i = 0; i < SERVICES; i++)
+        while (!is_refused_at(A, services[i].place, services[i].address, SOCK_STREAM) ||
+               !is_refused_at(A, services[i].place, services[i].address, SOCK_DGRAM))
+            excuse(words("%s: not refused", services[i].address));
+}
+
 /* --- what comes and goes --- */
 
 static void a_new_device_is_under_the_old_cut(void **state)
@@ -473,6 +583,8 @@ static int run(const char *chosen, bool rootless)
         TEST(captures_and_connections_tell_of_a_cut),
         TEST(a_stream_is_intact_across_release_and_adoption),
         TEST(a_tunnel_loses_none_of_its_super_packets),
+        TEST(a_translated_packet_is_judged_once_on_its_real_link),
+        TEST(cuts_and_rejects_apply_to_translated_flows),
         TEST(a_new_device_is_under_the_old_cut),
         TEST(an_announcement_passes_before_severd_reads_packets),
         TEST(all_is_whole_while_severd_stands_still),
