@@ -87,6 +87,16 @@ static const struct kind *kind_of(enum ruleset_fault_type type)
     return NULL;
 }
 
+/* Sets the type, and the flags that make a fault of this type start when Toxiproxy's toxic does. */
+static void set_type(struct ruleset_fault *toxic, enum ruleset_fault_type type)
+{
+    toxic->type = type;
+    if (type == RULESET_RESET_PEER)
+        toxic->reset_peer.wait_for_data = true;
+    else if (type == RULESET_TIMEOUT)
+        toxic->timeout.idle = true;
+}
+
 static const char *text_of(const json_t *json)
 {
     return json_is_string(json) ? json_string_value(json) : "";
@@ -216,7 +226,7 @@ int toxiproxy_decode_toxic(const json_t *json, const char *proxy, struct ruleset
     const struct kind *kind = find_kind(type);
     if (!kind)
         return error_set(error, -EINVAL, "invalid toxic type");
-    toxic->type = kind->type;
+    set_type(toxic, kind->type);
     snprintf(standard, sizeof(standard), "%s_%s", type, stream);
     code = set_name(proxy, name[0] ? name : standard, toxic, error);
     return code < 0 ? code : read_attributes(json, kind, toxic, error);
@@ -308,10 +318,10 @@ static const char *own_name(const struct ruleset_fault *fault)
 bool toxiproxy_is_toxic(const struct ruleset_fault *fault)
 {
     const struct kind *kind = kind_of(fault->type);
-    struct ruleset_fault again = {
-        .type = fault->type, .direction = fault->direction, .spared_ppb = fault->spared_ppb};
+    struct ruleset_fault again = {.direction = fault->direction, .spared_ppb = fault->spared_ppb};
     if (!kind || !fault->route[0] || !own_name(fault) || fault->direction == RULESET_BOTH)
         return false;
+    set_type(&again, fault->type);
     snprintf(again.route, sizeof(again.route), "%s", fault->route);
     for (size_t i = 0; is_there(kind, i); i++)
         set(&again, &kind->attributes[i], get(fault, &kind->attributes[i]));

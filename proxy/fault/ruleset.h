@@ -221,9 +221,11 @@ struct ruleset_fault {
         struct {
             uint64_t timeout_ns; /* all data is dropped; the connection is closed this long after
                                     the fault met it; 0: never. Removing it closes it too. */
+            bool idle; /* Data restarts the timeout, and the end of the stream closes at once. */
         } timeout;
         struct {
             uint64_t timeout_ns; /* the connection is reset this long after the fault met it */
+            bool wait_for_data;  /* The timeout starts with the first data or the stream's end. */
         } reset_peer;
         struct {
             uint64_t bytes; /* pass, in one direction of a connection, then it is closed */

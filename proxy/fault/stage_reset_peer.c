@@ -1,10 +1,28 @@
-/* Reset_peer: as a timeout (stage_timeout.c), but the connection is reset. */
+/* Reset_peer works like a timeout (stage_timeout.c), but it resets the connection.
+ *
+ * With wait_for_data, which Toxiproxy's toxic sets, the timer starts only when data or the end of
+ * the stream arrives. On the downstream direction, the server therefore executes a request, and
+ * only its response is lost. The stage's since_ns is the arrival of the first unit. */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 
 static uint64_t reset_alarm(const struct fault_stage *stage)
 {
-    return stage_time_add(stage_acts_since(stage), stage->spec->reset_peer.timeout_ns);
+    uint64_t timeout_ns = stage->spec->reset_peer.timeout_ns;
+    if (!stage->spec->reset_peer.wait_for_data)
+        return stage_time_add(stage_acts_since(stage), timeout_ns);
+    return stage->sequence > 0 ? stage_time_add(stage->since_ns, timeout_ns) : FAULT_NEVER;
+}
+
+static enum stage_verdict push(struct fault_stage *stage, const struct fault_pipeline *pipeline,
+                               struct fault_unit *unit, struct stage_outcome *outcome)
+{
+    if (stage->sequence == 0) {
+        stage->since_ns = unit->at_ns;
+        if (stage->spec->reset_peer.wait_for_data && !pipeline->ended)
+            stage->alarm_ns = stage_time_add(unit->at_ns, stage->spec->reset_peer.timeout_ns);
+    }
+    return stage_silence(stage, pipeline, unit, outcome);
 }
 
 static bool has_dropped(const struct fault_stage *stage)
@@ -13,13 +31,14 @@ static bool has_dropped(const struct fault_stage *stage)
 }
 
 static const struct stage_operations stage = {.on_streams = true,
-                                              .push = stage_silence,
+                                              .push = push,
                                               .alarm = reset_alarm,
                                               .leaves_gap = has_dropped,
                                               .end = FAULT_END_RESET};
 
 static const struct ruleset_parameter parameters[] = {
     DURATION("timeout_ns", reset_peer.timeout_ns, false, "a timeout"),
+    FLAG("wait_for_data", reset_peer.wait_for_data),
 };
 
 const struct fault_type fault_type_reset_peer = {
@@ -30,7 +49,8 @@ const struct fault_type fault_type_reset_peer = {
              .arguments = "LINK [DURATION]",
              .summary = "reset connections (TCP RST)",
              .details =
-                 "A connection is reset at once, or DURATION after the fault first applies to it.",
+                 "A connection is reset at once, or DURATION after the fault first applies to it. "
+                 "With wait_for_data, the time counts from the first data, which is discarded.",
              .example = "severctl reset n1 n2 500ms",
              .values = {{.key = "timeout_ns"}}},
     .stage = &stage,

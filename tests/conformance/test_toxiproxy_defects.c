@@ -294,31 +294,43 @@ static void a_reset_is_a_reset(void **state)
     close(client);
 }
 
-/* On connections that idle, that are busy, and that are new. */
-static void reset_peer_resets(void **state)
+/* The request reaches the server, and only the response is lost. This holds for a connection that
+ * was open before the toxic and for a new one. A connection without a response stays open. */
+static void reset_peer_waits_for_the_response(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port);
     int idle = connect_to(port), behind_idle = accept_from(upstream);
-    int busy = connect_to(port), behind_busy = accept_from(upstream);
-    send_text(behind_busy, "x", 1);
-    expect_bytes(busy, "x", 1);
-    fill(behind_busy);
-    server_tell(&server, "POST", "/proxies/a/toxics",
-                "{\"type\":\"reset_peer\",\"attributes\":{\"timeout\":50}}", 200);
-    int got = receive_byte(idle);
-    assert_int_equal(got, -ECONNRESET);
-    while ((got = receive_byte(busy)) == 1)
-        continue;
-    assert_int_equal(got, -ECONNRESET);
-    /* where it comes before the connect has returned, that tells it */
-    int client = connect_to(port), told = client < 0 ? -errno : receive_byte(client);
-    int behind = accept_from(upstream);
-    assert_int_equal(told, -ECONNRESET);
-    assert_int_equal(receive_byte(behind), -ECONNRESET);
-    int fds[] = {idle, behind_idle, busy, behind_busy, client, behind};
-    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
-        close(fds[i]);
+    int pooled = connect_to(port), behind_pooled = accept_from(upstream);
+    server_tell(&server, "POST", "/proxies/a/toxics", "{\"type\":\"reset_peer\"}", 200);
+    int fresh = connect_to(port), behind_fresh = accept_from(upstream);
+    int clients[] = {pooled, fresh}, servers[] = {behind_pooled, behind_fresh};
+    for (int i = 0; i < 2; i++) {
+        send_text(clients[i], "request", 7);
+        expect_bytes(servers[i], "request", 7);
+        send_text(servers[i], "response", 8);
+        assert_int_equal(receive_byte(clients[i]), -ECONNRESET);
+        assert_int_equal(receive_byte(servers[i]), -ECONNRESET);
+        close(clients[i]);
+        close(servers[i]);
+    }
+    server_tell(&server, "DELETE", "/proxies/a/toxics/reset_peer_downstream", NULL, 204);
+    send_text(behind_idle, "x", 1);
+    expect_bytes(idle, "x", 1);
+    close(idle);
+    close(behind_idle);
+}
+
+static void a_timeout_ends_when_the_sender_closes(void **state)
+{
+    (void)state;
+    int port = server_add_proxy(&server, "a", upstream_port);
+    server_tell(&server, "POST", "/proxies/a/toxics", "{\"type\":\"timeout\"}", 200);
+    int client = connect_to(port), behind = accept_from(upstream);
+    send_text(behind, "lost", 4);
+    close(behind);
+    assert_int_equal(receive_byte(client), 0);
+    close(client);
 }
 
 /* A toxicity of 0 is one that never acts. */
@@ -463,7 +475,8 @@ int main(void)
         TEST(a_slicer_without_sizes_lets_all_pass),
         TEST(half_a_close_is_half_a_close),
         TEST(a_reset_is_a_reset),
-        TEST(reset_peer_resets),
+        TEST(reset_peer_waits_for_the_response),
+        TEST(a_timeout_ends_when_the_sender_closes),
         TEST(reset_peer_spares_whom_it_does_not_hit),
         TEST(an_upstream_that_is_down_fails_no_connect),
         TEST(a_connect_can_be_refused),

@@ -252,6 +252,7 @@ const steps = {
         const proxy = await create("reset");
         const idle = await open(proxy);
         await withToxic(proxy, { type: "reset_peer", attributes: { timeout: 0 } }, async () => {
+            idle.socket.write("x"); // The toxic waits for the echo.
             assert.strictEqual(await idle.ended, "ECONNRESET");
             const answer = await exchange(proxy, "x");
             assert.strictEqual(answer.error, "ECONNRESET");

@@ -74,6 +74,51 @@ static void a_reset_without_delay_is_at_once(void **state)
     harness_free(harness);
 }
 
+static void a_reset_can_wait_for_data_or_the_end(void **state)
+{
+    (void)state;
+    struct ruleset_fault fault = reset_peer("r", 50 * MS);
+    fault.reset_peer.wait_for_data = true;
+    for (int by_end = 0; by_end < 2; by_end++) {
+        struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
+        harness_apply(harness, &fault, 1, 0);
+        assert_int_equal(fault_pipeline_next_due(&harness->pipeline), FAULT_NEVER);
+        if (!by_end)
+            harness_push(harness, 10, SECOND);
+        harness_push_end(harness, by_end ? SECOND : SECOND + 10 * MS);
+        harness_apply(harness, &fault, 1, SECOND + 20 * MS);
+        harness_run(harness, SECOND + 50 * MS - 1);
+        assert_int_equal(harness->end_count, 0);
+        harness_run(harness, SECOND + 50 * MS);
+        expect_ended(harness, FAULT_END_RESET, 0);
+        fault_pipeline_clear(&harness->pipeline, FAULT_CAUSE_DISCARD);
+        harness_free(harness);
+    }
+}
+
+static void an_idle_timeout_restarts_with_data_and_closes_at_the_end(void **state)
+{
+    (void)state;
+    struct ruleset_fault fault = timeout("t", 50 * MS);
+    struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
+    fault.timeout.idle = true;
+    struct ruleset_fault longer = fault;
+    longer.timeout.timeout_ns = SECOND;
+    harness_apply(harness, &fault, 1, 0);
+    assert_int_equal(fault_pipeline_next_due(&harness->pipeline), 50 * MS);
+    harness_push(harness, 10, 40 * MS);
+    assert_int_equal(fault_pipeline_next_due(&harness->pipeline), 90 * MS);
+    harness_apply(harness, &fault, 1, 60 * MS);
+    assert_int_equal(fault_pipeline_next_due(&harness->pipeline), 90 * MS);
+    harness_apply(harness, &longer, 1, 70 * MS);
+    assert_int_equal(fault_pipeline_next_due(&harness->pipeline), SECOND + 70 * MS);
+    harness_push_end(harness, 80 * MS);
+    harness_run(harness, 80 * MS);
+    expect_ended(harness, FAULT_END_CLOSE, 0);
+    fault_pipeline_clear(&harness->pipeline, FAULT_CAUSE_DISCARD);
+    harness_free(harness);
+}
+
 static void a_timeout_of_zero_never_ends_it(void **state)
 {
     (void)state;
@@ -268,6 +313,8 @@ int main(void)
         cmocka_unit_test(data_is_dropped_until_the_end),
         cmocka_unit_test(an_idle_connection_ends_too),
         cmocka_unit_test(a_reset_without_delay_is_at_once),
+        cmocka_unit_test(a_reset_can_wait_for_data_or_the_end),
+        cmocka_unit_test(an_idle_timeout_restarts_with_data_and_closes_at_the_end),
         cmocka_unit_test(a_timeout_of_zero_never_ends_it),
         cmocka_unit_test(the_end_of_the_stream_is_held),
         cmocka_unit_test(a_change_counts_from_when_they_met),
