@@ -82,7 +82,7 @@
  *          connection (it was set, or the connection began, or its after_ns was over); `timeout`
  *          later it is closed or reset, whether data came or not; 0: never, or at once. When
  *          either no longer acts on a connection, that is ended at once if its stream has a gap by
- *          then; by a timeout in any case.
+ *          then; by a timeout in any case. Their stages explain `idle` and `wait_for_data`.
  * limit_data  Bytes pass until there have been so many; the unit with the last of them is cut to
  *          fit and marked `last`, and what comes after it is dropped as `discard`. With a limit of
  *          0, or one that is lowered below what has passed, the next unit of data ends the
@@ -220,7 +220,7 @@ struct fault_stage {
             uint64_t segments; /* so far */
             uint8_t state;     /* of the model */
         } loss;
-        uint64_t since_ns;      /* flap, ntp: when the fault was set */
+        uint64_t since_ns;      /* flap, ntp: when it was set; timeout, reset_peer: see those */
         uint64_t position;      /* corrupt: in the stream */
         uint64_t pushed_before; /* slicer: the pipeline's pushed when it began */
     };

@@ -23,14 +23,17 @@ bool pipeline_is_per_connection(const struct fault_pipeline *pipeline,
 }
 
 /* Lets the handshake and RSTs pass. Until the reset is due, it holds data and lets acknowledgements
- * of the opposite direction pass. A packet that it marks leaves as a reset. */
+ * of the opposite direction pass. A packet that it marks leaves as a reset. With wait_for_data,
+ * the time counts from each packet with data or a FIN, so the first of them causes the reset. */
 static enum stage_verdict push_reset(const struct fault_stage *stage, struct fault_unit *unit,
                                      enum fault_packet_kind kind, uint64_t from_ns)
 {
-    uint64_t due_ns = stage_time_add(from_ns, stage->spec->reset_peer.timeout_ns);
+    bool waits = stage->spec->reset_peer.wait_for_data;
+    uint64_t due_ns =
+        stage_time_add(waits ? unit->at_ns : from_ns, stage->spec->reset_peer.timeout_ns);
     bool is_due = due_ns <= unit->at_ns;
     if (kind == FAULT_PACKET_SYN || kind == FAULT_PACKET_RST ||
-        (kind == FAULT_PACKET_ACK && !is_due))
+        (kind == FAULT_PACKET_ACK && (waits || !is_due)))
         return STAGE_PASS;
     unit->resets = true;
     unit->reset_by = stage->fault_slot;

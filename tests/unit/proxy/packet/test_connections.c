@@ -165,6 +165,29 @@ static void reset_ends_both_sides_when_it_is_due(void **state)
     }
 }
 
+/* The fault is on the link from the server, whose acknowledgements don't count as data. */
+static void a_reset_that_waits_for_data_loses_only_the_response(void **state)
+{
+    (void)state;
+    struct rig rig;
+    char byte;
+    struct ruleset_fault fault = {
+        .name = "f", .type = RULESET_RESET_PEER, .reset_peer.wait_for_data = true};
+    rig_open(&rig, two_workers);
+    rig_add_fault(&rig, 1, 0, fault);
+    struct connection connection = connect_nodes(&rig, 0, 1, AF_INET);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(send(connection.client, "?", 1, MSG_NOSIGNAL), 1);
+        await(&rig, recv(connection.server, &byte, 1, 0) == 1);
+    }
+    assert_int_equal(rig_touched(&rig, "f"), 0);
+    assert_int_equal(send(connection.server, "!", 1, MSG_NOSIGNAL), 1);
+    await(&rig, pending_error(connection.client) == ECONNRESET);
+    assert_int_equal(recv(connection.client, &byte, 1, 0), 0);
+    disconnect(&connection);
+    rig_close(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +196,7 @@ int main(void)
         cmocka_unit_test(toxicity_is_drawn_once_for_both_directions),
         cmocka_unit_test(after_counts_from_the_start_of_each_connection),
         cmocka_unit_test(reset_ends_both_sides_when_it_is_due),
+        cmocka_unit_test(a_reset_that_waits_for_data_loses_only_the_response),
     };
     return cmocka_run_group_tests_name("proxy/packet/connections", tests, NULL, NULL);
 }
