@@ -146,7 +146,7 @@ lint: deps-lint ## check formatting, includes, banned calls and sizes, and run c
 
 # Not under valgrind: it hides the vDSO, takes descriptors that a test of their limit counts, and can't
 # run what makes namespaces: it knows no pidfd_open, and no program of its own in /proc/self/exe.
-VALGRIND_LABS := %/test_lab_entry %/test_backend_lab $(addprefix %/proxy/lab/test_,ends nodes ports)
+VALGRIND_LABS := %/test_lab_entry %/test_backend_lab $(addprefix %/proxy/lab/test_,advice ends nodes ports)
 VALGRIND_TESTS = $(filter-out %/test_vdso %/test_listener $(VALGRIND_LABS),$(unit_ALL) $(sim_ALL))
 valgrind: $(unit_ALL) $(sim_ALL) ## run the unit and simulation tests under valgrind's memcheck
 	@TEST_WRAPPER='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite' \

@@ -17,10 +17,20 @@ static void put_first_in_path(const char *program)
     text_free(&path);
 }
 
+/* PATH may have links to only a few of the programs. The others are next to the link's target. */
+static void follow_link(const char *program)
+{
+    char *target = realpath(program, NULL);
+    if (target && strcmp(target, program) != 0 && strcmp(strrchr(target, '/'), "/postgres") == 0)
+        put_first_in_path(target);
+    free(target);
+}
+
 void postgres_path_add(const char *prefix)
 {
     char *visible = process_find_program("postgres", NULL);
     if (visible) {
+        follow_link(visible);
         free(visible);
         return;
     }

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "chaos/process/postgres_path.h"
 #include "tests/lib/child.h"
@@ -47,6 +48,19 @@ static void the_newest_server_is_chosen_unless_path_has_one(void **state)
     expect_first("pgsql-18/bin");
 }
 
+static void a_link_in_path_leads_to_the_other_programs(void **state)
+{
+    (void)state;
+    char link[256], expected[512];
+    install("custom/bin/postgres");
+    snprintf(link, sizeof(link), "%s/postgres", prefix);
+    assert_int_equal(symlink("custom/bin/postgres", link), 0);
+    setenv("PATH", prefix, 1);
+    postgres_path_add(prefix);
+    snprintf(expected, sizeof(expected), "%s/custom/bin:%s", prefix, prefix);
+    assert_string_equal(getenv("PATH"), expected);
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -63,6 +77,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_newest_server_is_chosen_unless_path_has_one),
+        cmocka_unit_test(a_link_in_path_leads_to_the_other_programs),
     };
     return cmocka_run_group_tests_name("postgres_path", tests, set_up, tear_down);
 }
