@@ -187,7 +187,7 @@ static void append_clients(const struct lab *lab, size_t node, json_t *group)
 
 static const char *useless(const struct ruleset_fault *fault)
 {
-    return ruleset_fault_acts_on(fault->type, RULESET_UDP)
+    return ruleset_fault_acts_on(fault->type, RULESET_UDP) || fault->type == RULESET_RESET_PEER
                ? NULL
                : "this fault acts on TCP streams, but a lab forwards packets (it needs network: "
                  "routes)";
