@@ -258,6 +258,25 @@ static struct pair open_stream(enum place from, enum place to, const char *host)
     return (struct pair){pair.sender, fd};
 }
 
+static bool is_reset_at_both_ends(const struct path *path, int version)
+{
+    struct pair pair = open_stream(path->from, path->to, address_of(path->to, path->net, version));
+    send_byte(pair.sender, 'x');
+    bool reset = is_ready(pair.sender, 0, PATIENCE_MS) && is_ready(pair.receiver, 0, PATIENCE_MS);
+    close_pair(pair);
+    return reset;
+}
+
+static void a_reset_ends_both_sides(void **state)
+{
+    (void)state;
+    must("severctl reset '*->*' wait_for_data=true");
+    for (EACH_PATH(path))
+        for (int version = 4; version <= 6; version += 2)
+            while (!is_reset_at_both_ends(path, version))
+                excuse(words("%s: not reset by IPv%d", link_of(path->from, path->to), version));
+}
+
 static void captures_and_connections_tell_of_a_cut(void **state)
 {
     (void)state;
@@ -577,6 +596,7 @@ static int run(const char *chosen, bool rootless)
         TEST(a_packet_is_judged_once),
         TEST(a_delay_is_added_once),
         TEST(a_reject_answers_the_sender),
+        TEST(a_reset_ends_both_sides),
         TEST(a_multicast_is_judged_at_each_receiver),
         TEST(what_kernels_say_by_themselves_is_not_counted),
         TEST(a_bystander_does_not_judge_what_a_bridge_floods),
