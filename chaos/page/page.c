@@ -4,17 +4,10 @@
 #include <string.h>
 
 #include "chaos/page/data.h"
+#include "proxy/base/embed.h"
 
-#ifndef WEB_DIR /* where the build has put the bundles */
-#define WEB_DIR "build/web"
-#endif
-
-/* A file as it is, with a NUL behind. */
-#define TAKE_IN(name, file)                                                                        \
-    extern const char name[];                                                                      \
-    __asm__(".pushsection .rodata\n" #name ":\n.incbin \"" file "\"\n.byte 0\n.popsection")
-TAKE_IN(page_style, WEB_DIR "/chaos/page/page.css");
-TAKE_IN(page_script, WEB_DIR "/chaos/page/script/main.js");
+EMBED_FILE(page_style, WEB_DIR "/chaos/page/page.css");
+EMBED_FILE(page_script, WEB_DIR "/chaos/page/script/main.js");
 
 static size_t count_verdict(const struct page *page, const char *verdict, const json_t **first)
 {
