@@ -22,7 +22,8 @@ static struct answer_result run(const char *command, const char *name, const cha
 {
     struct answer_result result = {0};
     struct experiment_pair variable = {(char *)(uintptr_t)name, (char *)(uintptr_t)value};
-    answer_run_command(command, &variable, 1, monotonic_now_ns() + 30 * NS_PER_S, &result);
+    /* No test here expects the deadline. Collecting 64 MiB is slow under a sanitizer. */
+    answer_run_command(command, &variable, 1, monotonic_now_ns() + 250 * NS_PER_S, &result);
     return result;
 }
 
