@@ -391,28 +391,19 @@ static void reordered_ones_are_overtaken(void **state)
                           .type = RULESET_REORDER,
                           .reorder = {.probability_ppb = 200000000, .delay_ns = 5 * NS_PER_MS}});
         int fd = down ? run.rig.client : run.rig.server;
-        for (uint32_t i = 0; i < SENT; i++) {
-            size_t passed = run.oracle->delivered_count;
-            run_send_one(&run);
-            held[i] = run.oracle->delivered_count == passed;
-            if (i % BATCH == 0)
-                rig_turn(&run.rig);
-            while (count < SENT && recv(fd, &number, sizeof(number), MSG_DONTWAIT) > 0) {
-                assert_compare(number, <, SENT);
-                assert_compare(last[held[number]], <=, number);
-                last[held[number]] = number;
-                overtaken += number < highest;
-                highest = number > highest ? number : highest;
-                count++;
+        for (uint32_t sent = 0; count < SENT; count++) {
+            /* After a stall all held datagrams are due at once, and must fit the socket. */
+            for (; sent < SENT && sent < count + BATCH; sent++) {
+                size_t passed = run.oracle->delivered_count;
+                run_send_one(&run);
+                held[sent] = run.oracle->delivered_count == passed;
             }
-        }
-        while (count < SENT) {
             await(&run.rig, recv(fd, &number, sizeof(number), MSG_DONTWAIT) > 0);
             assert_compare(number, <, SENT);
             assert_compare(last[held[number]], <=, number);
             last[held[number]] = number;
             overtaken += number < highest;
-            count++;
+            highest = number > highest ? number : highest;
         }
         assert_int_equal(rig_touched(&run.rig, "f"), run.oracle->touched);
         assert_compare(overtaken, >, 0);
