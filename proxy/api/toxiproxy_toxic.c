@@ -321,7 +321,12 @@ bool toxiproxy_is_toxic(const struct ruleset_fault *fault)
     struct ruleset_fault again = {.direction = fault->direction, .spared_ppb = fault->spared_ppb};
     if (!kind || !fault->route[0] || !own_name(fault) || fault->direction == RULESET_BOTH)
         return false;
-    set_type(&again, fault->type);
+    /* A ruleset that was saved before these flags existed has toxics without them. */
+    again.type = fault->type;
+    if (fault->type == RULESET_RESET_PEER)
+        again.reset_peer.wait_for_data = fault->reset_peer.wait_for_data;
+    else if (fault->type == RULESET_TIMEOUT)
+        again.timeout.idle = fault->timeout.idle;
     snprintf(again.route, sizeof(again.route), "%s", fault->route);
     for (size_t i = 0; is_there(kind, i); i++)
         set(&again, &kind->attributes[i], get(fault, &kind->attributes[i]));

@@ -103,6 +103,18 @@ static void what_is_a_toxic(void **state)
     }
 }
 
+static void saved_toxics_without_flags_keep_their_names(void **state)
+{
+    (void)state;
+    static const enum ruleset_fault_type types[] = {RULESET_TIMEOUT, RULESET_RESET_PEER};
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+        const struct ruleset_fault saved = {
+            .name = "web/t", .route = "web", .type = types[i], .direction = RULESET_DOWNSTREAM};
+        assert_true(toxiproxy_is_toxic(&saved));
+        assert_string_equal(toxiproxy_name_of(&saved), "t");
+    }
+}
+
 /* `curl --data-binary @FILE` of a file with a byte-order mark. */
 static void the_mark_of_a_file_is_no_json(void **state)
 {
@@ -215,6 +227,7 @@ int main(void)
         cmocka_unit_test(what_attributes_become),
         cmocka_unit_test(names_that_are_too_long_together),
         cmocka_unit_test(what_is_a_toxic),
+        cmocka_unit_test(saved_toxics_without_flags_keep_their_names),
         cmocka_unit_test(the_mark_of_a_file_is_no_json),
         cmocka_unit_test(addresses_to_listen_on),
         cmocka_unit_test(the_first_value_counts),
