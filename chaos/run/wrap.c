@@ -154,8 +154,9 @@ static void print_hints(const struct wrap *wrap)
 {
     const char *first = lab_node_name(wrap->lab, 0);
     if (wrap->options.page_port)
-        printf("\nOpen the web UI in a browser, and enter the token:\n  http://127.0.0.1:%u/\n  "
-               "token: %s\n",
+        printf("\nOpen the web UI in a browser:\n  http://127.0.0.1:%u/#token=%s\n"
+               "To keep the token out of the browser's list of visited pages, leave out the part\n"
+               "from # on, and enter the token in the page.\n",
                wrap->options.page_port, lab_token(wrap->lab));
     struct text directory = {0};
     report_append_shell_word(&directory, wrap->absolute);

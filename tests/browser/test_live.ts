@@ -19,11 +19,10 @@ interface Severd {
   stop: () => void;
 }
 
-/** Runs a program for as long as `body` takes, which gets the first address that it prints, and
- * its output so far. */
+/** Runs a program for as long as `body` takes, which gets the first address that it prints. */
 async function beside(
   child: ChildProcessWithoutNullStreams,
-  body: (url: string, output: () => string) => Promise<void>,
+  body: (url: string) => Promise<void>,
 ): Promise<void> {
   const ended = once(child, 'exit');
   let output = '';
@@ -37,7 +36,7 @@ async function beside(
     }
   });
   try {
-    await body(url, () => output);
+    await body(url);
   } finally {
     child.kill();
     await ended;
@@ -154,12 +153,12 @@ test('in a wrapped cluster, a capture has the packet that a dragged-out node los
   const out = join(folder, 'wrap');
   const wrap = spawn(program('sever'),
     ['wrap', '--page', String(await freePort()), '--out', out, '--', 'sleep', '600']);
-  await beside(wrap, async (url, output) => {
-    assert.match(url, /^http:\/\/127\.0\.0\.1:\d+\/$/); // a browser's history would keep a token
+  await beside(wrap, async (url) => {
     assert.equal((await fetch(new URL('v1/nodes', url))).status, 401);
     const page = await open(url, {reducedMotion: true});
-    await page.fill('#login input', /token: (\S+)/.exec(output())?.[1] ?? '');
-    await press(page, 'Connect');
+    await sees(page, '#status', 'ruleset');
+    assert.equal(new URL(page.url()).hash, '');
+    await page.reload();
     await sees(page, '#status', 'ruleset');
     await drag(page, await outward(page, 'n1', 1.6));
     await seesCuts(page, 2);
