@@ -4,7 +4,6 @@
  * acts otherwise than its name promises with a note. */
 #include "proxy/daemon/applied.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -271,32 +270,6 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
     if (fault->type == RULESET_LOSS && (acts & STREAMS))
         add_refusals(ruleset, fault, mechanisms, buffer);
     return buffer;
-}
-
-/* Whether every node that this end of a link stands for exchanges packets through severd. */
-static bool has_only_packets(const struct ruleset *ruleset, const struct applied_lab *lab,
-                             const char *end)
-{
-    for (size_t i = 0; i < ruleset->node_count; i++)
-        if (end_is(end, ruleset->nodes[i].name) &&
-            lab->place_of(lab->context, ruleset->nodes[i].name) == APPLIED_ELSEWHERE)
-            return false;
-    return true;
-}
-
-int applied_check(const struct ruleset *ruleset, const struct ruleset_fault *fault,
-                  const struct applied_lab *lab, struct error *error)
-{
-    if (fault->route[0] || fault_acts_on_packets(fault->type))
-        return 0;
-    unsigned met = met_by(ruleset, fault, lab);
-    if (!(met & PACKETS) || (met & STREAMS) || !has_only_packets(ruleset, lab, fault->link.from) ||
-        !has_only_packets(ruleset, lab, fault->link.to))
-        return 0;
-    return error_set(error, -EINVAL,
-                     "a %s fault acts on the byte stream of a TCP route, but this link carries the "
-                     "packets of %s: use reset, reject, delay or loss, or add a route first",
-                     ruleset_fault_type_name(fault->type), name_packets(met));
 }
 
 const char *applied_describe_cut(const struct ruleset *ruleset,

@@ -37,12 +37,6 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
                              const struct applied_mechanisms *mechanisms,
                              const struct applied_lab *lab, char *buffer);
 
-/* Returns -EINVAL for a fault that cannot act on packets, if its link carries nothing else and all
- * its nodes are in the lab or adopted. Other idle faults are allowed, because their routes may be
- * added later. lab: not NULL. */
-int applied_check(const struct ruleset *ruleset, const struct ruleset_fault *fault,
-                  const struct applied_lab *lab, struct error *error);
-
 /* What a cut is on TCP routes: "filter: ...", "stall: ...", or, where it differs, "stall on ROUTE
  * ...; elsewhere filter: ...". The same buffer. */
 const char *applied_describe_cut(const struct ruleset *ruleset,

@@ -161,27 +161,6 @@ static enum applied_place place_of(const void *context, const char *name)
                                                 : APPLIED_ELSEWHERE;
 }
 
-/* Refuses a new fault that cannot act on the packets of its link. Faults that are already set stay,
- * even if their nodes have joined a lab since. */
-static int check_new_faults(struct backend *backend, const struct ruleset *next,
-                            struct error *error)
-{
-    const struct applied_lab lab = {place_of, backend};
-    if (!backend->plan || !backend_has_packets(backend, NULL))
-        return 0;
-    for (size_t i = 0; i < next->fault_count; i++) {
-        const struct ruleset_fault *fault = &next->faults[i];
-        struct error why;
-        if (fault_plan_fault_slot(backend->plan, fault->name, NULL) != UINT16_MAX ||
-            applied_check(next, fault, &lab, &why) == 0)
-            continue;
-        char place[ERROR_PLACE_MAX];
-        snprintf(place, sizeof(place), "faults[%zu].type", i);
-        return error_set_at(error, why.code, place, "%s", why.message);
-    }
-    return 0;
-}
-
 static int prepare(struct backend *backend, const struct ruleset *next, const char *by,
                    struct prepared *prepared, struct error *error)
 {
@@ -193,8 +172,6 @@ static int prepare(struct backend *backend, const struct ruleset *next, const ch
         result = lab_state_check(backend->lab, &prepared->ruleset, error);
     if (!result)
         result = backend_adopt_check(backend, &prepared->ruleset, error);
-    if (!result)
-        result = check_new_faults(backend, &prepared->ruleset, error);
     if (result)
         goto fail_ruleset;
     result = fault_plan_create(&prepared->ruleset, backend->plan, &prepared->plan, error);

@@ -230,29 +230,6 @@ static void in_a_lab(void **state)
     expect(A(RULESET_LATENCY), "t", "the route");
 }
 
-static int check(enum ruleset_fault_type type, const char *link)
-{
-    static const struct applied_lab some = {is_in_lab, NULL};
-    struct ruleset_fault fault = {.type = type};
-    struct error error;
-    assert_int_equal(ruleset_parse_link(link, &fault.link, &fault.both_ways, NULL), 0);
-    return applied_check(&ruleset, &fault, &some, &error);
-}
-
-static void stream_faults_are_refused_where_there_are_only_packets(void **state)
-{
-    (void)state;
-    ruleset_add_node(&ruleset, &(struct ruleset_node){.name = "L1"});
-    ruleset_add_node(&ruleset, &(struct ruleset_node){.name = "L2"});
-    assert_int_equal(check(RULESET_SLICER, "L1->L2"), -EINVAL);
-    assert_int_equal(check(RULESET_TIMEOUT, "*->*"), -EINVAL);
-    assert_int_equal(check(RULESET_RESET_PEER, "L1->L2"), 0);
-    ruleset_add_node(&ruleset, &(struct ruleset_node){.name = "n1"});
-    assert_int_equal(check(RULESET_TIMEOUT, "*->*"), 0); /* n1 may get a route later */
-    add_route("t", RULESET_TCP, "L1", "L2");
-    assert_int_equal(check(RULESET_SLICER, "L1->L2"), 0);
-}
-
 static bool is_refused(const void *context, const char *route)
 {
     return strchr(context, route[0]) != NULL;
@@ -321,7 +298,6 @@ int main(void)
         TEST(nothing_is_reached_while_there_is_no_route),
         TEST(a_client_without_an_address_is_never_recognized),
         TEST(connections_are_refused_only_in_the_dialling_direction),
-        TEST(stream_faults_are_refused_where_there_are_only_packets),
         TEST(by_the_routes_that_carry_the_link),
         TEST(on_a_route),
         TEST(what_the_kernel_refuses_is_named),
