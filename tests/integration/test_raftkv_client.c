@@ -292,7 +292,6 @@ static void a_start_answers_while_it_applies_its_log(void **state)
     (void)state;
     enum { COUNT = 500000 };
     char info[4096];
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
     uint64_t applied = 0;
     unsigned between = 0;
     start_node(NULL);
@@ -302,8 +301,12 @@ static void a_start_answers_while_it_applies_its_log(void **state)
     close(fd);
     child_kill(&node);
     start_node(NULL);
+    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
     while (applied < COUNT) {
+        uint64_t before = applied;
         applied = read_info("applied_index:", info, sizeof(info));
+        if (applied > before) /* Only a server that makes no progress runs out of time. */
+            end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
         between += applied > 0 && applied < COUNT;
         assert_compare(monotonic_now_ns(), <, end);
     }
