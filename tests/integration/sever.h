@@ -109,9 +109,10 @@ static inline json_t *read_journal(const char *run)
 
 static inline size_t count_of(const char *text, const char *what)
 {
-    size_t count = 0;
-    for (const char *at = text; (at = strstr(at, what)); at++)
-        count++;
+    /* strstr would be quadratic under AddressSanitizer, which measures the text at each call. */
+    size_t count = 0, length = strlen(what);
+    for (const char *at = text; *at; at++)
+        count += *at == *what && strncmp(at, what, length) == 0;
     return count;
 }
 
