@@ -349,14 +349,17 @@ static void who_reads_lines_may_leave(void **state)
     child_kill(&pinger);
 }
 
-/* What n1 asks once more, on a busy machine, is answered once more: leaves the first of lines that
- * are the same. */
-static void drop_repeated(struct text *lines)
+/* Removes what a busy machine adds to a capture: lines that repeat because n1 retransmitted, and
+ * the time that a packet waited for severd. */
+static void remove_effects_of_load(struct text *lines)
 {
     struct text kept = {0};
     for (const char *at = text_get(lines), *end; (end = strchr(at, '\n')); at = end + 1) {
         char line[128];
         snprintf(line, sizeof(line), "%.*s\n", (int)(end - at), at);
+        char *wait = strstr(line, " after "), *unit = wait ? strstr(wait, " ms") : NULL;
+        if (unit)
+            memmove(wait, unit + strlen(" ms"), strlen(unit + strlen(" ms")) + 1);
         if (!strstr(text_get(&kept), line))
             text_append(&kept, "%s", line);
     }
@@ -379,7 +382,7 @@ static void severd_is_seen_to_speak(void **state)
     kill(child.pid, SIGINT);
     finish(&child, " 0 lost");
     assert_true(read_fates(fixture, &fates));
-    drop_repeated(&fates);
+    remove_effects_of_load(&fates);
     assert_string_equal(text_get(&fates), "n1->n2 answered by severd\n"
                                           "n2->n1 severd's answer\n"
                                           "n1->n2 dropped: reject, by fault closed\n"
