@@ -78,9 +78,10 @@ unit_ALL := $(filter $(THREADS:%=$(BUILD)/tests/unit/%),$(unit_ALL))
 integration_ALL := $(filter $(THREADS_TOGETHER:%=$(BUILD)/tests/integration/test_%),$(integration_ALL))
 endif
 
-# Databases by the clock: what there is to find with a sanitizer, shorter tests find.
+# These run whole examples in real time, with deadlines that are meant for the release build. Shorter
+# tests cover the same code under the sanitizer.
 ifeq ($(CONFIG)$(ONLY),asan)
-integration_ALL := $(filter-out %/test_clusters_postgres,$(integration_ALL))
+integration_ALL := $(filter-out %/test_clusters_postgres %/test_documents,$(integration_ALL))
 endif
 
 # ONLY: of all tests, those that have one of these parts in the path of their source.
