@@ -1,6 +1,6 @@
-# One non-recursive Makefile. Each folder with code has a module.mk that says what it is and what
-# it may use; the link lines of programs and tests follow from that. `make lint` holds each include
-# to the table in tests/lint/includes.txt.
+# This is the only Makefile, and it is not recursive. Each module has a module.mk that lists what it
+# may use. The link lines of programs and tests follow from that list, and `make lint` checks every
+# include against it.
 #
 #   CONFIG=release|debug|clang|asan|tsan|coverage|fuzz   V=1 shows commands   make help
 #   WERROR=1 makes warnings errors. CPPFLAGS, CFLAGS, LDFLAGS and LDLIBS are added to our flags.
@@ -76,11 +76,10 @@ endif
 pkg_cflags = $(if $(1),$(shell $(PKG_CONFIG) --cflags $(1) 2>/dev/null))
 pkg_libs = $(if $(1),$(shell $(PKG_CONFIG) --libs $(1) 2>/dev/null))
 archive = $(BUILD)/lib/$(subst /,-,$(1)).a
-# A module and everything it may use, dependents before what they depend on.
-closure = $(1) $(foreach d,$(DEPS_$(1)),$(call closure,$(d)))
-unique = $(if $(1),$(call unique,$(filter-out $(lastword $(1)),$(1))) $(lastword $(1)))
-all_archives = $(foreach m,$(call unique,$(foreach d,$(1),$(call closure,$(d)))),$(call archive,$(m)))
-all_pkgs = $(sort $(foreach m,$(foreach d,$(1),$(call closure,$(d))),$(PKGS_$(m))))
+# The closure of some modules also contains everything that they may use, directly or not.
+closure = $(if $(1),$(sort $(1) $(call closure,$(sort $(foreach m,$(1),$(DEPS_$(m)))))))
+all_archives = $(foreach m,$(call closure,$(1)),$(call archive,$(m)))
+all_pkgs = $(sort $(foreach m,$(call closure,$(1)),$(PKGS_$(m))))
 
 OBJECTS :=
 MODULES :=
@@ -92,12 +91,18 @@ INTEGRATION_TESTS :=
 PLATFORM_TESTS :=
 FUZZERS :=
 
-# $(call module,DIR,MODULES IT MAY USE,PKG-CONFIG PACKAGES): one static archive per folder.
+# A module consists of a directory and of its subdirectories that have no module.mk of their own.
+directories = $(1)/ $(foreach d,$(wildcard $(1)/*/),$(if $(wildcard $(d)module.mk),,$(d)))
+sources = $(filter-out %/main.c,$(wildcard $(addsuffix *.c,$(call directories,$(1)))))
+used_modules = $(sort $(filter-out pure %.h,$(1)) $(patsubst %/,%,$(dir $(filter %.h,$(1)))))
+
+# $(call module,DIR,WHAT IT MAY USE,PKG-CONFIG PACKAGES) defines one static archive. A module may use
+# whole modules and single headers. The word "pure" forbids the headers of sockets, files and clocks.
 define module
 MODULES += $(1)
-DEPS_$(1) := $(2)
+DEPS_$(1) := $(call used_modules,$(2))
 PKGS_$(1) := $(3)
-OBJ_$(1) := $(patsubst %.c,$(BUILD)/obj/%.o,$(filter-out %/main.c,$(wildcard $(1)/*.c)))
+OBJ_$(1) := $(patsubst %.c,$(BUILD)/obj/%.o,$(call sources,$(1)))
 OBJECTS += $$(OBJ_$(1))
 $$(OBJ_$(1)) $(BUILD)/obj/$(1)/main.o: PKG_CFLAGS = $$(call pkg_cflags,$$(call all_pkgs,$(1)))
 $(call archive,$(1)): $$(OBJ_$(1))
@@ -111,7 +116,7 @@ $(BUILD)/bin/$(1): MODULE = $(2)
 $(BUILD)/bin/$(1): $(BUILD)/obj/$(2)/main.o $$$$(call all_archives,$(2))
 endef
 
-# $(call tests,KIND,FOLDER UNDER tests/KIND OR NOTHING,MODULES,EXTRA PACKAGES): every test_*.c there is one
+# $(call tests,KIND,DIRECTORY UNDER tests/KIND OR NOTHING,MODULES,EXTRA PACKAGES): every test_*.c there is one
 # program, one cmocka group, linked with only these modules (and what they may use).
 define tests
 $(1)_SRC_$(2) := $(wildcard tests/$(1)$(addprefix /,$(2))/test_*.c)

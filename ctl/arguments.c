@@ -56,7 +56,7 @@ const struct option_shape option_shapes[] = {
     {OPTION_SUBNET6, "--subnet6", "NETWORK", AT(subnet6),
      "set the IPv6 subnet, or none for IPv4 only"},
     {OPTION_MTU, "--mtu", "BYTES", AT(mtu), "set the MTU of the nodes' interfaces (default: 1500)"},
-    {OPTION_PRIVATE, "--private", "PATHS", AT(private_folders),
+    {OPTION_PRIVATE, "--private", "PATHS", AT(private_directories),
      "give each node its own directories, such as /run"},
     {OPTION_LISTEN, "--listen", "ADDRESS", AT(listen),
      "listen on this host address (default: 127.0.0.1:0)"},

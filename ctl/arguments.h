@@ -63,7 +63,7 @@ struct arguments {
     uint64_t given; /* enum option_bit */
     const char *url, *name, *from, *to, *distribution, *burst, *queue, *route, *direction;
     const char *jitter, *table, *correlation, *toxicity, *first, *after, *match;
-    const char *clients, *subnet, *subnet6, *mtu, *listen, *private_folders, *host_ports;
+    const char *clients, *subnet, *subnet6, *mtu, *listen, *private_directories, *host_ports;
     const char *write, *count, *duration, *snaplen, *span;
     const char *addresses[ARGUMENTS_ADDRESSES_MAX];
     size_t address_count;

@@ -1,5 +1,5 @@
 #include "ctl/command.h"
-#include "ctl/fault_words.h"
+#include "ctl/input/fault_words.h"
 #include "ctl/synonyms.h"
 
 #include "proxy/base/plain.h"

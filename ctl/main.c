@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "ctl/clock_survey.h"
+#include "ctl/clock/survey.h"
 #include "ctl/command.h"
 #include "proxy/base/kernel.h"
 

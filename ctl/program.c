@@ -33,13 +33,13 @@ struct program {
 /* Where execvp finds `command`; "" when nowhere. Appended to path. */
 static void find_program(const char *command, struct text *path)
 {
-    const char *folders = getenv("PATH");
+    const char *directories = getenv("PATH");
     struct stat status;
     if (strchr(command, '/')) {
         text_append(path, "%s", command);
         return;
     }
-    for (const char *folder = folders ? folders : "/bin:/usr/bin"; folder;) {
+    for (const char *folder = directories ? directories : "/bin:/usr/bin"; folder;) {
         const char *end = strchrnul(folder, ':');
         int length = (int)(end - folder);
         text_clear(path);
@@ -78,7 +78,7 @@ static bool same_machine(const struct program *program, const char *library)
 }
 
 /* NULL, or why the dynamic linker or libc is not in it. */
-static const char *judge_segments(const struct program *program)
+static const char *check_segments(const struct program *program)
 {
     struct clock_program kind = clock_program_inspect(program->fd);
     if (kind.is_static)
@@ -87,7 +87,7 @@ static const char *judge_segments(const struct program *program)
 }
 
 /* NULL, or why the dynamic linker won't look at LD_PRELOAD. */
-static const char *judge_rights(int fd)
+static const char *check_permissions(int fd)
 {
     struct stat status;
     if (fstat(fd, &status))
@@ -101,12 +101,12 @@ static const char *judge_rights(int fd)
     return NULL;
 }
 
-static const char *judge_elf(const struct program *program, const char *library, bool vdso)
+static const char *check_elf(const struct program *program, const char *library, bool vdso)
 {
     if (!same_machine(program, library))
         return "is built for a different architecture than the clock library";
-    const char *reason = vdso ? NULL : judge_segments(program);
-    return reason ? reason : judge_rights(program->fd);
+    const char *reason = vdso ? NULL : check_segments(program);
+    return reason ? reason : check_permissions(program->fd);
 }
 
 /* The interpreter after "#!", or /bin/sh. False for ELF. */
@@ -138,7 +138,7 @@ static bool look_further(struct text *path, const char *library, bool vdso, cons
     }
     bool further = find_interpreter(&program, path);
     if (!further)
-        *reason = judge_elf(&program, library, vdso);
+        *reason = check_elf(&program, library, vdso);
     close(program.fd);
     return further;
 }

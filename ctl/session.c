@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/format.h"
-#include "ctl/table.h"
+#include "ctl/format/format.h"
+#include "ctl/format/table.h"
 
 static int exit_code_of(int code)
 {

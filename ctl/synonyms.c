@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "ctl/fault_words.h"
+#include "ctl/input/fault_words.h"
 
 struct synonym {
     const char *words; /* separated by spaces */

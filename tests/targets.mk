@@ -68,8 +68,8 @@ tsan: ## build with the thread sanitizer in build/tsan
 # A race needs two threads: the thread sanitizer gets the tests of what has them.
 ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
-    proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/lab/% chaos/client/% \
-    chaos/workload/% chaos/run/% ctl/test_session
+    proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/cluster/% chaos/driver/% \
+    chaos/run/% chaos/cli/% ctl/test_session
 THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run story torture
 sim_ALL :=
 platform_ALL :=

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
-#include "chaos/check/judge.h"
 #include "chaos/history/txn.h"
 #include "proxy/base/text.h"
 
@@ -186,25 +186,26 @@ static void report_wrong_reads(struct judge *judge, const struct bank *bank, boo
     size_t furthest = too_much ? bank->most_read : bank->least_read;
     append_accounts(bank, totals ? furthest : bank->invalid_read, &accounts);
     if (totals && bank->least < bank->total)
-        judge_add_evidence(judge, bank->least_read);
+        checker_add_evidence(judge, bank->least_read);
     if (totals && bank->most > bank->total)
-        judge_add_evidence(judge, bank->most_read);
+        checker_add_evidence(judge, bank->most_read);
     if (bank->invalid > 0)
-        judge_add_evidence(judge, bank->invalid_read);
+        checker_add_evidence(judge, bank->invalid_read);
     if (bank->debt < 0)
         snprintf(debt, sizeof(debt), "accounts were overdrawn by %" PRId64 " in total; ",
                  shown(-bank->debt));
     if (totals)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%s%zu of %zu reads did not find a total of %" PRId64
-                       "; the totals range from %" PRId64 " to %" PRId64
-                       ", and the worst read found %.100s",
-                       debt, bank->wrong, bank->reads, shown(bank->total), shown(bank->least),
-                       shown(bank->most), text_get(&accounts));
+        checker_conclude(judge, CHECK_FAIL,
+                         "%s%zu of %zu reads did not find a total of %" PRId64
+                         "; the totals range from %" PRId64 " to %" PRId64
+                         ", and the worst read found %.100s",
+                         debt, bank->wrong, bank->reads, shown(bank->total), shown(bank->least),
+                         shown(bank->most), text_get(&accounts));
     else
-        judge_conclude(judge, CHECK_FAIL,
-                       "%s%zu read%s found a negative or nil balance; the worst read found %.100s",
-                       debt, CHECK_PLURAL(bank->invalid), text_get(&accounts));
+        checker_conclude(
+            judge, CHECK_FAIL,
+            "%s%zu read%s found a negative or nil balance; the worst read found %.100s", debt,
+            CHECK_PLURAL(bank->invalid), text_get(&accounts));
     text_free(&accounts);
 }
 
@@ -226,27 +227,27 @@ static void conclude(struct judge *judge, const struct bank *bank)
     if (totals || bank->invalid > 0) {
         report_wrong_reads(judge, bank, totals);
     } else if (account) {
-        judge_add_evidence(judge, account->largest_read);
-        judge_conclude(judge, CHECK_FAIL,
-                       "only %zu of %zu reads found account %.64s, and no transfers explain that",
-                       account->reads, bank->reads,
-                       txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
+        checker_add_evidence(judge, account->largest_read);
+        checker_conclude(judge, CHECK_FAIL,
+                         "only %zu of %zu reads found account %.64s, and no transfers explain that",
+                         account->reads, bank->reads,
+                         txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else if (bank->unbalanced > 0) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not checked: the amounts of %zu transfer%s do not add up to 0",
-                       CHECK_PLURAL(bank->unbalanced));
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not checked: the amounts of %zu transfer%s do not add up to 0",
+                         CHECK_PLURAL(bank->unbalanced));
     } else if (bank->partial > 0) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not checked: %zu read%s did not ask for each account exactly once",
-                       CHECK_PLURAL(bank->partial));
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not checked: %zu read%s did not ask for each account exactly once",
+                         CHECK_PLURAL(bank->partial));
     } else if (why_untested(bank)) {
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
     } else if ((account = find_unread(bank))) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not checked: no read found account %.64s, although a transfer changed it",
-                       txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not checked: no read found account %.64s, although a transfer changed it",
+                         txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else {
-        judge_conclude(
+        checker_conclude(
             judge, CHECK_PASS, "%zu read%s found a total of %" PRId64 " during %zu transfer%s",
             CHECK_PLURAL(bank->reads), shown(bank->total), CHECK_PLURAL(bank->transfers));
     }
@@ -278,7 +279,7 @@ void check_bank(const struct txn_history *txns, const struct check_bank_rules *r
     free(bank.accounts);
 }
 
-void judge_balances(struct judge *judge)
+void checker_balances(struct judge *judge)
 {
     struct check_bank_rules rules = {.balance_known = true, .balance = TXN_BALANCE};
     check_bank(judge->history->txns, &rules, judge->result);

@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 #include "chaos/check/parts.h"
 #include "proxy/base/text.h"
 
@@ -245,14 +245,14 @@ static const char *value_of(const struct history_operation *read, char number[24
     return read->reason[0] ? read->reason : number;
 }
 
-void judge_behind(struct judge *judge)
+void checker_behind(struct judge *judge)
 {
     const struct history *history = judge->history;
     uint64_t within_ns = judge->expectation->within_ns;
     struct parts parts;
     struct lag lag = {0};
     if (!parts_create(&parts, history, CHECK_MEMORY_BYTES)) {
-        judge_conclude(judge, CHECK_UNKNOWN, "the history needs too much memory");
+        checker_conclude(judge, CHECK_UNKNOWN, "the history needs too much memory");
         return;
     }
     for (size_t i = 0; i < parts.count; i++)
@@ -261,31 +261,32 @@ void judge_behind(struct judge *judge)
     char number[24], back[96] = "";
     if (lag.back_ns > 0)
         snprintf(back, sizeof(back), "; c%u read a value %.3g s after it had seen it overwritten",
-                 lag.back_client, judge_seconds(lag.back_ns));
+                 lag.back_client, checker_seconds(lag.back_ns));
     if (lag.strange > 0) {
         const struct history_operation *read = &history->operations[lag.first_strange];
-        judge_add_evidence(judge, lag.first_strange);
-        judge_conclude(
+        checker_add_evidence(judge, lag.first_strange);
+        checker_conclude(
             judge, CHECK_FAIL,
             "%zu of %zu reads returned a value that nobody had written: c%u read %s from %s on %s",
             lag.strange, lag.reads, read->client, value_of(read, number), read->key, read->node);
     } else if (lag.behind > 0) {
         const struct history_operation *read = &history->operations[lag.operation];
         if (lag.written != SIZE_MAX)
-            judge_add_evidence(judge, lag.written);
-        judge_add_evidence(judge, lag.replaced);
-        judge_add_evidence(judge, lag.operation);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads were too stale, the worst by %.3g s: c%u read %s from %s "
-                       "on %s that long after it had been overwritten%s",
-                       lag.behind, lag.reads, judge_seconds(lag.longest_ns), read->client,
-                       value_of(read, number), read->key, read->node, back);
+            checker_add_evidence(judge, lag.written);
+        checker_add_evidence(judge, lag.replaced);
+        checker_add_evidence(judge, lag.operation);
+        checker_conclude(
+            judge, CHECK_FAIL,
+            "%zu of %zu reads were too stale, the worst by %.3g s: c%u read %s from %s "
+            "on %s that long after it had been overwritten%s",
+            lag.behind, lag.reads, checker_seconds(lag.longest_ns), read->client,
+            value_of(read, number), read->key, read->node, back);
     } else if (lag.tested == 0) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no read began %.3g s after a value had been overwritten",
-                       judge_seconds(within_ns));
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no read began %.3g s after a value had been overwritten",
+                         checker_seconds(within_ns));
     } else {
-        judge_conclude(judge, CHECK_PASS, "%zu reads were at most %.3g s stale%s", lag.reads,
-                       judge_seconds(lag.longest_ns), back);
+        checker_conclude(judge, CHECK_PASS, "%zu reads were at most %.3g s stale%s", lag.reads,
+                         checker_seconds(lag.longest_ns), back);
     }
 }

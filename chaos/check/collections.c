@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 
 bool check_understands(const struct history *history, unsigned functions, bool one_key,
                        const char *subject, struct check_result *result)
@@ -15,20 +15,20 @@ bool check_understands(const struct history *history, unsigned functions, bool o
         if (history_reads(operation->function) && operation->outcome != HISTORY_OK)
             continue; /* It changed nothing and returned nothing. */
         if (!(functions & CHECK_FUNCTION(operation->function))) {
-            judge_conclude(&judge, CHECK_UNKNOWN,
-                           "not checked: operation %zu ('%s'%s) does not belong to %s", i + 1,
-                           history_function_name(operation->function),
-                           operation->function == HISTORY_READ   ? " of a single value"
-                           : operation->function == HISTORY_LIST ? " of a list"
-                                                                 : "",
-                           subject);
+            checker_conclude(&judge, CHECK_UNKNOWN,
+                             "not checked: operation %zu ('%s'%s) does not belong to %s", i + 1,
+                             history_function_name(operation->function),
+                             operation->function == HISTORY_READ   ? " of a single value"
+                             : operation->function == HISTORY_LIST ? " of a list"
+                                                                   : "",
+                             subject);
             return false;
         }
         key = key ? key : operation->key;
         if (one_key && strcmp(operation->key, key) != 0) {
-            judge_conclude(&judge, CHECK_UNKNOWN,
-                           "not checked: %s has one key, but the history has '%s' and '%s'",
-                           subject, key, operation->key);
+            checker_conclude(&judge, CHECK_UNKNOWN,
+                             "not checked: %s has one key, but the history has '%s' and '%s'",
+                             subject, key, operation->key);
             return false;
         }
     }

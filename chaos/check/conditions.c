@@ -71,7 +71,7 @@ static struct answers count_answers(const struct coverage *coverage, const struc
         const struct history_operation *operation = &history->operations[i];
         answers.pending +=
             operation->invoke_ns < fault->end_ns && operation->settled_ns >= fault->begin_ns;
-        if (!judge_is_answered(operation))
+        if (!checker_is_answered(operation))
             continue;
         if (operation->return_ns < fault->begin_ns)
             answers.before++;
@@ -80,7 +80,7 @@ static struct answers count_answers(const struct coverage *coverage, const struc
         else
             answers.after++;
         answers.observing += operation->invoke_ns >= fault->begin_ns &&
-                             (!has_reads || judge_reads(&coverage->judge, operation));
+                             (!has_reads || checker_reads(&coverage->judge, operation));
     }
     return answers;
 }
@@ -151,8 +151,8 @@ bool coverage_convergence_was_read(struct coverage *coverage)
         size_t reads = 0;
         for (size_t i = 0; i < judge->history->count; i++) {
             const struct history_operation *operation = &judge->history->operations[i];
-            reads += operation->invoke_ns >= from_ns && judge_is_answered(operation) &&
-                     judge_reads(judge, operation) &&
+            reads += operation->invoke_ns >= from_ns && checker_is_answered(operation) &&
+                     checker_reads(judge, operation) &&
                      strcmp(operation->node, timeline->nodes[node]) == 0;
         }
         if (reads == 0)
@@ -160,7 +160,7 @@ bool coverage_convergence_was_read(struct coverage *coverage)
                                     "%s, which had been cut off, answered no read later than %.3g "
                                     "s after the faults; make the 'duration' longer",
                                     timeline->nodes[node],
-                                    judge_seconds(judge->expectation->within_ns));
+                                    checker_seconds(judge->expectation->within_ns));
         total += reads;
     }
     return total == 0 ||
@@ -172,11 +172,12 @@ bool coverage_service_had_begun(struct coverage *coverage)
 {
     const struct judge *judge = &coverage->judge;
     bool writes = workload_has_writes(coverage->workload);
-    uint64_t healed_ns = judge_last_heal_ns(judge);
+    uint64_t healed_ns = checker_last_heal_ns(judge);
     for (size_t i = 0; i < judge->history->count; i++) {
         const struct history_operation *operation = &judge->history->operations[i];
         if (operation->return_ns < healed_ns &&
-            (writes ? judge_is_acknowledged_write(judge, operation) : judge_is_answered(operation)))
+            (writes ? checker_is_acknowledged_write(judge, operation)
+                    : checker_is_answered(operation)))
             return true;
     }
     return coverage_missing(
@@ -187,7 +188,7 @@ bool coverage_service_had_begun(struct coverage *coverage)
 bool coverage_service_was_resumed(struct coverage *coverage)
 {
     const struct judge *judge = &coverage->judge;
-    struct fault until_heal = {.begin_ns = judge->begin_ns, .end_ns = judge_last_heal_ns(judge)};
+    struct fault until_heal = {.begin_ns = judge->begin_ns, .end_ns = checker_last_heal_ns(judge)};
     struct answers answers = count_answers(coverage, &until_heal);
     size_t writes = 0;
     if (answers.before + answers.during == 0)
@@ -195,7 +196,7 @@ bool coverage_service_was_resumed(struct coverage *coverage)
                                 START_LATER);
     for (size_t i = 0; i < judge->history->count; i++)
         writes += judge->history->operations[i].invoke_ns >= until_heal.end_ns &&
-                  judge_is_acknowledged_write(judge, &judge->history->operations[i]);
+                  checker_is_acknowledged_write(judge, &judge->history->operations[i]);
     if (writes == 0 && workload_has_writes(coverage->workload))
         return coverage_missing(coverage, "no write was acknowledged after the last heal; give "
                                           "writes more weight in the 'mix', or raise the 'rate'");
@@ -216,13 +217,13 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
     uint64_t waited_ns = 0;
     for (size_t i = 0; i < judge->history->count; i++) {
         const struct history_operation *operation = &judge->history->operations[i];
-        size_t node = judge_node_index(judge, operation->node);
-        if (node == JUDGE_NO_NODE || !judge_is_in_share(judge, operation))
+        size_t node = checker_node_index(judge, operation->node);
+        if (node == CHECKER_NO_NODE || !checker_is_in_share(judge, operation))
             continue;
         sent++;
         nodes += !asked[node];
         asked[node] = true;
-        if (!judge_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
+        if (!checker_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
             waited_ns += operation->settled_ns - operation->invoke_ns;
     }
     bool at_most = judge->expectation->at_most;
@@ -245,7 +246,7 @@ static size_t count_held_writes(const struct judge *judge, uint64_t from_ns, uin
     for (size_t i = 0; from_ns < until_ns && i < judge->history->count; i++) {
         const struct history_operation *operation = &judge->history->operations[i];
         count += operation->invoke_ns < until_ns && operation->settled_ns > from_ns &&
-                 !judge_reads(judge, operation);
+                 !checker_reads(judge, operation);
     }
     return count;
 }
@@ -269,7 +270,7 @@ bool coverage_write_was_held(struct coverage *coverage)
         return coverage_missing(coverage,
                                 "no write was pending during a partition later than %.3g s after "
                                 "the cut; add a partition that lasts longer than that",
-                                judge_seconds(judge->expectation->within_ns));
+                                checker_seconds(judge->expectation->within_ns));
     if (before == 0)
         return coverage_missing(coverage, "no operation was answered before the cut; %s",
                                 START_LATER);
@@ -281,7 +282,7 @@ bool coverage_write_was_held(struct coverage *coverage)
 
 bool coverage_leader_was_lost(struct coverage *coverage)
 {
-    size_t losses = judge_count_lost_leaders(&coverage->judge);
+    size_t losses = checker_count_lost_leaders(&coverage->judge);
     if (losses == 0)
         return coverage_missing(
             coverage, "no node was %s while it reported that it led; add 'isolate: leader'",

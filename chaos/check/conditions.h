@@ -2,7 +2,7 @@
 #ifndef SEVER_CHAOS_CHECK_CONDITIONS_H
 #define SEVER_CHAOS_CHECK_CONDITIONS_H
 
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 
 struct coverage {
     struct judge judge; /* without a result */

@@ -13,7 +13,7 @@
 #include "chaos/experiment/type.h"
 
 #define INSTANT_NS (100 * NS_PER_MS)
-/* Probes (chaos/load/probe.h) send a silent node both a read and a write within this time. */
+/* Probes (chaos/workload/probe.h) send a silent node both a read and a write within this time. */
 #define LONG_WINDOW_NS (2 * NS_PER_S)
 
 struct demand {
@@ -35,7 +35,7 @@ struct stay {
 static bool next_stay(const struct check_timeline *timeline, size_t node, struct stay *stay)
 {
     for (size_t i = stay->next; i < timeline->count; i++) {
-        size_t end = judge_end_of_stay(timeline, node, i);
+        size_t end = checker_end_of_stay(timeline, node, i);
         if (end > i) {
             *stay = (struct stay){timeline->periods[i].begin_ns, timeline->periods[end - 1].end_ns,
                                   end};
@@ -64,7 +64,7 @@ static struct sent count_sent(const struct judge *judge, size_t node, uint64_t f
             continue;
         if (operation->settled_ns >= until_ns && until_ns - operation->invoke_ns < INSTANT_NS)
             continue; /* The partition ended before the node had time to answer. */
-        bool reads = judge_reads(judge, operation), within = operation->invoke_ns >= from_ns;
+        bool reads = checker_reads(judge, operation), within = operation->invoke_ns >= from_ns;
         sent.reads += reads && within;
         sent.writes += !reads && within;
         sent.waiting_writes += !reads && !within;
@@ -195,13 +195,14 @@ static bool stayed_current(const struct judge *judge, size_t node, uint64_t from
         const struct history_operation *operation = &judge->history->operations[i];
         if (operation->invoke_ns < from_ns || operation->invoke_ns >= until_ns)
             continue;
-        if (judge_is_acknowledged_write(judge, operation) && operation->return_ns < first_write_ns)
+        if (checker_is_acknowledged_write(judge, operation) &&
+            operation->return_ns < first_write_ns)
             first_write_ns = operation->return_ns;
-        if (judge_reads(judge, operation) && operation->settled_ns < until_ns &&
+        if (checker_reads(judge, operation) && operation->settled_ns < until_ns &&
             strcmp(operation->node, judge->timeline->nodes[node]) == 0)
             last_read = operation;
     }
-    return last_read && judge_is_answered(last_read) && last_read->invoke_ns < first_write_ns;
+    return last_read && checker_is_answered(last_read) && last_read->invoke_ns < first_write_ns;
 }
 
 bool coverage_reads_could_be_stale(struct coverage *coverage)
@@ -236,11 +237,11 @@ static uint64_t last_stay_ns(const struct check_timeline *timeline, size_t node)
     return begin_ns;
 }
 
-static uint64_t first_answer_ns(const struct judge *judge, size_t node)
+static uint64_t first_response_ns(const struct judge *judge, size_t node)
 {
     for (size_t i = 0; i < judge->history->count; i++) {
         const struct history_operation *operation = &judge->history->operations[i];
-        if (judge_is_answered(operation) &&
+        if (checker_is_answered(operation) &&
             strcmp(operation->node, judge->timeline->nodes[node]) == 0)
             return operation->return_ns;
     }
@@ -252,23 +253,23 @@ static uint64_t first_answer_ns(const struct judge *judge, size_t node)
 static size_t count_serving(struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->judge.timeline;
-    size_t serving = 0, idle = JUDGE_NO_NODE;
+    size_t serving = 0, idle = CHECKER_NO_NODE;
     for (size_t node = 0; node < timeline->node_count; node++) {
         uint64_t stay_ns = last_stay_ns(timeline, node);
         if (stay_ns == HISTORY_NEVER)
             continue;
-        uint64_t answer_ns = first_answer_ns(&coverage->judge, node);
-        if (answer_ns < stay_ns) {
+        uint64_t response_ns = first_response_ns(&coverage->judge, node);
+        if (response_ns < stay_ns) {
             serving++;
             continue;
         }
         idle = node;
-        if (answer_ns != HISTORY_NEVER) {
+        if (response_ns != HISTORY_NEVER) {
             serving = 0;
             break;
         }
     }
-    if (serving == 0 && idle == JUDGE_NO_NODE)
+    if (serving == 0 && idle == CHECKER_NO_NODE)
         coverage_missing(coverage, "no node was ever on a side without a majority; add a 'split' "
                                    "or an 'isolate' step");
     else if (serving == 0 && idle >= coverage->workload->clients)
@@ -300,7 +301,7 @@ bool coverage_minority_was_asked_late(struct coverage *coverage)
         return coverage_missing(coverage,
                                 "no partition lasted longer than the deadline of %.3g s; make the "
                                 "partition longer, or the deadline shorter",
-                                judge_seconds(coverage->judge.expectation->within_ns));
+                                checker_seconds(coverage->judge.expectation->within_ns));
     note_sent(coverage, &sum, " after the deadline");
     return coverage_met(coverage, "none succeeded");
 }

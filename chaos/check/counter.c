@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
-#include "chaos/check/judge.h"
 #include "proxy/base/text.h"
 
 struct sum { /* of the additions up to a time */
@@ -182,19 +182,19 @@ static void conclude(struct judge *judge, const struct check_counter *counter, c
 {
     if (counter->wrong > 0) {
         const struct history_operation *read = &judge->history->operations[counter->first];
-        judge_add_evidence(judge, counter->first);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads were wrong; the first returned %" PRId64
-                       "%s%s when the counter was between %" PRId64 " and %" PRId64,
-                       counter->wrong, counter->reads, value_of(read), read->node[0] ? " on " : "",
-                       read->node, counter->least, counter->most);
+        checker_add_evidence(judge, counter->first);
+        checker_conclude(judge, CHECK_FAIL,
+                         "%zu of %zu reads were wrong; the first returned %" PRId64
+                         "%s%s when the counter was between %" PRId64 " and %" PRId64,
+                         counter->wrong, counter->reads, value_of(read),
+                         read->node[0] ? " on " : "", read->node, counter->least, counter->most);
     } else if (counter->tested == 0) {
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s",
-                       counter->added ? "no client read the counter when an addition was due"
-                                      : "no addition was acknowledged");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: %s",
+                         counter->added ? "no client read the counter when an addition was due"
+                                        : "no addition was acknowledged");
     } else {
-        judge_conclude(judge, CHECK_PASS, "%zu read%s agreed with %zu acknowledged addition%s%s",
-                       CHECK_PLURAL(counter->reads), CHECK_PLURAL(counter->added), remarks);
+        checker_conclude(judge, CHECK_PASS, "%zu read%s agreed with %zu acknowledged addition%s%s",
+                         CHECK_PLURAL(counter->reads), CHECK_PLURAL(counter->added), remarks);
     }
 }
 
@@ -222,10 +222,10 @@ static void append_remarks(const struct judge *judge, uint64_t from_ns, struct t
         return;
     check_counter(judge->history, judge->end_ns, UINT64_MAX, 0, &other);
     text_append(out, "; after the faults, additions were missing for at most %.3g s",
-                judge_seconds(other.late_ns));
+                checker_seconds(other.late_ns));
 }
 
-void judge_adds_up(struct judge *judge)
+void checker_adds_up(struct judge *judge)
 {
     const struct experiment_expectation *expectation = judge->expectation;
     struct check_counter counter;

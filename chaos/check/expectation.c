@@ -1,7 +1,7 @@
 /* Who judges what. */
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 
-#define ROW(NAME, name) [EXPECT_##NAME] = judge_##name
+#define ROW(NAME, name) [EXPECT_##NAME] = checker_##name
 static void (*const judges[EXPERIMENT_EXPECTATIONS])(struct judge *judge) = {
     EXPERIMENT_EXPECTATION_LIST(ROW)};
 
@@ -10,7 +10,7 @@ void check_expectation(const struct experiment_expectation *expectation,
                        struct check_result *result)
 {
     *result = (struct check_result){.verdict = CHECK_UNKNOWN};
-    struct judge judge = judge_begin(expectation, history, timeline);
+    struct judge judge = checker_begin(expectation, history, timeline);
     judge.result = result;
     judges[expectation->kind](&judge);
 }

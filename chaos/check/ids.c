@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
-#include "chaos/check/judge.h"
 #include "proxy/base/text.h"
 
 struct given {
@@ -46,26 +46,26 @@ void check_unique(const struct history *history, struct check_result *result)
             continue;
         if (twice++ == 0)
             append_id(&history->operations[given[i].operation], &shown);
-        judge_add_evidence(&judge, given[i - 1].operation);
-        judge_add_evidence(&judge, given[i].operation);
+        checker_add_evidence(&judge, given[i - 1].operation);
+        checker_add_evidence(&judge, given[i].operation);
     }
     if (count > 0 && given[0].id == HISTORY_NIL) {
         result->evidence_count = 0;
-        judge_add_evidence(&judge, given[0].operation);
-        judge_conclude(&judge, CHECK_FAIL, "a request was acknowledged without an id");
+        checker_add_evidence(&judge, given[0].operation);
+        checker_conclude(&judge, CHECK_FAIL, "a request was acknowledged without an id");
     } else if (twice > 0) {
-        judge_conclude(&judge, CHECK_FAIL, "%zu of %zu ids had been given before, such as %.100s",
-                       twice, count, text_get(&shown));
+        checker_conclude(&judge, CHECK_FAIL, "%zu of %zu ids had been given before, such as %.100s",
+                         twice, count, text_get(&shown));
     } else if (count < 2) {
-        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: fewer than two ids were given");
+        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: fewer than two ids were given");
     } else {
-        judge_conclude(&judge, CHECK_PASS, "%zu ids were given, none twice", count);
+        checker_conclude(&judge, CHECK_PASS, "%zu ids were given, none twice", count);
     }
     text_free(&shown);
     free(given);
 }
 
-void judge_unique(struct judge *judge)
+void checker_unique(struct judge *judge)
 {
     check_unique(judge->history, judge->result);
 }
@@ -82,16 +82,16 @@ void check_echoes(const struct history *history, struct check_result *result)
         answered += other || operation->outcome == HISTORY_OK;
         wrong += other;
         if (other)
-            judge_add_evidence(&judge, i);
+            checker_add_evidence(&judge, i);
     }
     if (answered == 0)
-        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: no request was answered");
+        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: no request was answered");
     else
-        judge_conclude(&judge, wrong ? CHECK_FAIL : CHECK_PASS,
-                       "%zu of %zu responses differed from their request", wrong, answered);
+        checker_conclude(&judge, wrong ? CHECK_FAIL : CHECK_PASS,
+                         "%zu of %zu responses differed from their request", wrong, answered);
 }
 
-void judge_echoes(struct judge *judge)
+void checker_echoes(struct judge *judge)
 {
     check_echoes(judge->history, judge->result);
 }

@@ -2,7 +2,7 @@
  * differ from the one before are the roles of the timeline. A node's role at a moment is the last
  * one that it told until then. A leader is lost when it comes to be on a side without majority, or
  * is not alive any more: an *episode*, which lasts until that ends. */
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 
 struct episode {
     size_t node;
@@ -46,7 +46,7 @@ static bool next_episode(const struct judge *judge, size_t node, size_t *at,
         *episode = (struct episode){.node = node,
                                     .begin_ns = first->begin_ns,
                                     .minority = first->side[node] == CHECK_SIDE_MINORITY};
-        uint64_t doubt_ns = judge_doubt_ns(judge, *at);
+        uint64_t doubt_ns = checker_doubt_ns(judge, *at);
         if (leads_at(judge, node, first->begin_ns - doubt_ns)) {
             episode->begin_ns -= doubt_ns;
             episode->doubt_ns = doubt_ns;
@@ -189,59 +189,60 @@ static struct slowest find_slowest(const struct judge *judge, bool election)
     return slowest;
 }
 
-static void judge_slowest(struct judge *judge, bool election)
+static void check_slowest(struct judge *judge, bool election)
 {
     struct slowest slowest = find_slowest(judge, election);
     const char *lost = judge->timeline->nodes[slowest.node];
-    double took = judge_seconds(slowest.took_ns);
-    double allowed = judge_seconds(judge->expectation->within_ns);
+    double took = checker_seconds(slowest.took_ns);
+    double allowed = checker_seconds(judge->expectation->within_ns);
     if (slowest.episodes == 0 && slowest.excused)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: when a leader was lost, the other nodes had no majority or "
-                       "had already replaced it");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: when a leader was lost, the other nodes had no majority or "
+                         "had already replaced it");
     else if (slowest.episodes == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no leader %s",
-                       election ? "was ever cut off, stopped or killed"
-                                : "was ever on a side without a majority");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no leader %s",
+                         election ? "was ever cut off, stopped or killed"
+                                  : "was ever on a side without a majority");
     else if (slowest.failed && election)
-        judge_conclude(judge, CHECK_FAIL,
-                       "no other node led within %.3g s after %s was lost (%.2f s)", allowed, lost,
-                       took);
+        checker_conclude(judge, CHECK_FAIL,
+                         "no other node led within %.3g s after %s was lost (%.2f s)", allowed,
+                         lost, took);
     else if (slowest.failed)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%s reported no other role for %.2f s after it lost the majority (%.3g s "
-                       "allowed)",
-                       lost, took, allowed);
+        checker_conclude(judge, CHECK_FAIL,
+                         "%s reported no other role for %.2f s after it lost the majority (%.3g s "
+                         "allowed)",
+                         lost, took, allowed);
     else if (slowest.doubt_ns)
-        judge_conclude_in_doubt(judge, slowest.doubt_ns);
+        checker_conclude_in_doubt(judge, slowest.doubt_ns);
     else if (slowest.early)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: the fault ended, or the node was stopped, before the deadline "
-                       "of %.3g s",
-                       allowed);
+        checker_conclude(
+            judge, CHECK_UNKNOWN,
+            "not tested: the fault ended, or the node was stopped, before the deadline "
+            "of %.3g s",
+            allowed);
     else if (election)
-        judge_conclude(judge, CHECK_PASS,
-                       "another node led %.2f s after %s was lost (%.3g s allowed)", took, lost,
-                       allowed);
+        checker_conclude(judge, CHECK_PASS,
+                         "another node led %.2f s after %s was lost (%.3g s allowed)", took, lost,
+                         allowed);
     else
-        judge_conclude(judge, CHECK_PASS, "%s stepped down after %.2f s (%.3g s allowed)", lost,
-                       took, allowed);
+        checker_conclude(judge, CHECK_PASS, "%s stepped down after %.2f s (%.3g s allowed)", lost,
+                         took, allowed);
 }
 
-size_t judge_count_lost_leaders(const struct judge *judge)
+size_t checker_count_lost_leaders(const struct judge *judge)
 {
     struct slowest slowest = find_slowest(judge, judge->expectation->kind == EXPECT_NEW_LEADER);
     return slowest.episodes ? slowest.episodes : slowest.excused;
 }
 
-void judge_steps_down(struct judge *judge)
+void checker_steps_down(struct judge *judge)
 {
-    judge_slowest(judge, false);
+    check_slowest(judge, false);
 }
 
-void judge_new_leader(struct judge *judge)
+void checker_new_leader(struct judge *judge)
 {
-    judge_slowest(judge, true);
+    check_slowest(judge, true);
 }
 
 /* ---- terms ------------------------------------------------------------------------------------
@@ -288,7 +289,7 @@ static uint64_t initial_term(const struct judge *judge, uint64_t begin_ns)
     return term;
 }
 
-void judge_terms(struct judge *judge)
+void checker_terms(struct judge *judge)
 {
     const struct experiment_expectation *expectation = judge->expectation;
     const struct check_timeline *timeline = judge->timeline;
@@ -306,13 +307,13 @@ void judge_terms(struct judge *judge)
     uint64_t after = peak_term(judge, begin_ns, end_ns);
     unsigned long long rise = after > before ? after - before : 0;
     if (expectation->phase != EXPERIMENT_PHASE_ALL && !judge->faults)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever active");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever active");
     else if (before == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no node reported its term in time");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no node reported its term in time");
     else if (begin_ns >= end_ns)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: there was no such phase");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: there was no such phase");
     else
-        judge_conclude(judge, rise <= expectation->count ? CHECK_PASS : CHECK_FAIL,
-                       "from %llu to %llu, by %llu (%llu allowed)", (unsigned long long)before,
-                       (unsigned long long)after, rise, (unsigned long long)expectation->count);
+        checker_conclude(judge, rise <= expectation->count ? CHECK_PASS : CHECK_FAIL,
+                         "from %llu to %llu, by %llu (%llu allowed)", (unsigned long long)before,
+                         (unsigned long long)after, rise, (unsigned long long)expectation->count);
 }

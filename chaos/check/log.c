@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
-#include "chaos/check/judge.h"
 #include "proxy/base/text.h"
 
 typedef const struct history_operation *operation_ref;
@@ -134,9 +134,9 @@ static void collect(struct log *log)
 /* Adds one or two operations to the evidence, and returns the judge. */
 static struct judge *blame(const struct log *log, operation_ref one, operation_ref other)
 {
-    judge_add_evidence(log->judge, (size_t)(one - log->judge->history->operations));
+    checker_add_evidence(log->judge, (size_t)(one - log->judge->history->operations));
     if (other && other != one)
-        judge_add_evidence(log->judge, (size_t)(other - log->judge->history->operations));
+        checker_add_evidence(log->judge, (size_t)(other - log->judge->history->operations));
     return log->judge;
 }
 
@@ -149,12 +149,12 @@ static bool were_sent(struct log *log)
                                  log->message_count, sizeof(*log->messages), by_value);
         if (!entry->message || !entry->message->first ||
             entry->report->return_ns < entry->message->first->invoke_ns) {
-            judge_conclude(blame(log, entry->report, NULL), CHECK_FAIL,
-                           "offset %" PRId64 " of %s has %" PRId64 ", which was %s", entry->offset,
-                           log->name, entry->value,
-                           !entry->message         ? "never sent"
-                           : entry->message->first ? "only sent later"
-                                                   : "refused");
+            checker_conclude(blame(log, entry->report, NULL), CHECK_FAIL,
+                             "offset %" PRId64 " of %s has %" PRId64 ", which was %s",
+                             entry->offset, log->name, entry->value,
+                             !entry->message         ? "never sent"
+                             : entry->message->first ? "only sent later"
+                                                     : "refused");
             return false;
         }
         entry->message->polled |= entry->report->function == HISTORY_POLL;
@@ -171,10 +171,10 @@ static bool merge_entries(struct log *log)
         if (kept == 0 || entry->offset != last->offset) {
             log->entries[kept++] = *entry;
         } else if (entry->value != last->value) {
-            judge_conclude(blame(log, last->report, entry->report), CHECK_FAIL,
-                           "offset %" PRId64 " of %s is %" PRId64 " on %s and %" PRId64 " on %s",
-                           entry->offset, log->name, last->value, last->report->node, entry->value,
-                           entry->report->node);
+            checker_conclude(blame(log, last->report, entry->report), CHECK_FAIL,
+                             "offset %" PRId64 " of %s is %" PRId64 " on %s and %" PRId64 " on %s",
+                             entry->offset, log->name, last->value, last->report->node,
+                             entry->value, entry->report->node);
             return false;
         } else if (entry->report->return_ns < last->report->return_ns) {
             last->report = entry->report;
@@ -220,9 +220,9 @@ static bool is_complete(const struct log *log, operation_ref poll)
     const int64_t *list = polled_by(log, poll, &count);
     for (size_t i = 2; i < count; i += 2)
         if (list[i] <= list[i - 2]) {
-            judge_conclude(blame(log, poll, NULL), CHECK_FAIL,
-                           "a poll of %s on %s returned offset %" PRId64 " after offset %" PRId64,
-                           log->name, poll->node, list[i], list[i - 2]);
+            checker_conclude(blame(log, poll, NULL), CHECK_FAIL,
+                             "a poll of %s on %s returned offset %" PRId64 " after offset %" PRId64,
+                             log->name, poll->node, list[i], list[i - 2]);
             return false;
         }
     for (size_t i = 0; i < count; i += 2) {
@@ -230,9 +230,9 @@ static bool is_complete(const struct log *log, operation_ref poll)
             continue; /* A server may start earlier than it was asked to. */
         const struct entry *entry = &log->entries[at++];
         if (entry->offset != list[i]) {
-            judge_conclude(blame(log, poll, entry->report), CHECK_FAIL,
-                           "a poll of %s on %s skipped %" PRId64 " at offset %" PRId64, log->name,
-                           poll->node, entry->value, entry->offset);
+            checker_conclude(blame(log, poll, entry->report), CHECK_FAIL,
+                             "a poll of %s on %s skipped %" PRId64 " at offset %" PRId64, log->name,
+                             poll->node, entry->value, entry->offset);
             return false;
         }
     }
@@ -254,10 +254,10 @@ static bool are_not_duplicated(struct log *log)
         if (message->entries++ == 0)
             message->entry = entry;
         if (message->entries > message->sends) {
-            judge_conclude(blame(log, message->entry->report, entry->report), CHECK_FAIL,
-                           "%s has %" PRId64 " more often than it was sent: at offsets %" PRId64
-                           " and %" PRId64,
-                           log->name, entry->value, message->entry->offset, entry->offset);
+            checker_conclude(blame(log, message->entry->report, entry->report), CHECK_FAIL,
+                             "%s has %" PRId64 " more often than it was sent: at offsets %" PRId64
+                             " and %" PRId64,
+                             log->name, entry->value, message->entry->offset, entry->offset);
             return false;
         }
     }
@@ -283,10 +283,10 @@ static bool are_in_order(struct log *log)
         entry->begun_ns = latest->invoke_ns;
         entry->done_ns = first_proof(entry)->return_ns;
         if (entry->done_ns < entry->begun_ns) {
-            judge_conclude(blame(log, first_proof(entry), latest), CHECK_FAIL,
-                           "%s has %" PRId64 " after %" PRId64
-                           ", although it was there before %" PRId64 " was sent",
-                           log->name, entry->value, latest->value, latest->value);
+            checker_conclude(blame(log, first_proof(entry), latest), CHECK_FAIL,
+                             "%s has %" PRId64 " after %" PRId64
+                             ", although it was there before %" PRId64 " was sent",
+                             log->name, entry->value, latest->value, latest->value);
             return false;
         }
     }
@@ -349,7 +349,7 @@ static bool are_not_lost(struct log *log)
             continue;
         int64_t first = from > 0 ? log->entries[from - 1].offset : 0;
         if (is_covered(log, first > 0 ? first : 0, log->entries[to].offset)) {
-            judge_conclude(
+            checker_conclude(
                 blame(log, message->unplaced, log->entries[to].message->first), CHECK_FAIL,
                 "%s lacks %" PRId64 ", which was acknowledged before %" PRId64 " was sent",
                 log->name, message->value, log->entries[to].value);
@@ -403,16 +403,17 @@ void check_offsets(const struct history *history, struct check_result *result)
     }
     free(sorted);
     if (right && !totals.tested)
-        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: %s",
-                       totals.acknowledged ? "no poll returned an acknowledged message"
-                                           : "no send was acknowledged");
+        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: %s",
+                         totals.acknowledged ? "no poll returned an acknowledged message"
+                                             : "no send was acknowledged");
     else if (right)
-        judge_conclude(&judge, CHECK_PASS,
-                       "%zu acknowledged messages are in one order; %zu of them were never polled",
-                       totals.acknowledged, totals.unpolled);
+        checker_conclude(
+            &judge, CHECK_PASS,
+            "%zu acknowledged messages are in one order; %zu of them were never polled",
+            totals.acknowledged, totals.unpolled);
 }
 
-void judge_offsets(struct judge *judge)
+void checker_offsets(struct judge *judge)
 {
     check_offsets(judge->history, judge->result);
 }

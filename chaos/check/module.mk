@@ -1,2 +1,2 @@
-$(eval $(call module,chaos/check,proxy/base chaos/history chaos/experiment,))
+$(eval $(call module,chaos/check,pure proxy/base chaos/experiment chaos/history,))
 $(eval $(call tests,unit,chaos/check,chaos/check,))

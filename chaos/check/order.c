@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
-#include "chaos/check/judge.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/text.h"
 
@@ -176,7 +176,7 @@ static void follow_clients(const struct ledger *ledger, struct reversal *found)
     free(steps);
 }
 
-static void tell_reversal(struct judge *judge, const struct reversal *found)
+static void explain_reversal(struct judge *judge, const struct reversal *found)
 {
     const struct history_operation *operations = judge->history->operations;
     const struct place *first = found->known.last, *second = found->place;
@@ -184,10 +184,10 @@ static void tell_reversal(struct judge *judge, const struct reversal *found)
     const struct history_operation *told = &operations[found->known.told];
     const struct history_operation *added = &operations[second->added];
     if (first->added != found->known.told && first->added != SIZE_MAX)
-        judge_add_evidence(judge, first->added);
-    judge_add_evidence(judge, found->known.told);
-    judge_add_evidence(judge, second->added);
-    judge_conclude(
+        checker_add_evidence(judge, first->added);
+    checker_add_evidence(judge, found->known.told);
+    checker_add_evidence(judge, second->added);
+    checker_conclude(
         judge, CHECK_FAIL,
         "%zu of %zu additions are ordered before an element that their client knew: c%u %s %" PRId64
         " on %s, then added %" PRId64 ", which comes before it",
@@ -195,7 +195,7 @@ static void tell_reversal(struct judge *judge, const struct reversal *found)
         told->function == HISTORY_ADD ? "added" : "read", first->value, added->node, second->value);
 }
 
-void judge_order(struct judge *judge)
+void checker_order(struct judge *judge)
 {
     struct ledger ledger;
     struct reversal found = {0};
@@ -204,16 +204,16 @@ void judge_order(struct judge *judge)
     open_ledger(judge->history, &ledger);
     follow_clients(&ledger, &found);
     if (found.reversed > 0)
-        tell_reversal(judge, &found);
+        explain_reversal(judge, &found);
     else if (!judge->history->final.read)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: the elements were not read at the end");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: the elements were not read at the end");
     else if (found.answers == 0)
-        judge_conclude(
+        checker_conclude(
             judge, CHECK_UNKNOWN,
             "not tested: no client added an element after reading one from another client");
     else
-        judge_conclude(judge, CHECK_PASS,
-                       "%zu additions are ordered after all that their client had read",
-                       found.answers);
+        checker_conclude(judge, CHECK_PASS,
+                         "%zu additions are ordered after all that their client had read",
+                         found.answers);
     free(ledger.places);
 }

@@ -2,7 +2,7 @@
 #ifndef SEVER_CHAOS_CHECK_PARTS_H
 #define SEVER_CHAOS_CHECK_PARTS_H
 
-#include "chaos/check/register.h"
+#include "chaos/check/register/register.h"
 
 struct part {
     const char *key;

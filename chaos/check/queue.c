@@ -4,8 +4,8 @@
  * if there never was one. An acknowledged enqueue that is left over at the end is lost. */
 #include <stdlib.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
-#include "chaos/check/judge.h"
 #include "proxy/base/text.h"
 
 enum event_kind { ACKNOWLEDGED, UNKNOWN, REFUSED, DELIVERED };
@@ -117,7 +117,7 @@ void check_queue_history(const struct history *history, struct check_result *res
         return;
     check_queue(history, &queue);
     for (size_t i = 0; i < queue.evidence_count; i++)
-        judge_add_evidence(&judge, queue.evidence[i]);
+        checker_add_evidence(&judge, queue.evidence[i]);
     bool failed = queue.lost + queue.unexpected > 0;
     check_set_summarize(&queue, "message", "delivered", &summary);
     if (queue.twice > 0)
@@ -127,34 +127,35 @@ void check_queue_history(const struct history *history, struct check_result *res
                     queue.read ? "an unanswered dequeue may have removed each"
                                : "the queue was not drained at the end");
     if (!failed && queue.acknowledged == 0)
-        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: no enqueue was acknowledged");
+        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: no enqueue was acknowledged");
     else
-        judge_conclude(&judge,
-                       failed              ? CHECK_FAIL
-                       : queue.excused > 0 ? CHECK_UNKNOWN
-                                           : CHECK_PASS,
-                       "%s", text_get(&summary));
+        checker_conclude(&judge,
+                         failed              ? CHECK_FAIL
+                         : queue.excused > 0 ? CHECK_UNKNOWN
+                                             : CHECK_PASS,
+                         "%s", text_get(&summary));
     text_free(&summary);
 }
 
 /* In a run each message is new, so a second enqueue of it is a retry and does not excuse a second
  * delivery. */
-void judge_once(struct judge *judge)
+void checker_once(struct judge *judge)
 {
     struct check_set queue;
     if (!is_queue(judge->history, judge->result))
         return;
     check_queue(judge->history, &queue);
     if (queue.repeated > 0)
-        judge_conclude(judge, CHECK_FAIL, "%zu messages were delivered again", queue.repeated);
+        checker_conclude(judge, CHECK_FAIL, "%zu messages were delivered again", queue.repeated);
     else if (queue.unexpected > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu delivered messages had been refused or were never enqueued",
-                       queue.unexpected);
+        checker_conclude(judge, CHECK_FAIL,
+                         "%zu delivered messages had been refused or were never enqueued",
+                         queue.unexpected);
     else if (!queue.read)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: the queue was not drained at the end");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: the queue was not drained at the end");
     else if (queue.there == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no message was delivered");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no message was delivered");
     else
-        judge_conclude(judge, CHECK_PASS, "none of %zu messages was delivered twice", queue.there);
+        checker_conclude(judge, CHECK_PASS, "none of %zu messages was delivered twice",
+                         queue.there);
 }

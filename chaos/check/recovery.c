@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 
 enum { REPLICA_REFUSALS_MIN = 3 };
 
@@ -43,8 +43,8 @@ static bool is_attempt(const struct judge *judge, struct service service,
     if (service.node && strcmp(operation->node, service.node) != 0)
         return false;
     /* A comparison that found another value is neither an acknowledged write nor a failure. */
-    return !service.writes || judge_is_acknowledged_write(judge, operation) ||
-           (!judge_reads(judge, operation) && !judge_is_answered(operation));
+    return !service.writes || checker_is_acknowledged_write(judge, operation) ||
+           (!checker_reads(judge, operation) && !checker_is_answered(operation));
 }
 
 static void note_success(struct recovery *recovery, uint64_t now_ns, uint64_t within_ns)
@@ -82,7 +82,7 @@ static struct recovery find_recovery(const struct judge *judge, struct service s
         const struct history_operation *operation = &judge->history->operations[i];
         if (operation->invoke_ns < healed_ns || !is_attempt(judge, service, operation))
             continue;
-        bool succeeded = judge_is_answered(operation);
+        bool succeeded = checker_is_answered(operation);
         recovery.tried++;
         recovery.overdue |= operation->invoke_ns < recovery.first_ns &&
                             operation->settled_ns > deadline_ns &&
@@ -117,17 +117,17 @@ static size_t list_services(const struct judge *judge, struct service *services,
     bool has_replica = false;
     for (size_t i = 0; i < judge->history->count; i++) {
         const struct history_operation *operation = &judge->history->operations[i];
-        size_t node = judge_node_index(judge, operation->node);
-        if (node == JUDGE_NO_NODE)
+        size_t node = checker_node_index(judge, operation->node);
+        if (node == CHECKER_NO_NODE)
             continue;
-        bool writes = !judge_reads(judge, operation);
+        bool writes = !checker_reads(judge, operation);
         nodes[node].sent += writes;
-        nodes[node].ever_acknowledged += judge_is_acknowledged_write(judge, operation);
+        nodes[node].ever_acknowledged += checker_is_acknowledged_write(judge, operation);
         if (operation->settled_ns >= judge->begin_ns)
             continue;
-        nodes[node].answered += judge_is_answered(operation);
-        nodes[node].acknowledged += judge_is_acknowledged_write(judge, operation);
-        nodes[node].failed += writes && !judge_is_answered(operation);
+        nodes[node].answered += checker_is_answered(operation);
+        nodes[node].acknowledged += checker_is_acknowledged_write(judge, operation);
+        nodes[node].failed += writes && !checker_is_answered(operation);
     }
     for (size_t node = 0; node < timeline->node_count; node++)
         has_replica |=
@@ -171,8 +171,8 @@ static void add_failures(struct judge *judge, struct service service, uint64_t f
     for (size_t i = 0; i < judge->history->count; i++) {
         const struct history_operation *operation = &judge->history->operations[i];
         if (operation->invoke_ns >= from_ns && operation->invoke_ns - from_ns < for_ns &&
-            !judge_is_answered(operation) && is_attempt(judge, service, operation))
-            judge_add_example(judge, i);
+            !checker_is_answered(operation) && is_attempt(judge, service, operation))
+            checker_add_example(judge, i);
     }
 }
 
@@ -185,21 +185,23 @@ static bool blame(struct judge *judge, const struct recovery *recovery, uint64_t
     const char *served = writes ? "acknowledged writes" : "served";
     if (recovery->overdue && recovery->first_ns == HISTORY_NEVER) {
         add_failures(judge, recovery->service, healed_ns, end_ns - healed_ns);
-        judge_conclude(judge, CHECK_FAIL, "%s %s in the %.2f s after the last heal",
-                       name_of(recovery), writes ? "acknowledged no write" : "served nothing",
-                       judge_seconds(end_ns - healed_ns));
+        checker_conclude(judge, CHECK_FAIL, "%s %s in the %.2f s after the last heal",
+                         name_of(recovery), writes ? "acknowledged no write" : "served nothing",
+                         checker_seconds(end_ns - healed_ns));
     } else if (recovery->overdue && recovery->first_ns - healed_ns > within_ns) {
         add_failures(judge, recovery->service, healed_ns, recovery->first_ns - healed_ns);
-        judge_conclude(judge, CHECK_FAIL, "%s %s again %.2f s after the last heal (%.3g s allowed)",
-                       name_of(recovery), served, judge_seconds(recovery->first_ns - healed_ns),
-                       judge_seconds(within_ns));
+        checker_conclude(judge, CHECK_FAIL,
+                         "%s %s again %.2f s after the last heal (%.3g s allowed)",
+                         name_of(recovery), served, checker_seconds(recovery->first_ns - healed_ns),
+                         checker_seconds(within_ns));
     } else if (recovery->gap_proven) {
         add_failures(judge, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
-        judge_conclude(judge, CHECK_FAIL,
-                       "%s %s again, but then stopped for %.2f s, beginning %.2f s after the last "
-                       "heal (%.3g s allowed)",
-                       name_of(recovery), served, judge_seconds(recovery->gap_ns),
-                       judge_seconds(recovery->gap_from_ns - healed_ns), judge_seconds(within_ns));
+        checker_conclude(
+            judge, CHECK_FAIL,
+            "%s %s again, but then stopped for %.2f s, beginning %.2f s after the last "
+            "heal (%.3g s allowed)",
+            name_of(recovery), served, checker_seconds(recovery->gap_ns),
+            checker_seconds(recovery->gap_from_ns - healed_ns), checker_seconds(within_ns));
     }
     return judge->result->verdict == CHECK_FAIL;
 }
@@ -212,25 +214,27 @@ static bool doubt(struct judge *judge, const struct recovery *recovery, uint64_t
     const char *kind = recovery->service.writes ? "write" : "operation";
     static const char advice[] = "raise the workload's 'rate' or shorten its 'timeout'";
     if (recovery->first_ns == HISTORY_NEVER && end_ns - healed_ns <= within_ns)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: %s had not recovered when the run ended %.2f s after the last "
-                       "heal; make the 'duration' longer",
-                       name_of(recovery), judge_seconds(end_ns - healed_ns));
+        checker_conclude(
+            judge, CHECK_UNKNOWN,
+            "not tested: %s had not recovered when the run ended %.2f s after the last "
+            "heal; make the 'duration' longer",
+            name_of(recovery), checker_seconds(end_ns - healed_ns));
     else if (recovery->tried == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no %s was sent to %s after the heal; give every node a client, "
-                       "%s",
-                       kind, name_of(recovery), advice);
+        checker_conclude(
+            judge, CHECK_UNKNOWN,
+            "not tested: no %s was sent to %s after the heal; give every node a client, "
+            "%s",
+            kind, name_of(recovery), advice);
     else if (recovery->first_ns - healed_ns > within_ns)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: %s may have recovered in time, but no %s was pending there "
-                       "when the %.3g s ran out; %s",
-                       name_of(recovery), kind, judge_seconds(within_ns), advice);
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: %s may have recovered in time, but no %s was pending there "
+                         "when the %.3g s ran out; %s",
+                         name_of(recovery), kind, checker_seconds(within_ns), advice);
     else if (recovery->gap_ns)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no %s succeeded on %s for %.2f s after it had recovered, but "
-                       "too few were sent to blame it; %s",
-                       kind, name_of(recovery), judge_seconds(recovery->gap_ns), advice);
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no %s succeeded on %s for %.2f s after it had recovered, but "
+                         "too few were sent to blame it; %s",
+                         kind, name_of(recovery), checker_seconds(recovery->gap_ns), advice);
     else
         return false;
     return true;
@@ -253,14 +257,14 @@ static void name_absent_nodes(struct judge *judge)
     text_free(&names);
 }
 
-static void judge_services(struct judge *judge, uint64_t healed_ns, uint64_t end_ns)
+static void check_services(struct judge *judge, uint64_t healed_ns, uint64_t end_ns)
 {
     struct service services[EXPERIMENT_NODES_MAX + 1];
     struct recovery recoveries[EXPERIMENT_NODES_MAX + 1] = {0};
     size_t live, count = list_services(judge, services, &live), slowest = 0;
     if (live == 0) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no node was running at the end; add a 'restart' step");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no node was running at the end; add a 'restart' step");
         return;
     }
     for (size_t i = 0; i < count; i++) {
@@ -281,14 +285,14 @@ static void judge_services(struct judge *judge, uint64_t healed_ns, uint64_t end
     for (size_t i = 0; i < count; i++)
         if (doubt(judge, &recoveries[i], healed_ns, end_ns))
             return;
-    judge_conclude(judge, CHECK_PASS,
-                   "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)", live,
-                   judge_seconds(recoveries[slowest].first_ns - healed_ns),
-                   services[slowest].node ? services[slowest].node : "writes",
-                   judge_seconds(judge->expectation->within_ns));
+    checker_conclude(judge, CHECK_PASS,
+                     "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)",
+                     live, checker_seconds(recoveries[slowest].first_ns - healed_ns),
+                     services[slowest].node ? services[slowest].node : "writes",
+                     checker_seconds(judge->expectation->within_ns));
 }
 
-uint64_t judge_last_heal_ns(const struct judge *judge)
+uint64_t checker_last_heal_ns(const struct judge *judge)
 {
     const struct check_timeline *timeline = judge->timeline;
     size_t after = timeline->count; /* the first period after the last faulty one */
@@ -300,18 +304,18 @@ uint64_t judge_last_heal_ns(const struct judge *judge)
                                       : timeline->periods[after].begin_ns;
 }
 
-void judge_recovers(struct judge *judge)
+void checker_recovers(struct judge *judge)
 {
-    uint64_t healed_ns = judge_last_heal_ns(judge);
+    uint64_t healed_ns = checker_last_heal_ns(judge);
     if (healed_ns == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: the run had no fault; add one to the timeline");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: the run had no fault; add one to the timeline");
     else if (healed_ns == HISTORY_NEVER)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: faults were active until the end of the run; end them with "
-                       "'heal', 'clear', 'resume' or 'restart'");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: faults were active until the end of the run; end them with "
+                         "'heal', 'clear', 'resume' or 'restart'");
     else
-        judge_services(judge, healed_ns,
+        check_services(judge, healed_ns,
                        judge->timeline->periods[judge->timeline->count - 1].end_ns);
     if (healed_ns != 0 && healed_ns != HISTORY_NEVER)
         name_absent_nodes(judge);

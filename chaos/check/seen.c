@@ -10,9 +10,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
 #include "chaos/check/elements.h"
-#include "chaos/check/judge.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/text.h"
 
@@ -276,45 +276,45 @@ static void check_reads(struct checking *self, struct span span)
 static const char *show(struct judge *judge, const struct violations *violations)
 {
     if (violations->cause)
-        judge_add_evidence(judge, (size_t)(violations->cause - judge->history->operations));
-    judge_add_evidence(judge, violations->read);
+        checker_add_evidence(judge, (size_t)(violations->cause - judge->history->operations));
+    checker_add_evidence(judge, violations->read);
     return judge->history->operations[violations->read].node;
 }
 
 static void conclude(struct judge *judge, const struct checking *self)
 {
     if (self->unexpected.count > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "a read on %s returned an element that was refused or never added",
-                       show(judge, &self->unexpected));
+        checker_conclude(judge, CHECK_FAIL,
+                         "a read on %s returned an element that was refused or never added",
+                         show(judge, &self->unexpected));
     else if (self->twice.count > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads returned an element twice, the first on %s",
-                       self->twice.count, self->reads, show(judge, &self->twice));
+        checker_conclude(judge, CHECK_FAIL,
+                         "%zu of %zu reads returned an element twice, the first on %s",
+                         self->twice.count, self->reads, show(judge, &self->twice));
     else if (self->lacking.count > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads lacked an element that was due, such as %" PRId64
-                       " on %s; one was missing for %.3g s",
-                       self->lacking.count, self->reads, self->lacking.cause->value,
-                       show(judge, &self->lacking), judge_seconds(self->longest_ns));
+        checker_conclude(judge, CHECK_FAIL,
+                         "%zu of %zu reads lacked an element that was due, such as %" PRId64
+                         " on %s; one was missing for %.3g s",
+                         self->lacking.count, self->reads, self->lacking.cause->value,
+                         show(judge, &self->lacking), checker_seconds(self->longest_ns));
     else if (self->lingering.count > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu of %zu reads still returned a removed element, such as %" PRId64
-                       " on %s",
-                       self->lingering.count, self->reads, self->lingering.cause->value,
-                       show(judge, &self->lingering));
+        checker_conclude(judge, CHECK_FAIL,
+                         "%zu of %zu reads still returned a removed element, such as %" PRId64
+                         " on %s",
+                         self->lingering.count, self->reads, self->lingering.cause->value,
+                         show(judge, &self->lingering));
     else if (self->tested == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no read began %.3g s after an addition was acknowledged",
-                       judge_seconds(self->within_ns));
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no read began %.3g s after an addition was acknowledged",
+                         checker_seconds(self->within_ns));
     else
-        judge_conclude(
+        checker_conclude(
             judge, CHECK_PASS, "%sin %zu read%s, elements were missing for at most %.3g s",
             judge->expectation->phase == EXPERIMENT_PHASE_AFTER ? "after the faults, " : "",
-            CHECK_PLURAL(self->reads), judge_seconds(self->longest_ns));
+            CHECK_PLURAL(self->reads), checker_seconds(self->longest_ns));
 }
 
-void judge_seen(struct judge *judge)
+void checker_seen(struct judge *judge)
 {
     if (!check_understands(judge->history, CHECK_SET_FUNCTIONS, true, "a set", judge->result))
         return;

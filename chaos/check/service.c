@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 #include "proxy/base/random.h"
 
 /* The period that a time falls in, NULL outside the run. The end belongs to the next period, the
@@ -44,10 +44,10 @@ struct minority {
 };
 
 /* One node's time without majority, from period `first` to end_ns. */
-static void judge_episode(struct judge *judge, size_t node, size_t first, uint64_t end_ns,
+static void check_episode(struct judge *judge, size_t node, size_t first, uint64_t end_ns,
                           struct minority *minority)
 {
-    uint64_t doubt_ns = judge_doubt_ns(judge, first);
+    uint64_t doubt_ns = checker_doubt_ns(judge, first);
     uint64_t begin_ns = judge->timeline->periods[first].begin_ns - doubt_ns;
     uint64_t within_ns = judge->expectation->within_ns;
     const char *name = judge->timeline->nodes[node];
@@ -59,7 +59,7 @@ static void judge_episode(struct judge *judge, size_t node, size_t first, uint64
             continue;
         uint64_t since_ns = operation->invoke_ns - begin_ns;
         bool late = since_ns > within_ns + doubt_ns;
-        bool served = judge_is_answered(operation) && operation->return_ns < end_ns;
+        bool served = checker_is_answered(operation) && operation->return_ns < end_ns;
         minority->tested += late;
         if (!served)
             continue;
@@ -71,47 +71,47 @@ static void judge_episode(struct judge *judge, size_t node, size_t first, uint64
             minority->doubt_ns = doubt_ns;
         if (late) {
             minority->violations++;
-            judge_add_example(judge, i);
+            checker_add_example(judge, i);
         }
     }
 }
 
-void judge_minority_stops(struct judge *judge)
+void checker_minority_stops(struct judge *judge)
 {
     const struct check_timeline *timeline = judge->timeline;
-    double allowed = judge_seconds(judge->expectation->within_ns);
+    double allowed = checker_seconds(judge->expectation->within_ns);
     struct minority minority = {0};
     for (size_t node = 0; node < timeline->node_count; node++) {
         for (size_t i = 0; i < timeline->count;) {
-            size_t end = judge_end_of_stay(timeline, node, i);
+            size_t end = checker_end_of_stay(timeline, node, i);
             if (end > i)
-                judge_episode(judge, node, i, timeline->periods[end - 1].end_ns, &minority);
+                check_episode(judge, node, i, timeline->periods[end - 1].end_ns, &minority);
             i = end > i ? end : i + 1;
         }
     }
     if (minority.splits == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no node was ever on a side without a majority");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no node was ever on a side without a majority");
     else if (minority.violations > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu operation%s succeeded without a majority more than %.3g s into the "
-                       "partition; the last was on %s, at %.2f s",
-                       minority.violations, minority.violations == 1 ? "" : "s", allowed,
-                       minority.slowest, judge_seconds(minority.stopped_ns));
+        checker_conclude(judge, CHECK_FAIL,
+                         "%zu operation%s succeeded without a majority more than %.3g s into the "
+                         "partition; the last was on %s, at %.2f s",
+                         minority.violations, minority.violations == 1 ? "" : "s", allowed,
+                         minority.slowest, checker_seconds(minority.stopped_ns));
     else if (minority.doubt_ns)
-        judge_conclude_in_doubt(judge, minority.doubt_ns);
+        checker_conclude_in_doubt(judge, minority.doubt_ns);
     else if (minority.tested == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no operation started on a side without a majority later than "
-                       "%.3g s after the split",
-                       allowed);
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no operation started on a side without a majority later than "
+                         "%.3g s after the split",
+                         allowed);
     else if (!minority.slowest)
-        judge_conclude(judge, CHECK_PASS,
-                       "the minority stopped serving immediately (%.3g s allowed)", allowed);
+        checker_conclude(judge, CHECK_PASS,
+                         "the minority stopped serving immediately (%.3g s allowed)", allowed);
     else
-        judge_conclude(judge, CHECK_PASS,
-                       "minority stopped %.2f s after the split (%.3g s allowed)",
-                       judge_seconds(minority.stopped_ns), allowed);
+        checker_conclude(judge, CHECK_PASS,
+                         "minority stopped %.2f s after the split (%.3g s allowed)",
+                         checker_seconds(minority.stopped_ns), allowed);
 }
 
 /* ---- availability ------------------------------------------------------------------------------
@@ -121,7 +121,7 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
 {
     const struct experiment_expectation *expectation = judge->expectation;
     const struct check_period *period = period_at(judge->timeline, begun_ns);
-    size_t node = judge_node_index(judge, name);
+    size_t node = checker_node_index(judge, name);
     if (!period)
         return false;
     if (expectation->side == EXPERIMENT_SIDE_NODE && strcmp(name, expectation->node) != 0)
@@ -130,7 +130,7 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
         expectation->side == EXPERIMENT_SIDE_MINORITY) {
         uint8_t side = expectation->side == EXPERIMENT_SIDE_MAJORITY ? CHECK_SIDE_MAJORITY
                                                                      : CHECK_SIDE_MINORITY;
-        if (node == JUDGE_NO_NODE || period->side[node] != side)
+        if (node == CHECKER_NO_NODE || period->side[node] != side)
             return false;
     }
     switch (expectation->phase) {
@@ -149,7 +149,7 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
  * given by the whole cluster. */
 static bool is_given(const struct judge *judge, const struct history_operation *operation)
 {
-    if (!judge_is_answered(operation))
+    if (!checker_is_answered(operation))
         return false;
     if (!judge->expectation->at_most)
         return true;
@@ -165,12 +165,12 @@ static bool is_part(const struct judge *judge, const struct history_operation *o
 {
     enum experiment_part part = judge->expectation->part;
     return part == EXPERIMENT_PART_ALL ||
-           judge_reads(judge, operation) == (part == EXPERIMENT_PART_READS);
+           checker_reads(judge, operation) == (part == EXPERIMENT_PART_READS);
 }
 
 /* Probes are not part of the load, and their timeout is shorter, so they never lower a share. They
  * do count toward an upper bound, because an answer to a probe is an answer. */
-bool judge_is_in_share(const struct judge *judge, const struct history_operation *operation)
+bool checker_is_in_share(const struct judge *judge, const struct history_operation *operation)
 {
     const struct experiment_expectation *expectation = judge->expectation;
     bool probe = expectation->clients && operation->client >= expectation->clients;
@@ -194,7 +194,7 @@ static void note_silence(struct silence *silence, const struct check_period *per
         silence->longest_ns = begun_ns - silence->since_ns;
 }
 
-void judge_availability(struct judge *judge)
+void checker_availability(struct judge *judge)
 {
     const struct experiment_expectation *expectation = judge->expectation;
     const struct history *history = judge->history;
@@ -204,7 +204,7 @@ void judge_availability(struct judge *judge)
     char never[96] = "", none[48] = "";
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
-        if (!judge_is_in_share(judge, operation))
+        if (!checker_is_in_share(judge, operation))
             continue;
         counted++;
         bool given = is_given(judge, operation);
@@ -212,7 +212,7 @@ void judge_availability(struct judge *judge)
         note_silence(&silence, period_at(judge->timeline, operation->invoke_ns),
                      operation->invoke_ns, given);
         if (given == expectation->at_most)
-            judge_add_example(judge, i);
+            checker_add_example(judge, i);
     }
     for (size_t i = 0; expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count; i++)
         missed += is_counted(judge, history->missed[i].node, history->missed[i].due_ns);
@@ -222,17 +222,17 @@ void judge_availability(struct judge *judge)
                  missed);
     if (silence.longest_ns >= NS_PER_S) /* less is an election, or chance */
         snprintf(none, sizeof(none), "; the longest time without an answer was %.2f s",
-                 judge_seconds(silence.longest_ns));
+                 checker_seconds(silence.longest_ns));
     counted += missed;
     if (counted == 0) {
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no operation started on that side and in that phase");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no operation started on that side and in that phase");
         return;
     }
     unsigned __int128 share = (unsigned __int128)answered * RANDOM_PPB_ONE;
     unsigned __int128 wanted = (unsigned __int128)counted * expectation->share_ppb;
     bool holds = expectation->at_most ? share <= wanted : share >= wanted;
-    judge_conclude(
+    checker_conclude(
         judge, holds ? CHECK_PASS : CHECK_FAIL,
         "%" PRIu64 " of %" PRIu64 " %s%s were answered: %.2f %% (at %s %.4g %% expected)%s",
         answered, counted, names[expectation->part], never,
@@ -258,8 +258,8 @@ static uint64_t *collect_latencies(const struct judge *judge, size_t *count)
     *count = 0;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
-        if (judge_is_in_share(judge, operation))
-            latencies[(*count)++] = judge_is_answered(operation)
+        if (checker_is_in_share(judge, operation))
+            latencies[(*count)++] = checker_is_answered(operation)
                                         ? operation->return_ns - operation->invoke_ns
                                         : HISTORY_NEVER;
     }
@@ -271,7 +271,7 @@ static uint64_t *collect_latencies(const struct judge *judge, size_t *count)
     return latencies;
 }
 
-void judge_latency(struct judge *judge)
+void checker_latency(struct judge *judge)
 {
     const struct experiment_expectation *expectation = judge->expectation;
     static const char *const names[] = {"operations", "reads", "writes"};
@@ -289,12 +289,12 @@ void judge_latency(struct judge *judge)
     if (last_ns != HISTORY_NEVER)
         snprintf(took, sizeof(took), "took up to %.3g ms", (double)last_ns / 1e6);
     if (count == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no operation started on that side and in that phase");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no operation started on that side and in that phase");
     else
-        judge_conclude(judge, fast >= needed ? CHECK_PASS : CHECK_FAIL,
-                       "%.2f %% of %zu %s were answered in %.3g ms; %.4g %% %s",
-                       100.0 * (double)fast / (double)count, count, names[expectation->part],
-                       (double)expectation->within_ns / 1e6, share, took);
+        checker_conclude(judge, fast >= needed ? CHECK_PASS : CHECK_FAIL,
+                         "%.2f %% of %zu %s were answered in %.3g ms; %.4g %% %s",
+                         100.0 * (double)fast / (double)count, count, names[expectation->part],
+                         (double)expectation->within_ns / 1e6, share, took);
     free(latencies);
 }

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
 #include "chaos/check/elements.h"
-#include "chaos/check/judge.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/text.h"
 
@@ -158,9 +158,9 @@ void check_set_history(const struct history *history, struct check_result *resul
         return;
     check_set(history, &set);
     if (set.impossible)
-        judge_add_evidence(&judge, set.impossible_read);
+        checker_add_evidence(&judge, set.impossible_read);
     for (size_t i = 0; i < set.evidence_count; i++)
-        judge_add_evidence(&judge, set.evidence[i]);
+        checker_add_evidence(&judge, set.evidence[i]);
     if (set.read)
         check_set_summarize(&set, "element", "present", &summary);
     else
@@ -169,17 +169,17 @@ void check_set_history(const struct history *history, struct check_result *resul
     if (set.impossible)
         text_append(&summary, "; a read returned an element twice, or one that nobody had added");
     if (set.impossible || set.lost + set.vanished + set.unexpected > 0)
-        judge_conclude(&judge, CHECK_FAIL, "%s", text_get(&summary));
+        checker_conclude(&judge, CHECK_FAIL, "%s", text_get(&summary));
     else if (set.acknowledged == 0)
-        judge_conclude(&judge, CHECK_UNKNOWN, "not tested: %s",
-                       set.read ? "no addition was acknowledged before the final read"
-                                : text_get(&summary));
+        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: %s",
+                         set.read ? "no addition was acknowledged before the final read"
+                                  : text_get(&summary));
     else
-        judge_conclude(&judge, CHECK_PASS, "%s", text_get(&summary));
+        checker_conclude(&judge, CHECK_PASS, "%s", text_get(&summary));
     text_free(&summary);
 }
 
-void judge_lost(struct judge *judge)
+void checker_lost(struct judge *judge)
 {
     const struct experiment_expectation *expectation = judge->expectation;
     const char *node = judge->history->final.node;
@@ -187,34 +187,36 @@ void judge_lost(struct judge *judge)
     struct text losses = {0};
     check_set(judge->history, &set);
     for (size_t i = 0; i < set.evidence_count; i++)
-        judge_add_evidence(judge, set.evidence[i]);
+        checker_add_evidence(judge, set.evidence[i]);
     append_losses(&set, &losses);
     size_t lost = set.lost + set.vanished;
     bool holds = expectation->at_most ? lost <= expectation->count : lost >= expectation->count;
     bool depends = lost + set.excused >= expectation->count + expectation->at_most &&
                    holds == expectation->at_most;
     if (!set.read) /* A replica that lagged during the run may still catch up. */
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: the elements were not read at the end");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: the elements were not read at the end");
     else if (set.unexpected > 0)
-        judge_conclude(judge, CHECK_FAIL,
-                       "%zu elements on %s were duplicated, refused or never added; %zu of %zu "
-                       "acknowledged writes were lost",
-                       set.unexpected, node, set.lost, set.acknowledged);
+        checker_conclude(judge, CHECK_FAIL,
+                         "%zu elements on %s were duplicated, refused or never added; %zu of %zu "
+                         "acknowledged writes were lost",
+                         set.unexpected, node, set.lost, set.acknowledged);
     else if (depends)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "%zu of %zu acknowledged messages are missing, but unanswered dequeues may "
-                       "have removed them",
-                       set.excused, set.acknowledged);
+        checker_conclude(
+            judge, CHECK_UNKNOWN,
+            "%zu of %zu acknowledged messages are missing, but unanswered dequeues may "
+            "have removed them",
+            set.excused, set.acknowledged);
     else if (holds && !judge->faults)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever active");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever active");
     else if (holds && set.acknowledged == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: nothing was acknowledged");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: nothing was acknowledged");
     else
-        judge_conclude(judge, holds ? CHECK_PASS : CHECK_FAIL,
-                       "%zu of %zu acknowledged writes were lost (%.3g %%), as read on %s%s; %zu "
-                       "of %zu writes with an unknown outcome are present",
-                       set.lost, set.acknowledged,
-                       set.acknowledged ? 100.0 * (double)set.lost / (double)set.acknowledged : 0.0,
-                       node, text_get(&losses), set.recovered, set.unknown);
+        checker_conclude(judge, holds ? CHECK_PASS : CHECK_FAIL,
+                         "%zu of %zu acknowledged writes were lost (%.3g %%), as read on %s%s; %zu "
+                         "of %zu writes with an unknown outcome are present",
+                         set.lost, set.acknowledged,
+                         set.acknowledged ? 100.0 * (double)set.lost / (double)set.acknowledged
+                                          : 0.0,
+                         node, text_get(&losses), set.recovered, set.unknown);
     text_free(&losses);
 }

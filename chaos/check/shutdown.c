@@ -13,7 +13,7 @@
  */
 #include <stdio.h>
 
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 
 enum { NAMED_EXITS_MAX = 4 }; /* more would not fit into the summary */
 
@@ -39,7 +39,7 @@ static void add_exit(struct findings *findings, const char *name, uint64_t took_
 {
     if (findings->exit_count++ < NAMED_EXITS_MAX)
         text_append(&findings->exits, "%s%.20s after %.2f s", findings->exits.length ? ", " : "",
-                    name, judge_seconds(took_ns));
+                    name, checker_seconds(took_ns));
     if (took_ns > findings->slowest_ns)
         findings->slowest_ns = took_ns;
 }
@@ -53,7 +53,7 @@ static void check_stay(const struct judge *judge, size_t node, size_t first, siz
     const char *name = timeline->nodes[node];
     uint64_t within_ns = judge->expectation->within_ns;
     uint64_t took_ns = timeline->periods[end - 1].end_ns - timeline->periods[first].begin_ns;
-    double took = judge_seconds(took_ns), allowed = judge_seconds(within_ns);
+    double took = checker_seconds(took_ns), allowed = checker_seconds(within_ns);
     uint8_t how = next ? next->exit[node] : CHECK_EXIT_NONE;
     if (how == CHECK_EXIT_UNEXPECTED) {
         NOTE_FIRST(findings->failure,
@@ -66,8 +66,8 @@ static void check_stay(const struct judge *judge, size_t node, size_t first, siz
                    allowed);
     } else if (how == CHECK_EXIT_SHUTDOWN) {
         add_exit(findings, name, took_ns);
-        if (took_ns + judge_doubt_ns(judge, first) > within_ns)
-            findings->doubt_ns = judge_doubt_ns(judge, first);
+        if (took_ns + checker_doubt_ns(judge, first) > within_ns)
+            findings->doubt_ns = checker_doubt_ns(judge, first);
     } else if (took_ns >= within_ns) {
         NOTE_FIRST(findings->failure,
                    "%s was still running after %.2f s without a majority (%.3g s allowed)", name,
@@ -116,32 +116,33 @@ static void check_node(const struct judge *judge, size_t node, struct findings *
     }
 }
 
-void judge_shuts_down(struct judge *judge)
+void checker_shuts_down(struct judge *judge)
 {
     struct findings findings = {0};
-    double allowed = judge_seconds(judge->expectation->within_ns);
+    double allowed = checker_seconds(judge->expectation->within_ns);
     for (size_t node = 0; node < judge->timeline->node_count; node++)
         check_node(judge, node, &findings);
     if (findings.exit_count > NAMED_EXITS_MAX)
         text_append(&findings.exits, " and %zu more, all within %.2f s",
-                    findings.exit_count - NAMED_EXITS_MAX, judge_seconds(findings.slowest_ns));
+                    findings.exit_count - NAMED_EXITS_MAX, checker_seconds(findings.slowest_ns));
     if (findings.failure[0])
-        judge_conclude(judge, CHECK_FAIL, "%s", findings.failure);
+        checker_conclude(judge, CHECK_FAIL, "%s", findings.failure);
     else if (findings.untested[0])
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: %s", findings.untested);
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: %s", findings.untested);
     else if (findings.doubt_ns)
-        judge_conclude_in_doubt(judge, findings.doubt_ns);
+        checker_conclude_in_doubt(judge, findings.doubt_ns);
     else if (findings.exit_count)
-        judge_conclude(judge, CHECK_PASS, "the minority exited by itself: %s (%.3g s allowed)",
-                       text_get(&findings.exits), allowed);
+        checker_conclude(judge, CHECK_PASS, "the minority exited by itself: %s (%.3g s allowed)",
+                         text_get(&findings.exits), allowed);
     else if (findings.longest_ns)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no node was without a majority for more than %.2f s; keep the "
-                       "partition for at least %.3g s",
-                       judge_seconds(findings.longest_ns), allowed);
+        checker_conclude(
+            judge, CHECK_UNKNOWN,
+            "not tested: no node was without a majority for more than %.2f s; keep the "
+            "partition for at least %.3g s",
+            checker_seconds(findings.longest_ns), allowed);
     else
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: no partition left a node without a majority; add a split or "
-                       "isolate step");
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: no partition left a node without a majority; add a split or "
+                         "isolate step");
     text_free(&findings.exits);
 }

@@ -1,5 +1,5 @@
 /* Checks the expectation that writes wait while a link is cut. */
-#include "chaos/check/judge.h"
+#include "chaos/check/checker.h"
 
 struct stretch { /* of time with some link cut */
     uint64_t begin_ns, end_ns;
@@ -16,21 +16,21 @@ static void look_at_stretch(struct judge *judge, const struct stretch *stretch, 
     uint64_t from_ns = stretch->begin_ns + judge->expectation->within_ns;
     for (size_t i = 0; i < judge->history->count; i++) {
         const struct history_operation *operation = &judge->history->operations[i];
-        if (judge_reads(judge, operation) || operation->invoke_ns >= stretch->end_ns)
+        if (checker_reads(judge, operation) || operation->invoke_ns >= stretch->end_ns)
             continue;
         waits->begun += operation->invoke_ns >= stretch->begin_ns;
         if (operation->outcome != HISTORY_OK || operation->return_ns <= from_ns)
             continue;
         if (operation->return_ns < stretch->end_ns) {
             waits->early++;
-            judge_add_evidence(judge, i);
+            checker_add_evidence(judge, i);
         } else {
             waits->waited++;
         }
     }
 }
 
-void judge_writes_wait(struct judge *judge)
+void checker_writes_wait(struct judge *judge)
 {
     const struct check_timeline *timeline = judge->timeline;
     struct waits waits = {0};
@@ -46,22 +46,22 @@ void judge_writes_wait(struct judge *judge)
         look_at_stretch(judge, &stretch, &waits);
         stretches++;
     }
-    double allowed = judge_seconds(judge->expectation->within_ns);
+    double allowed = checker_seconds(judge->expectation->within_ns);
     if (stretches == 0)
-        judge_conclude(judge, CHECK_UNKNOWN, "not tested: no link was ever cut");
+        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no link was ever cut");
     else if (waits.early > 0)
-        judge_conclude(
+        checker_conclude(
             judge, CHECK_FAIL,
             "%zu writes were acknowledged more than %.3g s after the cut and before the heal",
             waits.early, allowed);
     else if (waits.waited == 0)
-        judge_conclude(judge, CHECK_UNKNOWN,
-                       "not tested: none of the %zu writes that began during the cut was "
-                       "acknowledged after the heal",
-                       waits.begun);
+        checker_conclude(judge, CHECK_UNKNOWN,
+                         "not tested: none of the %zu writes that began during the cut was "
+                         "acknowledged after the heal",
+                         waits.begun);
     else
-        judge_conclude(judge, CHECK_PASS,
-                       "no write was acknowledged from %.3g s after the cut until the heal; %zu "
-                       "waited for the heal",
-                       allowed, waits.waited);
+        checker_conclude(judge, CHECK_PASS,
+                         "no write was acknowledged from %.3g s after the cut until the heal; %zu "
+                         "waited for the heal",
+                         allowed, waits.waited);
 }

@@ -13,11 +13,11 @@
 enum { CLIENT_WORDS_MAX = 256, ENVIRONMENT_MAX = 128, HEADERS_MAX = 32 };
 
 #define NAME(NAME, name) #name
-static const char *const questions[] = {EXPERIMENT_QUESTION_LIST(NAME)};
+static const char *const questions[] = {EXPERIMENT_REQUEST_LIST(NAME)};
 static const char *const patterns[] = {EXPERIMENT_PATTERN_LIST(NAME)};
 #undef NAME
 
-const char *experiment_question_name(enum experiment_question question)
+const char *experiment_request_name(enum experiment_question question)
 {
     return questions[question];
 }
@@ -28,18 +28,18 @@ const char *experiment_pattern_name(enum experiment_pattern pattern)
 }
 
 /* What stands for the operation in each. */
-static const char *const variables[EXPERIMENT_QUESTIONS][EXPERIMENT_VARIABLES_MAX] = {
-    [EXPERIMENT_QUESTION_READ] = {"key"},
-    [EXPERIMENT_QUESTION_WRITE] = {"key", "value"},
-    [EXPERIMENT_QUESTION_CAS] = {"key", "from", "to"},
-    [EXPERIMENT_QUESTION_ADD] = {"value"},
-    [EXPERIMENT_QUESTION_ENQUEUE] = {"value"},
-    [EXPERIMENT_QUESTION_SEND] = {"key", "value"},
-    [EXPERIMENT_QUESTION_POLL] = {"key", "offset"},
-    [EXPERIMENT_QUESTION_ECHO] = {"value"},
-    [EXPERIMENT_QUESTION_TRANSFER] = {"from", "to", "value"},
-    [EXPERIMENT_QUESTION_APPEND] = {"key", "value"},
-    [EXPERIMENT_QUESTION_REMOVE] = {"value"},
+static const char *const variables[EXPERIMENT_REQUESTS][EXPERIMENT_VARIABLES_MAX] = {
+    [EXPERIMENT_REQUEST_READ] = {"key"},
+    [EXPERIMENT_REQUEST_WRITE] = {"key", "value"},
+    [EXPERIMENT_REQUEST_CAS] = {"key", "from", "to"},
+    [EXPERIMENT_REQUEST_ADD] = {"value"},
+    [EXPERIMENT_REQUEST_ENQUEUE] = {"value"},
+    [EXPERIMENT_REQUEST_SEND] = {"key", "value"},
+    [EXPERIMENT_REQUEST_POLL] = {"key", "offset"},
+    [EXPERIMENT_REQUEST_ECHO] = {"value"},
+    [EXPERIMENT_REQUEST_TRANSFER] = {"from", "to", "value"},
+    [EXPERIMENT_REQUEST_APPEND] = {"key", "value"},
+    [EXPERIMENT_REQUEST_REMOVE] = {"value"},
 };
 
 /* Not the shell's ${key}, nor {{key}}, which is written for a brace. */
@@ -147,15 +147,15 @@ static int read_command(const struct reader *reader, const struct document_node 
 
 static int read_answers(const struct reader *reader, const struct document_node *node)
 {
-    static const unsigned first = EXPERIMENT_QUESTION_FIRST_NAMED;
-    int result = reader_check_list(reader, node, "answers", 1, EXPERIMENT_QUESTIONS - first);
+    static const unsigned first = EXPERIMENT_REQUEST_FIRST_NAMED;
+    int result = reader_check_list(reader, node, "answers", 1, EXPERIMENT_REQUESTS - first);
     for (size_t i = 0; i < node->count && !result; i++) {
         const char *name;
         unsigned which;
         result = reader_line(reader, node->items[i], "an answer", 60, &name);
         if (!result)
             result = reader_one_of(reader, node->items[i], "answer", questions + first,
-                                   EXPERIMENT_QUESTIONS - first, &which);
+                                   EXPERIMENT_REQUESTS - first, &which);
         if (!result)
             reader->experiment->cluster.client.answers[first + which] = true;
     }
@@ -176,7 +176,7 @@ static int read_program(const struct reader *reader, const struct document_node 
     static const char *const keys[] = {"command", "answers", "shared", "environment"};
     struct experiment_client *client = &reader->experiment->cluster.client;
     int result = reader_check_map(reader, node, "a client with a command", keys, 4, 1);
-    for (unsigned i = 0; i < EXPERIMENT_QUESTION_FIRST_NAMED; i++)
+    for (unsigned i = 0; i < EXPERIMENT_REQUEST_FIRST_NAMED; i++)
         client->answers[i] = true;
     const struct document_node *answers = document_get(node, "answers");
     const struct document_node *shared = document_get(node, "shared");
@@ -272,21 +272,21 @@ static int check_variables(const struct reader *reader, const struct document_no
     return 0;
 }
 
-static int read_questions(const struct reader *reader, const struct document_node *node)
+static int read_requests(const struct reader *reader, const struct document_node *node)
 {
-    enum { KEYS = (int)EXPERIMENT_QUESTIONS + (int)EXPERIMENT_PATTERNS + 1 };
+    enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 1 };
     struct experiment_client *client = &reader->experiment->cluster.client;
     const char *keys[KEYS] = {[KEYS - 1] = "environment"};
     memcpy(keys, questions, sizeof(questions));
-    memcpy(keys + EXPERIMENT_QUESTIONS, patterns, sizeof(patterns));
+    memcpy(keys + EXPERIMENT_REQUESTS, patterns, sizeof(patterns));
     int result = reader_check_map(reader, node, "a client without a command", keys, KEYS, 0);
-    for (unsigned i = 0; i < EXPERIMENT_QUESTIONS && !result; i++) {
+    for (unsigned i = 0; i < EXPERIMENT_REQUESTS && !result; i++) {
         const struct document_node *part = document_get(node, questions[i]);
         struct experiment_request *request = &client->requests[i];
         if (!part)
             continue;
         client->answers[i] = true;
-        if (i == EXPERIMENT_QUESTION_TXN)
+        if (i == EXPERIMENT_REQUEST_TXN)
             return reader_refuse(reader, part,
                                  "transactions need a client program: give the client a 'command'");
         if (part->kind == DOCUMENT_MAP)
@@ -320,12 +320,12 @@ int reader_read_client(const struct reader *reader, const struct document_node *
     if (here->system != EXPERIMENT_CLIENT)
         return reader_refuse(reader, node, "'client' requires system: client");
     int result =
-        document_get(node, "command") ? read_program(reader, node) : read_questions(reader, node);
+        document_get(node, "command") ? read_program(reader, node) : read_requests(reader, node);
     const struct document_node *environment = document_get(node, "environment");
     if (!result && environment)
         result = read_pairs(reader, environment, "environment", ENVIRONMENT_MAX, NULL,
                             &here->client.environment, &here->client.environment_count);
-    if (!result && !here->leader_line && here->client.answers[EXPERIMENT_QUESTION_ROLE])
+    if (!result && !here->leader_line && here->client.answers[EXPERIMENT_REQUEST_ROLE])
         here->leader_line = memory_copy_text("role:leader");
     return result;
 }
@@ -397,7 +397,7 @@ int reader_check_client(const struct reader *reader, const struct document_node 
     int result = check_mix(reader, workload);
     if (result || reader->experiment->workload.kind != EXPERIMENT_SET)
         return result;
-    return answers[EXPERIMENT_QUESTION_FINAL] || answers[EXPERIMENT_QUESTION_READ]
+    return answers[EXPERIMENT_REQUEST_FINAL] || answers[EXPERIMENT_REQUEST_READ]
                ? 0
                : reader_refuse(
                      reader, workload,
@@ -418,7 +418,7 @@ void experiment_free_client(struct experiment_client *client)
     for (size_t i = 0; i < client->command.count; i++)
         free(client->command.items[i]);
     free(client->command.items);
-    for (size_t i = 0; i < EXPERIMENT_QUESTIONS; i++) {
+    for (size_t i = 0; i < EXPERIMENT_REQUESTS; i++) {
         struct experiment_request *request = &client->requests[i];
         free(request->command);
         free(request->method);

@@ -239,11 +239,11 @@ static int read_minority_exit(const struct reader *reader, const struct document
 
 static int read_private(const struct reader *reader, const struct document_node *node)
 {
-    struct experiment_words *folders = &reader->experiment->cluster.private_folders;
+    struct experiment_words *directories = &reader->experiment->cluster.private_directories;
     int result = reader_check_list(reader, node, "private", 1, EXPERIMENT_FILES_MAX);
     if (result)
         return result;
-    folders->items = memory_allocate_zeroed(node->count, sizeof(folders->items[0]));
+    directories->items = memory_allocate_zeroed(node->count, sizeof(directories->items[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         const char *path = "";
         result = reader_line(reader, node->items[i], "a directory", PATH_LENGTH_MAX, &path);
@@ -252,7 +252,7 @@ static int read_private(const struct reader *reader, const struct document_node 
                 reader, node->items[i],
                 "'%.60s' is not an absolute path: write one such as /var/lib/mysql", path);
         if (!result)
-            folders->items[folders->count++] = memory_copy_text(path);
+            directories->items[directories->count++] = memory_copy_text(path);
     }
     return result;
 }
@@ -296,7 +296,7 @@ static int check_start(const struct reader *reader, const struct document_node *
     const struct experiment_cluster *here = &reader->experiment->cluster;
     const struct document_node *start = document_get(cluster, "start");
     bool told = here->port_count > 0 || (here->speaks && here->system != EXPERIMENT_CLIENT) ||
-                here->client.answers[EXPERIMENT_QUESTION_READY];
+                here->client.answers[EXPERIMENT_REQUEST_READY];
     return !here->one_by_one || told
                ? 0
                : reader_refuse(reader, start,

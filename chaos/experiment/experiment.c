@@ -166,7 +166,7 @@ void experiment_free(struct experiment *experiment)
         free(cluster->environment[i].key);
         free(cluster->environment[i].value);
     }
-    free_words(&cluster->private_folders);
+    free_words(&cluster->private_directories);
     free_words(&cluster->once);
     free_words(&cluster->targets);
     experiment_free_client(&cluster->client);

@@ -67,20 +67,20 @@ struct experiment_launch {
 };
 
 /* What a client of `system: client` can be asked: by the workload, and about its node. */
-#define EXPERIMENT_QUESTION_LIST(QUESTION)                                                         \
+#define EXPERIMENT_REQUEST_LIST(QUESTION)                                                          \
     QUESTION(READ, read), QUESTION(WRITE, write), QUESTION(CAS, cas), QUESTION(ADD, add),          \
         QUESTION(TXN, txn), QUESTION(ENQUEUE, enqueue), QUESTION(DEQUEUE, dequeue),                \
         QUESTION(SEND, send), QUESTION(POLL, poll), QUESTION(GENERATE, generate),                  \
         QUESTION(ECHO, echo), QUESTION(TRANSFER, transfer), QUESTION(APPEND, append),              \
         QUESTION(REMOVE, remove), QUESTION(READY, ready), QUESTION(SETUP, setup),                  \
         QUESTION(ROLE, role), QUESTION(FINAL, final)
-#define EXPERIMENT_QUESTION(NAME, name) EXPERIMENT_QUESTION_##NAME
+#define EXPERIMENT_REQUEST(NAME, name) EXPERIMENT_REQUEST_##NAME
 enum experiment_question {
-    EXPERIMENT_QUESTION_LIST(EXPERIMENT_QUESTION),
-    EXPERIMENT_QUESTIONS,
-    EXPERIMENT_QUESTION_FIRST_NAMED = EXPERIMENT_QUESTION_READY, /* not asked but when named */
+    EXPERIMENT_REQUEST_LIST(EXPERIMENT_REQUEST),
+    EXPERIMENT_REQUESTS,
+    EXPERIMENT_REQUEST_FIRST_NAMED = EXPERIMENT_REQUEST_READY, /* not asked but when named */
 };
-const char *experiment_question_name(enum experiment_question question);
+const char *experiment_request_name(enum experiment_question question);
 
 struct experiment_request { /* how a question is put without a program: NULL where it is not */
     char *command;          /* to sh -c; else */
@@ -100,9 +100,9 @@ const char *experiment_pattern_name(enum experiment_pattern pattern);
 
 struct experiment_client {
     struct experiment_words command; /* of a program that speaks for itself; or, without one: */
-    struct experiment_request requests[EXPERIMENT_QUESTIONS];
+    struct experiment_request requests[EXPERIMENT_REQUESTS];
     char *patterns[EXPERIMENT_PATTERNS]; /* NULL: none */
-    bool answers[EXPERIMENT_QUESTIONS];  /* what can be asked */
+    bool answers[EXPERIMENT_REQUESTS];   /* what can be asked */
     bool shared;                         /* one program serves all clients of a node */
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;
@@ -126,8 +126,8 @@ struct experiment_cluster {
     struct experiment_words once;       /* count 0: nothing is run when all have started */
     struct experiment_client client;    /* of EXPERIMENT_CLIENT */
     char user[RULESET_NAME_MAX];        /* "": as sever itself */
-    struct experiment_words private_folders; /* of a lab's nodes: each has its own; absolute */
-    char subnet[128];                        /* of a lab, as wrap's --subnet; "": the default */
+    struct experiment_words private_directories; /* of a lab's nodes: each has its own; absolute */
+    char subnet[128];                            /* of a lab, as wrap's --subnet; "": the default */
     bool privileged; /* in a lab: programs keep capabilities that reach beyond the node */
     struct experiment_port ports[EXPERIMENT_PORTS_MAX];
     size_t port_count;

@@ -2,9 +2,9 @@
  * takes, how it behaves.
  *
  * A new one is a name in EXPERIMENT_SYSTEM_LIST (experiment.h) or EXPERIMENT_WORKLOAD_LIST
- * (workload.h), its row in type.c and its file NAME.c: of a system the driver, in chaos/workload;
- * of a workload the choice of what clients do, in chaos/load. Reader, clients, lab and nemesis go
- * by these; one that is missing doesn't compile, or doesn't link. */
+ * (workload.h), its row in type.c and its file NAME.c: of a system the driver, in chaos/driver;
+ * of a workload the choice of what clients do, in chaos/workload. Reader, clients, lab and nemesis
+ * go by these; one that is missing doesn't compile, or doesn't link. */
 #ifndef SEVER_CHAOS_EXPERIMENT_TYPE_H
 #define SEVER_CHAOS_EXPERIMENT_TYPE_H
 

@@ -111,8 +111,8 @@ static const char *find_reading_part(enum experiment_workload_kind kind)
 
 static bool client_answers(const struct experiment_cluster *cluster, const char *name)
 {
-    for (unsigned i = 0; cluster->system == EXPERIMENT_CLIENT && i < EXPERIMENT_QUESTIONS; i++)
-        if (strcmp(experiment_question_name((enum experiment_question)i), name) == 0)
+    for (unsigned i = 0; cluster->system == EXPERIMENT_CLIENT && i < EXPERIMENT_REQUESTS; i++)
+        if (strcmp(experiment_request_name((enum experiment_question)i), name) == 0)
             return cluster->client.answers[i];
     return true;
 }

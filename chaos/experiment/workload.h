@@ -1,4 +1,4 @@
-/* The kinds of workloads. Each has a row in type.c, and chaos/workload/NAME.c. */
+/* The kinds of workloads. Each has a row in type.c, and chaos/driver/NAME.c. */
 #ifndef SEVER_CHAOS_EXPERIMENT_WORKLOAD_H
 #define SEVER_CHAOS_EXPERIMENT_WORKLOAD_H
 

@@ -106,7 +106,7 @@ void history_copy(struct history *history, const struct history *from, size_t in
 {
     struct history_operation operation = from->operations[index];
     if (has_list(&operation) && operation.function == HISTORY_LIST) {
-        struct reads_answer answer = reads_answer_of(from, &operation);
+        struct reads_response answer = reads_response_of(from, &operation);
         operation.expected = reads_store(history, &answer);
     } else if (has_list(&operation)) {
         size_t count;
@@ -139,7 +139,7 @@ void history_sort(struct history *history)
               compare_operations);
 }
 
-int64_t history_told(const struct history *history, int64_t value)
+int64_t history_reported(const struct history *history, int64_t value)
 {
     if (!history->begun || (value != HISTORY_NIL && value != history->initial))
         return value;
@@ -152,8 +152,8 @@ void history_begin_with(struct history *history, int64_t value)
     history->initial = value;
     for (size_t i = 0; i < history->count; i++) {
         struct history_operation *operation = &history->operations[i];
-        operation->value = history_told(history, operation->value);
-        operation->expected = history_told(history, operation->expected);
+        operation->value = history_reported(history, operation->value);
+        operation->expected = history_reported(history, operation->expected);
     }
 }
 
@@ -253,7 +253,7 @@ static bool append_difference(const struct history *history,
 {
     if (operation->function != HISTORY_LIST || operation->outcome != HISTORY_OK)
         return false;
-    struct reads_answer answer = reads_answer_of(history, operation);
+    struct reads_response answer = reads_response_of(history, operation);
     if (answer.whole)
         return false;
     text_append(out, ",\"difference\":{\"size\":%zu,\"added\":", answer.size);

@@ -151,7 +151,7 @@ void history_sort(struct history *history);
 /* Every register held this value at first, where otherwise it is nil. Here the two then change
  * places, so that HISTORY_NIL is what was there at first; what people are told is changed back. */
 void history_begin_with(struct history *history, int64_t value);
-int64_t history_told(const struct history *history, int64_t value);
+int64_t history_reported(const struct history *history, int64_t value);
 /* Appends the lines of the whole history, in time order. What history_parse then reads is the same
  * history, but for bytes of `reason` and `string` that are not UTF-8 ('?' stands for them).
  * Operations must be in invocation order. An unknown one with settled_ns HISTORY_NEVER has no

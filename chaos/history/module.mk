@@ -1,2 +1,2 @@
-$(eval $(call module,chaos/history,proxy/base,jansson))
+$(eval $(call module,chaos/history,pure proxy/base,jansson))
 $(eval $(call tests,unit,chaos/history,chaos/history,))

@@ -108,8 +108,8 @@ static int read_call_value(const struct parser *parser, const json_t *value,
 }
 
 /* What an ok operation was answered, where that is more than its call. */
-static int read_answer(const struct parser *parser, const json_t *value,
-                       struct history_operation *operation)
+static int read_response(const struct parser *parser, const json_t *value,
+                         struct history_operation *operation)
 {
     bool polls = operation->function == HISTORY_POLL;
     if (operation->function == HISTORY_SEND) {
@@ -158,9 +158,9 @@ static int read_difference(struct parser *parser, const json_t *line,
     const json_t *size = json_object_get(difference, "size");
     if (read->function != HISTORY_READ || json_object_get(line, "value"))
         return refuse(parser, "only an ok read without a \"value\" can have a \"difference\"");
-    struct reads_answer answer = {.size = (size_t)json_integer_value(size),
-                                  .added_count = json_array_size(added),
-                                  .removed_count = json_array_size(removed)};
+    struct reads_response answer = {.size = (size_t)json_integer_value(size),
+                                    .added_count = json_array_size(added),
+                                    .removed_count = json_array_size(removed)};
     int64_t *numbers =
         memory_allocate_zeroed(answer.added_count + answer.removed_count + 1, sizeof(*numbers));
     bool fine = json_is_integer(size) && json_integer_value(size) >= 0 &&
@@ -304,7 +304,7 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
     int result = check_same(parser, line, operation, has_value && !told);
     if (!result && ok)
         result = json_object_get(line, "difference") ? read_difference(parser, line, operation)
-                                                     : read_answer(parser, value, operation);
+                                                     : read_response(parser, value, operation);
     if (!result && reason && !json_is_string(reason))
         return refuse(parser, "\"error\" must be a text");
     if (result)

@@ -11,21 +11,21 @@
 
 enum { HEADER = 3 };
 
-struct reads_answer reads_answer_of(const struct history *history,
-                                    const struct history_operation *read)
+struct reads_response reads_response_of(const struct history *history,
+                                        const struct history_operation *read)
 {
     assert(read->function == HISTORY_LIST && (size_t)read->expected < history->element_count);
     const int64_t *stored = history->elements + read->expected;
     if (stored[0] >= 0)
-        return (struct reads_answer){.whole = true,
-                                     .size = (size_t)stored[0],
-                                     .added = stored + 1,
-                                     .added_count = (size_t)stored[0]};
-    return (struct reads_answer){.size = (size_t)(-1 - stored[0]),
-                                 .added = stored + HEADER,
-                                 .added_count = (size_t)stored[1],
-                                 .removed = stored + HEADER + stored[1],
-                                 .removed_count = (size_t)stored[2]};
+        return (struct reads_response){.whole = true,
+                                       .size = (size_t)stored[0],
+                                       .added = stored + 1,
+                                       .added_count = (size_t)stored[0]};
+    return (struct reads_response){.size = (size_t)(-1 - stored[0]),
+                                   .added = stored + HEADER,
+                                   .added_count = (size_t)stored[1],
+                                   .removed = stored + HEADER + stored[1],
+                                   .removed_count = (size_t)stored[2]};
 }
 
 static void push(struct reads_values *values, int64_t value)
@@ -37,7 +37,7 @@ static void push(struct reads_values *values, int64_t value)
     values->items[values->count++] = value;
 }
 
-int64_t reads_store(struct history *history, const struct reads_answer *answer)
+int64_t reads_store(struct history *history, const struct reads_response *answer)
 {
     if (answer->whole)
         return history_add_list(history, answer->added, answer->added_count);
@@ -122,11 +122,11 @@ static int64_t store_difference(struct history *history, const struct reads_valu
         for (int64_t k = llabs(changes.entries[i].count); k > 0; k--)
             push(changes.entries[i].count > 0 ? &added : &removed, changes.entries[i].value);
     if (added.count + removed.count <= count / 2)
-        at = reads_store(history, &(struct reads_answer){.size = count,
-                                                         .added = added.items,
-                                                         .added_count = added.count,
-                                                         .removed = removed.items,
-                                                         .removed_count = removed.count});
+        at = reads_store(history, &(struct reads_response){.size = count,
+                                                           .added = added.items,
+                                                           .added_count = added.count,
+                                                           .removed = removed.items,
+                                                           .removed_count = removed.count});
     tally_free(&changes);
     free(added.items);
     free(removed.items);
@@ -193,7 +193,7 @@ static void push_missing(const struct tally *these, const struct tally *others,
             push(out, these->entries[i].value);
 }
 
-static void take_whole(struct reads_walk *walk, const struct reads_answer *answer)
+static void take_whole(struct reads_walk *walk, const struct reads_response *answer)
 {
     struct tally now = {0};
     for (size_t i = 0; i < answer->size; i++)
@@ -206,7 +206,7 @@ static void take_whole(struct reads_walk *walk, const struct reads_answer *answe
 }
 
 /* Elements are added first, so that none is reported as having left while the read has it. */
-static void take_difference(struct reads_walk *walk, const struct reads_answer *answer)
+static void take_difference(struct reads_walk *walk, const struct reads_response *answer)
 {
     walk->broken |= walk->size + answer->added_count != answer->size + answer->removed_count;
     for (size_t i = 0; i < answer->removed_count; i++)
@@ -232,7 +232,7 @@ bool reads_walk_next(struct reads_walk *walk)
         return false;
     const struct history_operation *before = walk->next ? walk->reads[walk->next - 1] : NULL;
     const struct history_operation *read = walk->reads[walk->next++];
-    struct reads_answer answer = reads_answer_of(walk->history, read);
+    struct reads_response answer = reads_response_of(walk->history, read);
     bool follows = before && compare_readers(before, read) == 0;
     walk->index = (size_t)(read - walk->history->operations);
     walk->starts_run =

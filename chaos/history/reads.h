@@ -15,7 +15,7 @@
 enum { READS_WHOLE_MAX = 100 }; /* An answer with at most this many elements is stored whole. */
 
 /* A whole answer is its own difference from the empty set. */
-struct reads_answer {
+struct reads_response {
     bool whole;
     size_t size; /* of the set that was read */
     const int64_t *added, *removed;
@@ -23,10 +23,10 @@ struct reads_answer {
 };
 
 /* Returns the stored answer of an ok HISTORY_LIST. It is valid until the history grows. */
-struct reads_answer reads_answer_of(const struct history *history,
-                                    const struct history_operation *read);
+struct reads_response reads_response_of(const struct history *history,
+                                        const struct history_operation *read);
 /* Stores an answer as it is. The result is the `expected` of the read. */
-int64_t reads_store(struct history *history, const struct reads_answer *answer);
+int64_t reads_store(struct history *history, const struct reads_response *answer);
 
 /* Stores what a read has just returned, whole or as a difference, and sets read->expected. The
  * history must be that of one client and one set, and the read must then be added to it. */

@@ -1,8 +1,8 @@
 /* The shape of an answer. As in Maelstrom, a member too many makes it a wrong one. */
 #include "chaos/maelstrom/world.h"
 
-bool maelstrom_answer_fits(const struct maelstrom_function *function, struct raw body,
-                           struct text *why)
+bool maelstrom_response_fits(const struct maelstrom_function *function, struct raw body,
+                             struct text *why)
 {
     char type[64], excerpt[MAELSTROM_EXCERPT_BYTES];
     struct raw told = raw_of(NULL), result = told, extra = told, name, value;

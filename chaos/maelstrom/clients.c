@@ -203,13 +203,13 @@ static void end_operation(void *object)
     test->overdue = false;
 }
 
-static void read_answer(struct maelstrom *test, struct maelstrom_operation *operation)
+static void read_response(struct maelstrom *test, struct maelstrom_operation *operation)
 {
     char excerpt[MAELSTROM_EXCERPT_BYTES];
     const struct maelstrom_function *function = operation->function;
     struct raw body = raw_of(operation->answer);
     struct text why = {0};
-    if (maelstrom_answer_fits(function, body, &why)) {
+    if (maelstrom_response_fits(function, body, &why)) {
         operation->outcome = HISTORY_OK;
         if (function->member)
             operation->result = raw_member(body, function->member);
@@ -242,7 +242,7 @@ void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw bo
         operation->answer = memory_must(strndup(body.at, body.length));
         operation->messages[1] = message;
         test->operation_bytes += body.length;
-        read_answer(test, operation);
+        read_response(test, operation);
         end_operation(client);
     }
 }

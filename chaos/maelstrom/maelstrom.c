@@ -60,7 +60,7 @@ static void proceed(struct maelstrom *test)
     }
 }
 
-static void tell_progress(void *object, uint64_t number)
+static void print_progress(void *object, uint64_t number)
 {
     struct maelstrom *test = object;
     if (test->phase == MAELSTROM_SETUP)
@@ -68,7 +68,7 @@ static void tell_progress(void *object, uint64_t number)
     else if (test->phase != MAELSTROM_RECOVERY)
         maelstrom_log(test, "%zu requests, %zu messages between servers", test->operation_count,
                       test->of_servers.sent);
-    sim_events_add(&test->events, test->events.now_ns + PROGRESS_NS, tell_progress, test, number);
+    sim_events_add(&test->events, test->events.now_ns + PROGRESS_NS, print_progress, test, number);
 }
 
 /* ---- all ------------------------------------------------------------------------------------- */
@@ -96,7 +96,7 @@ struct maelstrom *maelstrom_create(const struct maelstrom_options *options,
     if (test->workload->begin)
         test->workload->begin(test);
     maelstrom_nodes_begin(test);
-    sim_events_add(&test->events, PROGRESS_NS, tell_progress, test, 0);
+    sim_events_add(&test->events, PROGRESS_NS, print_progress, test, 0);
     return test;
 }
 

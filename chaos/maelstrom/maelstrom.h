@@ -61,7 +61,7 @@ void maelstrom_warn(struct maelstrom *test, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Once, when it is over. */
-enum maelstrom_verdict maelstrom_judge(struct maelstrom *test);
+enum maelstrom_verdict maelstrom_check(struct maelstrom *test);
 
 /* After that, each appends: */
 void maelstrom_write_screen(const struct maelstrom *test, struct text *out);

@@ -1,2 +1,3 @@
-$(eval $(call module,chaos/maelstrom,proxy/base proxy/fault chaos/history chaos/check chaos/check/txn chaos/sim,jansson))
+$(eval $(call module,chaos/maelstrom,pure proxy/base proxy/fault chaos/check/txn \
+    chaos/sim/events.h,jansson))
 $(eval $(call tests,unit,chaos/maelstrom,chaos/maelstrom,))

@@ -94,7 +94,7 @@ static void ask_service(struct maelstrom *test, const struct message *message)
     enum maelstrom_service service = (enum maelstrom_service)(message->to - test->node_count);
     struct raw body = {message->body, message->length};
     struct text answer = {0};
-    if (maelstrom_services_answer(test->services, service, sender, body, &answer))
+    if (maelstrom_services_response(test->services, service, sender, body, &answer))
         maelstrom_send(test, message->to, message->from, raw_of(answer.data));
     else
         maelstrom_warn(test, "%s does not support the request that %s sent: %s",

@@ -49,7 +49,7 @@ static bool writes(const struct request *request, const char *value)
     return value ? strcmp(value, text_get(&request->from)) == 0 : request->creates;
 }
 
-static void append_answer(const struct request *request, const char *value, struct text *out)
+static void append_response(const struct request *request, const char *value, struct text *out)
 {
     if (writes(request, value))
         text_append(out, "{\"type\":\"%s_ok\"", request->type == CAS ? "cas" : "write");
@@ -68,7 +68,7 @@ static void apply(struct maelstrom_services *self, json_t *store, const struct r
 {
     const char *key = text_get(&request->key);
     const char *value = json_string_value(json_object_get(store, key));
-    append_answer(request, value, out);
+    append_response(request, value, out);
     if (!writes(request, value))
         return;
     self->bytes += request->to.length + (value ? 0 : request->key.length + ENTRY_BYTES);
@@ -96,7 +96,7 @@ static void apply_sequential(struct maelstrom_services *self, const char *sender
     state += random_below(random_next(&self->dice), self->newest - state + 1);
     const char *value = value_in_state(self, state, key);
     if (!writes(request, value) || (value && strcmp(value, text_get(&request->to)) == 0)) {
-        append_answer(request, value, out);
+        append_response(request, value, out);
     } else {
         json_t *store = self->stores[MAELSTROM_SEQ_KV];
         state = ++self->newest;
@@ -134,8 +134,9 @@ static bool ask_store(struct maelstrom_services *self, enum maelstrom_service se
     return true;
 }
 
-bool maelstrom_services_answer(struct maelstrom_services *services, enum maelstrom_service service,
-                               const char *sender, struct raw body, struct text *answer)
+bool maelstrom_services_response(struct maelstrom_services *services,
+                                 enum maelstrom_service service, const char *sender,
+                                 struct raw body, struct text *answer)
 {
     if (service == MAELSTROM_LIN_TSO) {
         if (!raw_is_string(raw_member(body, "type"), "ts"))

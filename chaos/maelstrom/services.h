@@ -17,8 +17,9 @@ struct maelstrom_services;
 struct maelstrom_services *maelstrom_services_create(uint64_t seed);
 void maelstrom_services_destroy(struct maelstrom_services *services);
 /* Appends the body of the answer. False: the service has no such request, and is silent. */
-bool maelstrom_services_answer(struct maelstrom_services *services, enum maelstrom_service service,
-                               const char *sender, struct raw body, struct text *answer);
+bool maelstrom_services_response(struct maelstrom_services *services,
+                                 enum maelstrom_service service, const char *sender,
+                                 struct raw body, struct text *answer);
 /* About how much memory the keys and their newest values take. */
 size_t maelstrom_services_bytes(const struct maelstrom_services *services);
 

@@ -62,7 +62,7 @@ static bool is_good(struct maelstrom *test, size_t index, struct raw body)
     struct text why = {0};
     bool good =
         (node->state == MAELSTROM_AT_INIT && raw_is_string(raw_member(body, "type"), "init_ok")) ||
-        maelstrom_answer_fits(&function, body, &why);
+        maelstrom_response_fits(&function, body, &why);
     if (!good)
         maelstrom_crash(test, index, "%s's response to %s %s: %s", maelstrom_node_name(test, index),
                         function.type, text_get(&why), maelstrom_excerpt(body, excerpt));

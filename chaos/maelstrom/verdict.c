@@ -83,7 +83,7 @@ static void count_all(struct maelstrom *test)
         add_to(&results->by_function[maelstrom_function_of(test, operation)], operation->outcome);
         results->operations += !operation->function->follows;
     }
-    maelstrom_quantiles(latencies, results->all.ok, results->answer_ns);
+    maelstrom_quantiles(latencies, results->all.ok, results->response_ns);
     free(latencies);
     for (size_t i = 0; i < test->options->fault_count; i++)
         if (test->nemeses[i].on)
@@ -91,7 +91,7 @@ static void count_all(struct maelstrom *test)
 }
 
 /* A right store may refuse each of a few cas. */
-static void judge_successes(struct maelstrom *test)
+static void check_successes(struct maelstrom *test)
 {
     const struct maelstrom_tally *all = &test->results.all;
     bool excused[MAELSTROM_FUNCTIONS_MAX] = {0};
@@ -124,7 +124,7 @@ static void judge_successes(struct maelstrom *test)
 }
 
 /* A node that says nothing breaks no rule of most workloads. */
-static void judge_silence(struct maelstrom *test)
+static void check_silence(struct maelstrom *test)
 {
     const struct maelstrom_operation *first[MAELSTROM_NODES_MAX] = {0}; /* since its last answer */
     for (size_t i = 0; i < test->operation_count; i++) {
@@ -143,7 +143,7 @@ static void judge_silence(struct maelstrom *test)
 
 /* Nodes that never talk to each other can't be hurt by their links: that is a result. If they do
  * talk and a fault missed all of it, the test that was asked for has not taken place. */
-static void judge_faults(struct maelstrom *test)
+static void check_faults(struct maelstrom *test)
 {
     struct text idle = {0};
     for (size_t i = 0; i < test->options->fault_count; i++) {
@@ -172,7 +172,7 @@ static void judge_faults(struct maelstrom *test)
     text_free(&idle);
 }
 
-enum maelstrom_verdict maelstrom_judge(struct maelstrom *test)
+enum maelstrom_verdict maelstrom_check(struct maelstrom *test)
 {
     static const enum maelstrom_verdict verdicts[] = {[CHECK_PASS] = MAELSTROM_VALID,
                                                       [CHECK_FAIL] = MAELSTROM_INVALID,
@@ -183,9 +183,9 @@ enum maelstrom_verdict maelstrom_judge(struct maelstrom *test)
     if (test->requests == 0)
         maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: --rate 0 makes no requests");
     test->workload->judge(test);
-    judge_successes(test);
-    judge_faults(test);
-    judge_silence(test);
+    check_successes(test);
+    check_faults(test);
+    check_silence(test);
     if (test->options->concurrency < test->node_count)
         maelstrom_doubt(test, CHECK_UNKNOWN,
                         "only %zu of %zu nodes had a client: raise --concurrency",

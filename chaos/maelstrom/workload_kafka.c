@@ -369,7 +369,7 @@ static void add_operation(struct maelstrom *test, size_t index)
 }
 
 /* latest: zeroes, and room for the number + 1 of the last send of each process. */
-static void judge_sends(struct maelstrom *test, size_t key, size_t *latest)
+static void check_sends(struct maelstrom *test, size_t key, size_t *latest)
 {
     struct kafka *self = test->state;
     const struct log *log = log_at(self, key);
@@ -415,7 +415,7 @@ static void judge(struct maelstrom *test)
         for (size_t i = 0; i < result.evidence_count; i++)
             maelstrom_blame(test, test->results.history.operations[result.evidence[i]].client);
     for (size_t key = 0; key < self->log_count; key++)
-        judge_sends(test, key, latest);
+        check_sends(test, key, latest);
     for (size_t i = 0; i < self->consumer_count; i++)
         if (self->consumers[i].count > 0)
             maelstrom_doubt(test, CHECK_UNKNOWN,

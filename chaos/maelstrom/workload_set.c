@@ -70,7 +70,7 @@ static struct element *collect(struct maelstrom *test)
     return elements;
 }
 
-static void tell_lost(struct maelstrom *test, const struct element *element, size_t number)
+static void print_lost(struct maelstrom *test, const struct element *element, size_t number)
 {
     if (!maelstrom_conclude(
             test, CHECK_FAIL,
@@ -103,7 +103,7 @@ static void judge(struct maelstrom *test)
     }
     maelstrom_quantiles(latencies, results->stable, results->stable_ns);
     if (lost)
-        tell_lost(test, lost, (size_t)(lost - elements));
+        print_lost(test, lost, (size_t)(lost - elements));
     maelstrom_need_last_reads(test);
     if (results->stable == 0)
         maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: no value was read");

@@ -85,7 +85,8 @@ static bool add_transaction(struct maelstrom *test, size_t index)
     return fits && !raw_next(&answer, &step);
 }
 
-static void tell_failure(struct maelstrom *test, const char *model, const struct txn_result *result)
+static void print_failure(struct maelstrom *test, const char *model,
+                          const struct txn_result *result)
 {
     enum txn_anomaly anomaly = result->cycle_anomaly;
     if (result->cycle_count == 0)
@@ -106,7 +107,7 @@ static void tell_failure(struct maelstrom *test, const char *model, const struct
 }
 
 /* Its weaker model is judged by itself. True when it certainly holds. */
-static bool judge_partly(struct maelstrom *test, const struct maelstrom_partial_model *model)
+static bool check_partly(struct maelstrom *test, const struct maelstrom_partial_model *model)
 {
     struct txn_result result;
     txn_check(test->results.history.txns, model->stronger, NULL, &result);
@@ -119,7 +120,7 @@ static bool judge_partly(struct maelstrom *test, const struct maelstrom_partial_
     if (!result.found[result.cycle_anomaly])
         result.cycle_count = 0;
     if (broken)
-        tell_failure(test, model->name, &result);
+        print_failure(test, model->name, &result);
     else if (!holds)
         maelstrom_doubt(test, CHECK_UNKNOWN,
                         "%s is checked only in part, as in Maelstrom; %s would prove it, but %s",
@@ -149,14 +150,14 @@ static void judge(struct maelstrom *test)
             continue;
         txn_check(txns, model, NULL, &result);
         if (result.verdict == CHECK_FAIL)
-            tell_failure(test, txn_model_name(model), &result);
+            print_failure(test, txn_model_name(model), &result);
         else if (result.verdict == CHECK_UNKNOWN)
             maelstrom_conclude(test, CHECK_UNKNOWN, "%s: %s", txn_model_name(model), result.reason);
         text_append(&kept, "%s%s", kept.length ? " and " : "", txn_model_name(model));
         txn_result_free(&result);
     }
     for (size_t i = 0; i < MAELSTROM_PARTIAL_MODELS; i++)
-        if (test->options->partial_models[i] && judge_partly(test, &maelstrom_partial_models[i]))
+        if (test->options->partial_models[i] && check_partly(test, &maelstrom_partial_models[i]))
             text_append(&kept, " and %s", maelstrom_partial_models[i].name);
     maelstrom_conclude(test, CHECK_PASS, "%zu transactions are %s", test->results.all.ok,
                        text_get(&kept));

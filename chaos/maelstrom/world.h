@@ -83,7 +83,7 @@ struct maelstrom_results {
     size_t warning_count;
     struct maelstrom_tally all, by_function[MAELSTROM_FUNCTIONS_MAX];
     size_t operations; /* as Maelstrom counts them */
-    uint64_t answer_ns[MAELSTROM_QUANTILES], stable_ns[MAELSTROM_QUANTILES];
+    uint64_t response_ns[MAELSTROM_QUANTILES], stable_ns[MAELSTROM_QUANTILES];
     size_t stable, stale, lost; /* elements of a set */
     struct history history;
 };
@@ -193,8 +193,8 @@ void maelstrom_clients_hinder(struct maelstrom *test, size_t node); /* it was ki
 void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw body, size_t message);
 
 /* answer.c: whether it is a good answer to that; if not, appends why. */
-bool maelstrom_answer_fits(const struct maelstrom_function *function, struct raw body,
-                           struct text *why);
+bool maelstrom_response_fits(const struct maelstrom_function *function, struct raw body,
+                             struct text *why);
 
 /* nemesis.c */
 void maelstrom_nemesis_begin(struct maelstrom *test);

@@ -1,2 +1,3 @@
-$(eval $(call module,chaos/nemesis,proxy/base proxy/fault proxy/wire chaos/experiment chaos/check chaos/timeline chaos/lab,))
+$(eval $(call module,chaos/nemesis,pure proxy/base proxy/fault/ruleset.h chaos/check \
+    chaos/experiment,jansson))
 $(eval $(call tests,unit,chaos/nemesis,chaos/nemesis,))

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/page/page.h"
+#include "chaos/report/html/html.h"
 #include "chaos/report/report.h"
-#include "proxy/base/guard.h"
+#include "proxy/base/safe_path.h"
 
 static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.json",
                                             "report.html"};
@@ -73,13 +73,13 @@ int report_write_history(const struct report *report, struct error *error)
     return code;
 }
 
-int report_write_files(const struct report *report, const char *story, struct error *error)
+int report_write_files(const struct report *report, const char *event_log, struct error *error)
 {
     enum { FILES = VERDICT_FILES - 1 }; /* all but the HTML report */
     struct text texts[FILES] = {0};
     int code = 0;
     report_append_junit(report, &texts[0]);
-    text_append(&texts[1], "%s\n", story);
+    text_append(&texts[1], "%s\n", event_log);
     report_append_verdict(report, &texts[1]);
     append_json(report_journal_json(report), JSON_INDENT(1) | JSON_REAL_PRECISION(9), &texts[2]);
     for (size_t i = 0; i < FILES; i++) {
@@ -99,7 +99,7 @@ void report_remove_verdict(const struct report *report)
 /* ---- the page -------------------------------------------------------------------------------- */
 
 /* As much as there is of the bytes from begin to end. */
-static void read_part(int fd, struct page_part *part)
+static void read_part(int fd, struct html_part *part)
 {
     size_t length = (size_t)(part->end - part->begin);
     part->text = memory_allocate(length + 1);
@@ -109,18 +109,18 @@ static void read_part(int fd, struct page_part *part)
 
 /* Reads what the page shows of a node's log. A missing log is not an error. */
 static int read_log(int folder, const char *directory, const char *node, const json_t *marks,
-                    struct page_log *log, struct error *error)
+                    struct html_log *log, struct error *error)
 {
     struct text path = {0};
-    struct page_part parts[PAGE_PARTS_MAX];
+    struct html_part parts[HTML_PARTS_MAX];
     text_append(&path, "%s/log", node);
-    int fd = guard_open_beneath(folder, directory, text_get(&path), error);
+    int fd = safe_path_open_beneath(folder, directory, text_get(&path), error);
     text_free(&path);
     if (fd < 0)
         return fd == -ENOENT ? 0 : fd;
     off_t size = lseek(fd, 0, SEEK_END);
-    *log = (struct page_log){.node = node, .marks = marks};
-    log->part_count = size > 0 ? page_choose_parts(marks, (uint64_t)size, parts) : 0;
+    *log = (struct html_log){.node = node, .marks = marks};
+    log->part_count = size > 0 ? html_choose_parts(marks, (uint64_t)size, parts) : 0;
     for (size_t i = 0; i < log->part_count; i++)
         read_part(fd, &parts[i]);
     log->parts = memory_copy(parts, log->part_count, sizeof(*parts));
@@ -128,7 +128,7 @@ static int read_log(int folder, const char *directory, const char *node, const j
     return 0;
 }
 
-static void free_logs(struct page_log *logs, size_t count)
+static void free_logs(struct html_log *logs, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < logs[i].part_count; k++)
@@ -143,7 +143,7 @@ static int read_json(int folder, const char *directory, const char *name, json_t
                      struct error *error)
 {
     json_error_t cause;
-    int fd = guard_open_beneath(folder, directory, name, error);
+    int fd = safe_path_open_beneath(folder, directory, name, error);
     *value = NULL;
     if (fd < 0)
         return fd == -ENOENT ? 0 : fd;
@@ -156,12 +156,12 @@ static int read_json(int folder, const char *directory, const char *name, json_t
     return error_set_at(error, -EINVAL, place, "%s", cause.text);
 }
 
-int report_make_page(int folder, const char *directory, const json_t *journal, const char *history,
+int report_make_html(int folder, const char *directory, const json_t *journal, const char *history,
                      size_t length, struct error *error)
 {
     const json_t *nodes = json_object_get(json_object_get(journal, "experiment"), "nodes");
     size_t count = json_array_size(nodes), there = 0;
-    struct page_log *logs = memory_allocate_zeroed(count + 1, sizeof(*logs));
+    struct html_log *logs = memory_allocate_zeroed(count + 1, sizeof(*logs));
     struct text page = {0};
     json_t *marks, *lesson = NULL, *told = json_deep_copy(journal);
     int code = read_json(folder, directory, "logs.json", &marks, error);
@@ -177,7 +177,7 @@ int report_make_page(int folder, const char *directory, const json_t *journal, c
         there += logs[there].part_count > 0;
     }
     if (code == 0)
-        code = page_write(told, history, length, logs, there, &page, error);
+        code = html_write(told, history, length, logs, there, &page, error);
     if (code == 0)
         code = write_into(folder, directory, "report.html", &page, error);
     free_logs(logs, there);
@@ -187,13 +187,13 @@ int report_make_page(int folder, const char *directory, const json_t *journal, c
     return code;
 }
 
-int report_write_page(const struct report *report, struct error *error)
+int report_write_html(const struct report *report, struct error *error)
 {
     struct text history = {0};
     json_t *journal = report_journal_json(report);
     if (report->history)
         history_write(report->history, &history);
-    int code = report_make_page(report->folder, report->directory, journal, text_get(&history),
+    int code = report_make_html(report->folder, report->directory, journal, text_get(&history),
                                 history.length, error);
     text_free(&history);
     json_decref(journal);

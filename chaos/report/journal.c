@@ -202,7 +202,7 @@ json_t *report_verdict_json(const struct report *report)
     json_object_set_new(verdict, "faults_without_effect",
                         json_integer((json_int_t)report_count_unproved(report)));
     json_object_set_new(verdict, "obstacle",
-                        report->obstacle[0] ? clean_string(report->obstacle) : json_null());
+                        report->run_error[0] ? clean_string(report->run_error) : json_null());
     json_object_set_new(verdict, "operations",
                         json_integer(report->history ? (json_int_t)report->history->count : 0));
     json_object_set_new(

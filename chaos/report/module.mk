@@ -1,2 +1,3 @@
-$(eval $(call module,chaos/report,proxy/base proxy/wire chaos/experiment chaos/history chaos/check chaos/lab chaos/workload chaos/nemesis chaos/page,jansson))
+$(eval $(call module,chaos/report,proxy/base chaos/check chaos/driver chaos/experiment \
+    chaos/history chaos/nemesis chaos/report/html/html.h,jansson))
 $(eval $(call tests,unit,chaos/report,chaos/report,))

@@ -38,10 +38,10 @@ void report_add_evidence(struct report_result *result, size_t operation)
         result->evidence[result->evidence_count++] = operation;
 }
 
-void report_set_obstacle(struct report *report, const struct error *error)
+void report_set_run_error(struct report *report, const struct error *error)
 {
-    if (!report->obstacle[0])
-        error_text(error, report->obstacle, sizeof(report->obstacle));
+    if (!report->run_error[0])
+        error_text(error, report->run_error, sizeof(report->run_error));
 }
 
 size_t report_count_unproved(const struct report *report)
@@ -59,7 +59,7 @@ enum report_outcome report_decide(const struct report *report)
         worst = check_worse(worst, report->results[i].verdict);
     if (worst == CHECK_FAIL)
         return REPORT_FAIL;
-    if (report->obstacle[0] || report_count_unproved(report) > 0 || !report->results)
+    if (report->run_error[0] || report_count_unproved(report) > 0 || !report->results)
         return REPORT_CANNOT_RUN;
     return worst == CHECK_PASS ? REPORT_PASS : REPORT_UNKNOWN;
 }
@@ -184,8 +184,8 @@ void report_append_verdict(const struct report *report, struct text *out)
         text_append(out, "\n");
     }
     append_unproved(report, out);
-    if (report->obstacle[0])
-        append_line(out, "CANNOT RUN  %s", report->obstacle);
+    if (report->run_error[0])
+        append_line(out, "CANNOT RUN  %s", report->run_error);
     if (outcome != REPORT_PASS)
         plain_append(out, text_get(&report->clients), report->clients.length, PLAIN_LINES);
     append_line(out, "verdict: %s (seed %llu)", report_outcome_name(outcome),
@@ -247,7 +247,7 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
     const struct report *report = cases->report;
     const char *name = report->experiment->expectations[at].text;
     if (!report->results) {
-        append_case(cases, name, "error", report->obstacle, again);
+        append_case(cases, name, "error", report->run_error, again);
         return;
     }
     static const char *const tags[] = {NULL, "failure", "error"};
@@ -265,7 +265,7 @@ static void append_cases(const struct report *report, struct text *out)
     text_append(&again, "again: ");
     report_append_command(report, &again);
     append_unproved(report, &unproved);
-    bool stopped = report->obstacle[0] && report->results; /* else each expectation tells it */
+    bool stopped = report->run_error[0] && report->results; /* else each expectation tells it */
     size_t count = report->experiment->expectation_count;
     struct cases cases = {
         .report = report, .count = count + (unproved.length > 0) + stopped, .out = out};
@@ -275,7 +275,7 @@ static void append_cases(const struct report *report, struct text *out)
         append_case(&cases, "every fault took effect", "error", "a fault had no effect",
                     text_get(&unproved));
     if (stopped)
-        append_case(&cases, "the run got through", "error", report->obstacle, text_get(&again));
+        append_case(&cases, "the run got through", "error", report->run_error, text_get(&again));
     text_free(&unproved);
     text_free(&again);
 }

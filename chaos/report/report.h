@@ -8,11 +8,11 @@
 #include <jansson.h>
 
 #include "chaos/check/check.h"
+#include "chaos/driver/threads.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
-#include "chaos/timeline/periods.h"
-#include "chaos/timeline/record.h"
-#include "chaos/workload/workload.h"
+#include "chaos/nemesis/periods.h"
+#include "chaos/nemesis/record.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
@@ -64,12 +64,12 @@ struct report { /* all borrowed but what report_free says */
     struct text warnings;          /* one per line; they don't change the verdict; owned */
     /* Per node: its log has lost its middle, and only so many bytes kept their offsets; 0: all. */
     uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
-    char obstacle[1024]; /* why the run could not be done; "" when it could */
+    char run_error[1024]; /* why the run could not be done; "" when it could */
 };
 void report_free(struct report *report);
 
 /* The first reason stays. */
-void report_set_obstacle(struct report *report, const struct error *error);
+void report_set_run_error(struct report *report, const struct error *error);
 /* A check that failed is a failure whatever else happened; then an obstacle or a fault without
  * effect means that nothing was shown; then unknown. */
 enum report_outcome report_decide(const struct report *report);
@@ -95,16 +95,16 @@ int report_write_file(const struct report *report, const char *name, const struc
                       struct error *error);
 /* Writes junit.xml, report.txt (story: what was told so far) and journal.json, over what is there.
  * Each is tried; the first error is told. */
-int report_write_files(const struct report *report, const char *story, struct error *error);
+int report_write_files(const struct report *report, const char *event_log, struct error *error);
 /* Writes what no check changes: history.jsonl and logs.json, where there are any. */
 int report_write_history(const struct report *report, struct error *error);
 /* Removes the files that state a verdict, so that none of them can be left with an outdated one. */
 void report_remove_verdict(const struct report *report);
 /* Writes report.html. */
-int report_write_page(const struct report *report, struct error *error);
+int report_write_html(const struct report *report, struct error *error);
 /* The same into an open folder, from what is told of a run there. directory: its name for messages.
  */
-int report_make_page(int folder, const char *directory, const json_t *journal, const char *history,
+int report_make_html(int folder, const char *directory, const json_t *journal, const char *history,
                      size_t length, struct error *error);
 
 /* ---- small pure parts ------------------------------------------------------------------------ */

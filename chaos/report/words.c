@@ -6,7 +6,7 @@
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
 
-enum { MEMBERS_TOLD = 8 }; /* of a side, by name, in a line of the story */
+enum { MEMBERS_REPORTED = 8 }; /* of a side, by name, in a line of the story */
 
 void report_append_xml(struct text *out, const char *text)
 {
@@ -74,7 +74,7 @@ static void append_members(const char (*nodes)[RULESET_NAME_MAX], size_t count, 
     for (size_t i = 0; i < count; i++) {
         if (side[i] != which)
             continue;
-        if (members++ < MEMBERS_TOLD)
+        if (members++ < MEMBERS_REPORTED)
             text_append(out, "%s%s", told++ ? "," : " ", nodes[i]);
     }
     if (members > told)

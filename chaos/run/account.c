@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/lab/lab.h"
+#include "chaos/cluster/cluster.h"
 #include "chaos/run/commands.h"
+#include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
-#include "chaos/run/folder.h"
-#include "chaos/run/judge.h"
 #include "chaos/run/signals.h"
+#include "chaos/run/verdicts.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 
@@ -35,7 +35,7 @@ bool account_open(struct account *account, int argc, char **argv, void (*print_u
         *code = REPORT_PASS;
         return false;
     }
-    story_init(&account->story, options->json || options->quiet ? NULL : stdout);
+    event_log_init(&account->event_log, options->json || options->quiet ? NULL : stdout);
     return true;
 }
 
@@ -105,26 +105,28 @@ static int check_model(const struct account *account,
     return -EINVAL;
 }
 
-static int check_step(const struct account *account, const struct lab *lab,
+static int check_step(const struct account *account, const struct real_cluster *lab,
                       const struct experiment_step *step, struct error *error)
 {
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "%s:%u:%u", account->options.file, step->line, step->column);
-    if (lab && lab_check_step(lab, step, error) < 0) {
+    if (lab && cluster_check_step(lab, step, error) < 0) {
         error_prefix_place(error, place);
         return -EOPNOTSUPP;
     }
     if (step->action != EXPERIMENT_FAULT)
         return 0;
-    const char *why = lab ? lab_fault_unavailable(lab, &step->fault)
-                          : lab_fault_useless(account->experiment.cluster.network, &step->fault);
+    const char *why =
+        lab ? cluster_fault_unavailable(lab, &step->fault)
+            : cluster_fault_useless(account->experiment.cluster.network, &step->fault);
     if (!why)
         return 0;
     return error_set_at(error, -EOPNOTSUPP, place, "'%s' can't be injected%s: %s",
                         ruleset_fault_type_name(step->fault.type), lab ? " here" : "", why);
 }
 
-int account_check(const struct account *account, const struct lab *lab, struct error *error)
+int account_check(const struct account *account, const struct real_cluster *lab,
+                  struct error *error)
 {
     const struct experiment *experiment = &account->experiment;
     int code = 0;
@@ -135,13 +137,13 @@ int account_check(const struct account *account, const struct lab *lab, struct e
     return code;
 }
 
-int account_make_folder(struct account *account, struct error *error)
+int account_make_directory(struct account *account, struct error *error)
 {
     struct text slug = {0};
     run_append_slug(account->experiment.name, &slug);
     text_append(&slug, "-%llu", (unsigned long long)account->experiment.seed);
-    account->folder = folder_make(account->options.out, text_get(&slug), &account->directory,
-                                  &account->absolute, error);
+    account->folder = directory_make(account->options.out, text_get(&slug), &account->directory,
+                                     &account->absolute, error);
     text_free(&slug);
     return account->folder < 0 ? account->folder : 0;
 }
@@ -201,14 +203,14 @@ void account_begin(struct account *account)
 
 /* ---- after ----------------------------------------------------------------------------------- */
 
-static void tell_checking(void *context, double seconds)
+static void print_checking(void *context, double seconds)
 {
     struct account *account = context;
     uint64_t now_ns = account->options.simulated
                           ? account->report.end_ns + (uint64_t)(seconds * (double)NS_PER_S)
                           : monotonic_now_ns();
-    story_say(&account->story, now_ns, STORY_PLAIN, "still checking the history after %.0f s",
-              seconds);
+    event_log_say(&account->event_log, now_ns, EVENT_LOG_PLAIN,
+                  "still checking the history after %.0f s", seconds);
 }
 
 /* A check can take long, and be ended by a signal: what is known by now must be there then. */
@@ -217,16 +219,16 @@ static void write_before_judging(struct account *account)
     static const char unfinished[] = "interrupted while checking";
     struct report *report = &account->report;
     struct error error = {0};
-    bool through = !report->obstacle[0];
+    bool through = !report->run_error[0];
     if (through)
-        snprintf(report->obstacle, sizeof(report->obstacle), "%s", unfinished);
-    int small = report_write_files(report, text_get(&account->story.told), NULL);
+        snprintf(report->run_error, sizeof(report->run_error), "%s", unfinished);
+    int small = report_write_files(report, text_get(&account->event_log.told), NULL);
     int history = report_write_history(report, &error);
     if (through)
-        report->obstacle[0] = '\0';
+        report->run_error[0] = '\0';
     if (history < 0) {
         command_print_error(&error);
-        report_set_obstacle(&account->report, &error);
+        report_set_run_error(&account->report, &error);
     }
     (void)small; /* tried again, and told, with the verdict */
 }
@@ -234,8 +236,8 @@ static void write_before_judging(struct account *account)
 static int write_files(struct account *account, struct error *error)
 {
     report_remove_verdict(&account->report);
-    int code = report_write_files(&account->report, text_get(&account->story.told), error);
-    return code < 0 ? code : report_write_page(&account->report, error);
+    int code = report_write_files(&account->report, text_get(&account->event_log.told), error);
+    return code < 0 ? code : report_write_html(&account->report, error);
 }
 
 /* A file that cannot be written can change the verdict, so all files are then written once more.
@@ -247,7 +249,7 @@ static void write_verdict(struct account *account)
     if (write_files(account, &error) == 0)
         return;
     command_print_error(&error);
-    report_set_obstacle(&account->report, &error);
+    report_set_run_error(&account->report, &error);
     write_files(account, &error);
 }
 
@@ -276,7 +278,8 @@ static void print_warnings(struct account *account)
     const char *line = text_get(&account->report.warnings);
     for (const char *end; (end = strchr(line, '\n')); line = end + 1) {
         int length = (int)(end - line);
-        story_say(&account->story, monotonic_now_ns(), STORY_BAD, "warning: %.*s", length, line);
+        event_log_say(&account->event_log, monotonic_now_ns(), EVENT_LOG_BAD, "warning: %.*s",
+                      length, line);
         if (account->options.quiet && !account->options.json)
             command_print_line(stderr, "sever: warning: %.*s", length, line);
     }
@@ -288,19 +291,19 @@ enum report_outcome account_close(struct account *account)
     bool written = account->directory != NULL;
     print_warnings(account);
     if (report->history)
-        judge_clients(report);
+        check_clients(report);
     if (report->history && written)
         write_before_judging(account);
     signals_catch(false);
     if (report->history)
-        judge_report(report, tell_checking, account);
+        check_report(report, print_checking, account);
     if (written)
         write_verdict(account);
     print_verdict(account);
     if (command_end_output(REPORT_PASS) != REPORT_PASS) {
         struct error error = {0};
         error_set(&error, -EIO, "the verdict could not be written to standard output");
-        report_set_obstacle(report, &error);
+        report_set_run_error(report, &error);
         if (written)
             write_verdict(account);
         clearerr(stdout); /* it has been reported */
@@ -314,10 +317,10 @@ void account_refuse(const struct account *account, const struct error *error)
     if (!account->options.json)
         return;
     char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
-    char *obstacle = plain_copy(error_text(error, message, sizeof(message)), PLAIN_LINE);
+    char *run_error = plain_copy(error_text(error, message, sizeof(message)), PLAIN_LINE);
     print_json(json_pack("{s:s, s:[], s:s}", "verdict", report_outcome_name(REPORT_CANNOT_RUN),
-                         "expectations", "obstacle", obstacle));
-    free(obstacle);
+                         "expectations", "obstacle", run_error));
+    free(run_error);
 }
 
 void account_free(struct account *account)
@@ -325,7 +328,7 @@ void account_free(struct account *account)
     release_space(account);
     text_free(&account->report.warnings);
     report_free(&account->report);
-    story_free(&account->story);
+    event_log_free(&account->event_log);
     experiment_free(&account->experiment);
     if (account->folder > 0)
         close(account->folder);

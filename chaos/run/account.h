@@ -2,11 +2,11 @@
 #ifndef SEVER_CHAOS_RUN_ACCOUNT_H
 #define SEVER_CHAOS_RUN_ACCOUNT_H
 
+#include "chaos/report/event_log.h"
 #include "chaos/report/report.h"
-#include "chaos/report/story.h"
 #include "chaos/run/options.h"
 
-struct lab;
+struct real_cluster;
 
 struct account {
     struct run_options options;
@@ -14,7 +14,7 @@ struct account {
     char *file; /* the experiment's path; options.file points to it after account_read */
     char *text; /* of its file */
     size_t length;
-    struct story story;
+    struct event_log event_log;
     struct report report;
     char *directory; /* as told to people; NULL: nothing is written */
     char *absolute;
@@ -32,8 +32,9 @@ int account_adopt(struct account *account, const struct experiment_adoption *ado
                   struct error *error);
 /* Refuses what the file may say, but no run can do on this kind of network; and, once severd is
  * there, what it can't do on this machine, though on another it may. lab: NULL before. */
-int account_check(const struct account *account, const struct lab *lab, struct error *error);
-int account_make_folder(struct account *account, struct error *error);
+int account_check(const struct account *account, const struct real_cluster *lab,
+                  struct error *error);
+int account_make_directory(struct account *account, struct error *error);
 /* The report begins: its history and what else is known by then come later. */
 void account_begin(struct account *account);
 /* Writes what is known, judges, writes and prints the verdict. Signals that come while it judges

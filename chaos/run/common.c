@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "chaos/run/commands.h"
-#include "chaos/run/lanes.h"
+#include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/text.h"
@@ -68,12 +68,12 @@ unsigned command_width(void)
 bool command_run_bounded(void *(*run)(void *), void *argument, atomic_bool *stop,
                          uint64_t timeout_ns, command_progress_fn progress, void *context)
 {
-    uint64_t start_ns = monotonic_now_ns(), told_ns = start_ns;
+    uint64_t start_ns = monotonic_now_ns(), reported_ns = start_ns;
     pthread_t thread;
     if (!progress || pthread_create(&thread, NULL, run, argument) != 0)
         return false;
     for (;;) {
-        uint64_t now_ns = monotonic_now_ns(), next_ns = told_ns + PROGRESS_S * NS_PER_S;
+        uint64_t now_ns = monotonic_now_ns(), next_ns = reported_ns + PROGRESS_S * NS_PER_S;
         if (timeout_ns && !*stop && start_ns + timeout_ns < next_ns)
             next_ns = start_ns + timeout_ns;
         uint64_t deadline_ns = (uint64_t)wall_now_ns() + (next_ns > now_ns ? next_ns - now_ns : 0);
@@ -83,9 +83,9 @@ bool command_run_bounded(void *(*run)(void *), void *argument, atomic_bool *stop
             return true;
         now_ns = monotonic_now_ns();
         *stop = timeout_ns && now_ns - start_ns >= timeout_ns;
-        if (now_ns - told_ns < PROGRESS_S * NS_PER_S)
+        if (now_ns - reported_ns < PROGRESS_S * NS_PER_S)
             continue;
-        told_ns = now_ns;
+        reported_ns = now_ns;
         progress(context, (double)(now_ns - start_ns) / (double)NS_PER_S);
     }
 }
@@ -110,13 +110,13 @@ void command_check_linearizable(const struct history *history,
 {
     atomic_bool stop = false;
     struct checking checking = {.history = history, .result = result};
-    unsigned lanes = progress ? lanes_count() : 1;
+    unsigned lanes = progress ? workers_count() : 1;
     if (limits)
         checking.limits = *limits;
     if (timeout_ns && !checking.limits.steps)
         checking.limits.steps = UINT64_MAX;
     checking.limits.stop = &stop;
-    checking.limits.each = lanes_each;
+    checking.limits.each = workers_each;
     checking.limits.each_context = &lanes;
     checking.limits.lanes = lanes;
     if (command_run_bounded(check_main, &checking, &stop, timeout_ns, progress, context))

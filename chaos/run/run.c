@@ -15,14 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/observer.h"
 #include "chaos/experiment/type.h"
-#include "chaos/lab/observer.h"
-#include "chaos/nemesis/nemesis.h"
+#include "chaos/player/nemesis.h"
 #include "chaos/run/account.h"
 #include "chaos/run/commands.h"
-#include "chaos/run/folder.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/events.h"
 #include "chaos/run/signals.h"
-#include "chaos/run/tell.h"
 #include "proxy/base/monotonic.h"
 
 #define READY_INTERVAL_NS (2 * NS_PER_S)
@@ -32,9 +32,9 @@ struct run {
     struct account account;
     struct teller teller;
     struct history history;
-    char *file_folder; /* absolute; where the experiment's file is */
+    char *file_directory; /* absolute; where the experiment's file is */
     int abort_fd;
-    struct lab *lab;
+    struct real_cluster *lab;
     struct observer *observer;
     struct workload *workload;
     struct workload_setup workload_setup;
@@ -79,25 +79,25 @@ static void on_role(void *context, const struct observer_change *change)
     report->roles = memory_resize(report->roles, report->role_count + 1, sizeof(entry));
     report->roles[report->role_count++] = entry;
     pthread_mutex_unlock(&run->roles_lock);
-    tell_role(&run->teller, change->before.role, &entry);
+    print_role(&run->teller, change->before.role, &entry);
 }
 
 static void on_step(void *context, const struct nemesis_record *record)
 {
     const struct run *run = context;
-    tell_step(&run->teller, record, record->evidence);
+    print_step(&run->teller, record, record->evidence);
 }
 
 static void on_proof(void *context, const struct nemesis_record *record)
 {
     const struct run *run = context;
-    tell_proof(&run->teller, monotonic_now_ns(), record);
+    print_proof(&run->teller, monotonic_now_ns(), record);
 }
 
 static void on_exit_by_itself(void *context, const struct nemesis_exit *exit)
 {
     const struct run *run = context;
-    tell_exit(&run->teller, exit);
+    print_exit(&run->teller, exit);
 }
 
 static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
@@ -105,13 +105,13 @@ static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
     struct run *run = context;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
     workload_read_counts(run->workload, now);
-    tell_sides(&run->teller, now_ns, side, now);
+    print_sides(&run->teller, now_ns, side, now);
 }
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
 /* Prints the reason for a wait, without the log tail, whenever it changes and every 30 seconds. */
-static void tell_waiting(void *context, const struct error *error)
+static void print_waiting(void *context, const struct error *error)
 {
     struct run *run = context;
     char reason[ERROR_MESSAGE_MAX];
@@ -122,8 +122,8 @@ static void tell_waiting(void *context, const struct error *error)
     bool same = strcmp(reason, run->waiting) == 0;
     if (length == 0 || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
         return;
-    story_say(&run->account.story, now_ns, STORY_PLAIN, "%swaiting: %s", same ? "still " : "",
-              reason);
+    event_log_say(&run->account.event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
+                  same ? "still " : "", reason);
     memcpy(run->waiting, reason, strlen(reason) + 1);
     run->waiting_ns = now_ns;
 }
@@ -134,32 +134,33 @@ static int wait_until_ready(struct run *run, bool led, uint64_t deadline_ns, str
     for (;;) {
         uint64_t until_ns = monotonic_now_ns() + READY_INTERVAL_NS;
         bool last = until_ns >= deadline_ns;
-        int code = lab_wait_ready(run->lab, led, last ? deadline_ns : until_ns, error);
+        int code = cluster_wait_ready(run->lab, led, last ? deadline_ns : until_ns, error);
         if (code != -ETIMEDOUT || last)
             return code;
-        tell_waiting(run, error);
+        print_waiting(run, error);
     }
 }
 
-static void tell_making(void *context, const char *what, double seconds)
+static void print_making(void *context, const char *what, double seconds)
 {
     struct run *run = context;
-    story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN, "%s for %.0f s", what, seconds);
+    event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
+                  what, seconds);
 }
 
 static int go_to_client(const void *context, unsigned client, struct error *error)
 {
-    return lab_go_to_client(context, client, error);
+    return cluster_go_to_client(context, client, error);
 }
 
 static int go_to_node(const void *context, size_t node, struct error *error)
 {
-    return lab_go_to_node(context, node, error);
+    return cluster_go_to_node(context, node, error);
 }
 
 static const struct address *locate(const void *context, size_t node)
 {
-    return lab_private_address(context, node);
+    return cluster_private_address(context, node);
 }
 
 static int on_adoption(void *context, const struct experiment_adoption *adoption,
@@ -176,38 +177,39 @@ static void fill_workload_setup(struct run *run)
         .system = experiment->cluster.system,
         .workload = &experiment->workload,
         .leader_line = experiment->cluster.leader_line,
-        .sentinel_port = lab_sentinel_port(run->lab),
+        .sentinel_port = cluster_sentinel_port(run->lab),
         .seed = experiment->seed,
         .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
-        .targets = lab_public_addresses(run->lab),
-        .sources = lab_client_addresses(run->lab),
+        .targets = cluster_public_addresses(run->lab),
+        .sources = cluster_client_addresses(run->lab),
         .direct = run->direct,
         .go_to_client = go_to_client,
         .go_to_node = go_to_node,
         .locate = experiment->cluster.network == EXPERIMENT_ADOPT ? locate : NULL,
         .prefix = experiment->cluster.prefix,
         .context = run->lab,
-        .programs = lab_programs(run->lab),
-        .tell = tell_waiting,
+        .programs = cluster_programs(run->lab),
+        .tell = print_waiting,
         .teller = run,
         .abort_fd = run->abort_fd,
         .start_within_ns = experiment->cluster.ready_within_ns,
     };
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
-        run->direct[i] = *lab_private_address(run->lab, i);
+        run->direct[i] = *cluster_private_address(run->lab, i);
 }
 
 /* What somebody leads may have to be made first: a stream, a queue. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment_cluster *cluster = &run->account.experiment.cluster;
-    bool made = cluster->client.answers[EXPERIMENT_QUESTION_SETUP];
+    bool made = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
     int code = wait_until_ready(run, !made, deadline_ns, error);
     if (code == -ETIMEDOUT && made)
-        story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN,
-                  "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
-                  "depend on it");
+        event_log_say(
+            &run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+            "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
+            "depend on it");
     if (code == 0)
         code = workload_prepare(&run->workload_setup, monotonic_now_ns() + cluster->ready_within_ns,
                                 run->abort_fd, error);
@@ -218,55 +220,56 @@ static int bring_up(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->account.experiment;
     uint64_t began_ns = monotonic_now_ns();
-    struct lab_setup setup = {
+    struct cluster_setup setup = {
         .experiment = experiment,
         .directory = run->account.absolute,
         .folder = run->account.folder,
-        .file_folder = run->file_folder,
+        .file_directory = run->file_directory,
         .seed = experiment->seed,
         .extra_arguments = run->account.options.extra,
         .extra_count = run->account.options.extra_count,
         .abort_fd = run->abort_fd,
-        .progress = tell_making,
+        .progress = print_making,
         .on_adoption = on_adoption,
         .context = run,
     };
     if (experiment->cluster.network == EXPERIMENT_LAB)
-        story_say(&run->account.story, began_ns, STORY_PLAIN,
-                  "creating a lab for %zu nodes and %u clients", experiment->cluster.node_count,
-                  experiment->workload.clients);
-    int code = lab_create(&setup, &run->lab, error);
+        event_log_say(&run->account.event_log, began_ns, EVENT_LOG_PLAIN,
+                      "creating a lab for %zu nodes and %u clients", experiment->cluster.node_count,
+                      experiment->workload.clients);
+    int code = cluster_create(&setup, &run->lab, error);
     if (code < 0)
         return code;
     uint64_t deadline_ns = monotonic_now_ns() + experiment->cluster.ready_within_ns;
     struct text network = {0};
-    lab_describe_network(run->lab, &network);
-    run->account.report.severd_status = json_incref(lab_severd_status(run->lab));
-    story_say(
-        &run->account.story, began_ns, STORY_PLAIN, "%s: seed %llu, %zu node%s on %s, files in %s",
-        experiment->name, (unsigned long long)experiment->seed, experiment->cluster.node_count,
-        experiment->cluster.node_count == 1 ? "" : "s", text_get(&network), run->account.directory);
+    cluster_describe_network(run->lab, &network);
+    run->account.report.severd_status = json_incref(cluster_severd_status(run->lab));
+    event_log_say(&run->account.event_log, began_ns, EVENT_LOG_PLAIN,
+                  "%s: seed %llu, %zu node%s on %s, files in %s", experiment->name,
+                  (unsigned long long)experiment->seed, experiment->cluster.node_count,
+                  experiment->cluster.node_count == 1 ? "" : "s", text_get(&network),
+                  run->account.directory);
     text_free(&network);
 
     code = account_check(&run->account, run->lab, error);
     if (code == 0)
-        code = lab_start_nodes(run->lab, deadline_ns, error);
+        code = cluster_start_nodes(run->lab, deadline_ns, error);
     if (code == 0)
         code = observer_start(run->lab, experiment->cluster.system, on_role, run, &run->observer,
                               error);
     fill_workload_setup(run);
     if (code == 0)
         code = prepare_load(run, deadline_ns, error);
-    lab_warn_of_shared_files(run->lab, &run->account.report.warnings);
+    cluster_warn_of_shared_files(run->lab, &run->account.report.warnings);
     if (code == 0)
-        story_say(&run->account.story, monotonic_now_ns(), STORY_PLAIN,
-                  "ready after %.2f s: every node responds, and %s%s",
-                  (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
-                  experiment->cluster.prefix[0] ? "this run's keys begin with "
-                                                : "the cluster is empty",
-                  experiment->cluster.prefix);
+        event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+                      "ready after %.2f s: every node responds, and %s%s",
+                      (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
+                      experiment->cluster.prefix[0] ? "this run's keys begin with "
+                                                    : "the cluster is empty",
+                      experiment->cluster.prefix);
     else if (code != -ECANCELED)
-        folder_tell_if_closed(run->account.absolute, experiment->cluster.user);
+        directory_print_if_closed(run->account.absolute, experiment->cluster.user);
     return code;
 }
 
@@ -284,9 +287,10 @@ static int read_final(struct run *run, struct error *error)
     if (code == -ECANCELED)
         return error_set(error, code, "%s", cause.message);
     if (code < 0)
-        story_say(&run->account.story, monotonic_now_ns(), STORY_BAD, "%s", cause.message);
+        event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_BAD, "%s",
+                      cause.message);
     else
-        tell_final(&run->teller, &run->history.final, began_ns);
+        print_final(&run->teller, &run->history.final, began_ns);
     return 0;
 }
 
@@ -304,7 +308,7 @@ static int play(struct run *run, struct error *error)
     int code = workload_start(&run->workload_setup, &run->workload, &report->start_ns, error);
     if (code < 0)
         return code;
-    tell_load(&run->teller, report->start_ns);
+    print_load(&run->teller, report->start_ns);
     struct nemesis_setup setup = {
         .experiment = experiment,
         .lab = run->lab,
@@ -327,10 +331,10 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code = read_final(run, error);
     if (code == 0) {
-        lab_warn_of_shared_files(run->lab, &report->warnings);
+        cluster_warn_of_shared_files(run->lab, &report->warnings);
         report->periods = nemesis_periods(run->nemesis);
         stop_observing(run); /* of whom are left when the others have ended */
-        code = nemesis_judge_exits(run->nemesis, error);
+        code = nemesis_check_exits(run->nemesis, error);
     }
     report->history = &run->history;
     report->records = nemesis_records(run->nemesis, &report->record_count);
@@ -343,15 +347,15 @@ static void bring_down(struct run *run)
 {
     struct error error = {0};
     stop_observing(run);
-    if (run->lab && lab_leave(run->lab, &error) < 0) {
+    if (run->lab && cluster_leave(run->lab, &error) < 0) {
         command_print_error(&error);
-        report_set_obstacle(&run->account.report, &error);
+        report_set_run_error(&run->account.report, &error);
     }
     if (run->lab) {
         struct report *report = &run->account.report;
-        lab_warn_of_long_logs(run->lab, &report->warnings, report->intact_log_bytes);
-        lab_append_client_words(run->lab, &report->clients);
-        lab_destroy(run->lab);
+        cluster_warn_of_long_logs(run->lab, &report->warnings, report->intact_log_bytes);
+        cluster_append_client_words(run->lab, &report->clients);
+        cluster_destroy(run->lab);
     }
     run->lab = NULL;
 }
@@ -363,7 +367,7 @@ static enum report_outcome perform(struct run *run)
     if (code == 0)
         code = play(run, &error);
     if (code < 0)
-        report_set_obstacle(&run->account.report, &error);
+        report_set_run_error(&run->account.report, &error);
     bring_down(run);
     return account_close(&run->account);
 }
@@ -375,7 +379,7 @@ static void release(struct run *run)
     account_free(&run->account);
     history_free(&run->history);
     pthread_mutex_destroy(&run->roles_lock);
-    free(run->file_folder);
+    free(run->file_directory);
     signals_close();
 }
 
@@ -387,7 +391,8 @@ int run_command(int argc, char **argv)
     int code;
     if (!account_open(account, argc, argv, print_usage, &code))
         return code;
-    run.teller = (struct teller){.story = &account->story, .experiment = &account->experiment};
+    run.teller =
+        (struct teller){.event_log = &account->event_log, .experiment = &account->experiment};
     pthread_mutex_init(&run.roles_lock, NULL);
     code = run.abort_fd = signals_open(&error);
     if (code >= 0)
@@ -395,9 +400,9 @@ int run_command(int argc, char **argv)
     if (code == 0)
         code = account_check(account, NULL, &error);
     if (code == 0)
-        code = account_make_folder(account, &error);
+        code = account_make_directory(account, &error);
     if (code == 0)
-        code = folder_of_file(account->options.file, &run.file_folder, &error);
+        code = directory_of_file(account->options.file, &run.file_directory, &error);
     enum report_outcome outcome = REPORT_CANNOT_RUN;
     if (code < 0) {
         account_refuse(account, &error);

@@ -2,7 +2,7 @@
 
 #include <malloc.h>
 
-#include "chaos/run/lanes.h"
+#include "chaos/run/workers.h"
 
 enum { KEPT_BYTES = 32 << 20 };
 
@@ -47,7 +47,7 @@ bool search_seeds(struct search *search, unsigned lanes, struct search_result *r
     static const enum report_outcome order[] = {REPORT_FAIL, REPORT_CANNOT_RUN, REPORT_UNKNOWN,
                                                 REPORT_PASS};
     keep_memory();
-    lanes_each(&lanes, lanes, play_lane, search);
+    workers_each(&lanes, lanes, play_lane, search);
     for (size_t i = 0; i < SEARCH_OUTCOMES; i++) {
         uint64_t lowest = search->lowest[order[i]];
         if (lowest == 0)

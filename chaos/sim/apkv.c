@@ -35,7 +35,7 @@ struct apkv {
     struct bytes unsynced; /* changes that are lost in a crash */
     struct bytes texts;    /* of the answers, one behind the other */
     struct answer *answers;
-    size_t answer_count, answer_capacity;
+    size_t response_count, response_capacity;
     struct resp_command command; /* too much for a stack */
 };
 
@@ -193,13 +193,14 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
         apkv->outlet.log(apkv->outlet.context, problem);
 }
 
-static void add_answer(struct apkv *apkv, unsigned client, size_t length)
+static void add_response(struct apkv *apkv, unsigned client, size_t length)
 {
-    if (apkv->answer_count == apkv->answer_capacity) {
-        apkv->answer_capacity = apkv->answer_capacity ? 2 * apkv->answer_capacity : 16;
-        apkv->answers = memory_resize(apkv->answers, apkv->answer_capacity, sizeof(*apkv->answers));
+    if (apkv->response_count == apkv->response_capacity) {
+        apkv->response_capacity = apkv->response_capacity ? 2 * apkv->response_capacity : 16;
+        apkv->answers =
+            memory_resize(apkv->answers, apkv->response_capacity, sizeof(*apkv->answers));
     }
-    apkv->answers[apkv->answer_count++] = (struct answer){client, length};
+    apkv->answers[apkv->response_count++] = (struct answer){client, length};
 }
 
 static void ask(void *context, unsigned client, const void *bytes, size_t length,
@@ -215,7 +216,7 @@ static void ask(void *context, unsigned client, const void *bytes, size_t length
         resp_write_error(&apkv->texts, "ERR unknown command '%.*s'",
                          (int)apkv->command.arguments[0].length,
                          (const char *)apkv->command.arguments[0].bytes);
-    add_answer(apkv, client, bytes_length(&apkv->texts) - before);
+    add_response(apkv, client, bytes_length(&apkv->texts) - before);
 }
 
 static void leave(void *context, unsigned client)
@@ -239,15 +240,15 @@ static void meet_peers(struct apkv *apkv)
     }
 }
 
-static void answer_clients(struct apkv *apkv)
+static void respond_clients(struct apkv *apkv)
 {
-    for (size_t i = 0; i < apkv->answer_count; i++) {
+    for (size_t i = 0; i < apkv->response_count; i++) {
         const struct answer *answer = &apkv->answers[i];
         apkv->outlet.answer(apkv->outlet.context, answer->client, bytes_get(&apkv->texts),
                             answer->length);
         bytes_consume(&apkv->texts, answer->length);
     }
-    apkv->answer_count = 0;
+    apkv->response_count = 0;
 }
 
 static bool turn(void *context, struct sim_time time, int *status)
@@ -256,7 +257,7 @@ static bool turn(void *context, struct sim_time time, int *status)
     (void)status;
     meet_peers(apkv);
     replica_end_turn(apkv->replica, &apkv->turn, &apkv->output, time.now_ns, false, NULL);
-    answer_clients(apkv);
+    respond_clients(apkv);
     return true;
 }
 
@@ -296,7 +297,8 @@ static void add_word(struct resp_command *command, const char *word)
         (struct resp_argument){(const uint8_t *)word, strlen(word)};
 }
 
-/* Accounts are fields of a hash, and hold what they have gained (chaos/load/talk_bank.c). */
+/* Accounts are fields of a hash, and hold what they have gained
+ * (chaos/workload/exchange_bank.c). */
 static int64_t peek(void *context, enum experiment_workload_kind kind, const char *key)
 {
     struct apkv *apkv = context;

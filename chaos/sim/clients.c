@@ -1,6 +1,6 @@
 /* Theory of operation
  *
- * The clients of chaos/workload/workload.c, whose head tells of slots, retries and processes, as a
+ * The clients of chaos/driver/threads.c, whose head tells of slots, retries and processes, as a
  * row of events in place of threads. */
 #include <errno.h>
 #include <stdio.h>
@@ -9,8 +9,8 @@
 
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
-#include "chaos/load/probe.h"
 #include "chaos/sim/world.h"
+#include "chaos/workload/probe.h"
 
 struct sim_client {
     struct sim_world *world;

@@ -1,5 +1,5 @@
 /* What is in a set when all is over and healed: read as a real run reads it
- * (chaos/workload/around.c), on who leads, or where the experiment says. */
+ * (chaos/driver/around.c), on who leads, or where the experiment says. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@ static int find_leader(struct sim_world *world, size_t *node, struct error *erro
     size_t leaders = 0;
     for (size_t i = 0; i < world->node_count; i++) {
         text_clear(&told);
-        bool answers = sim_node_tell(&world->nodes[i], &told);
+        bool answers = sim_node_report(&world->nodes[i], &told);
         bool leads =
             line ? resp_info_has_line(text_get(&told), told.length, line) : world->node_count == 1;
         if (!answers || !leads)

@@ -171,7 +171,7 @@ void sim_note_exits(struct sim_world *world)
     }
 }
 
-int sim_timeline_judge_exits(struct sim_world *world, struct error *error)
+int sim_timeline_check_exits(struct sim_world *world, struct error *error)
 {
     const struct sim_result *result = world->result;
     sim_note_exits(world);

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/placeholders.h"
 #include "chaos/sim/world.h"
-#include "chaos/timeline/template.h"
 
 #define TURN_LEAST_NS (20 * NS_PER_US)
 #define TURN_SPREAD_NS (100 * NS_PER_US)
@@ -101,7 +101,7 @@ void sim_node_take(struct sim_node *node, enum sim_mail_kind kind, size_t from, 
         return;
     if (kind == SIM_MESSAGE)
         system->receive(node->system, from, bytes, length, time_of(node));
-    else if (kind == SIM_QUESTION)
+    else if (kind == SIM_REQUEST)
         system->ask(node->system, (unsigned)from, bytes, length, time_of(node));
     else
         system->leave(node->system, (unsigned)from);
@@ -133,7 +133,7 @@ static void outlet_send(void *context, size_t to, const char *label, const void 
     sim_send(&node->world->network, node->index, to, label, bytes, length);
 }
 
-static void outlet_answer(void *context, unsigned client, const void *bytes, size_t length)
+static void outlet_response(void *context, unsigned client, const void *bytes, size_t length)
 {
     struct sim_node *node = context;
     node->world->answer(node->world, client, bytes, length);
@@ -168,7 +168,7 @@ int sim_node_start(struct sim_node *node, struct error *error)
         .seed = random_draw(key, node->starts++, 0),
         .outlet = {.context = node,
                    .send = outlet_send,
-                   .answer = outlet_answer,
+                   .answer = outlet_response,
                    .log = outlet_log,
                    .reaches = outlet_reaches},
     };
@@ -179,7 +179,7 @@ int sim_node_start(struct sim_node *node, struct error *error)
     }
     node->state = SIM_RUNNING;
     node->turns = 0;
-    node->told_role = NULL;
+    node->reported_role = NULL;
     sim_timer_set(&node->soon, SIM_NEVER);
     sim_timer_set(&node->due, SIM_NEVER);
     sim_connect_all(&world->network, node->index);
@@ -227,16 +227,16 @@ void sim_node_set_clock(struct sim_node *node, const struct clock_rule *rule)
 }
 
 /* At work: as the driver of a real run says it. */
-bool sim_node_tell(struct sim_node *node, struct text *out)
+bool sim_node_report(struct sim_node *node, struct text *out)
 {
     struct sim_world *world = node->world;
     if (node->state != SIM_RUNNING || node->turns == 0)
         return false;
     world->system->tell(node->system, time_of(node), out);
     if (world->experiment->cluster.system == EXPERIMENT_APKV)
-        driver_tell_apkv(world->node_count, out);
+        driver_describe_apkv(world->node_count, out);
     else
-        driver_tell_ready("", out);
+        driver_describe_ready("", out);
     return true;
 }
 

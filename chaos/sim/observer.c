@@ -18,13 +18,13 @@ static void observe(struct sim_node *node)
     struct sim_world *world = node->world;
     struct sim_result *result = world->result;
     struct sim_view view = world->system->view(node->system, sim_now(world));
-    if (node->told_role && strcmp(node->told_role, roles[view.role]) == 0 &&
-        node->told_term == view.term)
+    if (node->reported_role && strcmp(node->reported_role, roles[view.role]) == 0 &&
+        node->reported_term == view.term)
         return;
-    node->told_role = roles[view.role];
-    node->told_term = view.term;
+    node->reported_role = roles[view.role];
+    node->reported_term = view.term;
     struct report_role_change now = {.at_ns = sim_now(world), .node = node->index};
-    snprintf(now.role, sizeof(now.role), "%s", node->told_role);
+    snprintf(now.role, sizeof(now.role), "%s", node->reported_role);
     if (view.role != SIM_REPLICA) {
         snprintf(now.term, sizeof(now.term), "%llu", (unsigned long long)view.term);
         snprintf(now.leader, sizeof(now.leader), "%s",

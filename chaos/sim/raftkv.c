@@ -273,7 +273,7 @@ static bool advance(const struct raftkv *raftkv, struct connection *connection)
 }
 
 /* True when that made new requests, or more can be answered. */
-static bool answer_clients(struct raftkv *raftkv)
+static bool respond_clients(struct raftkv *raftkv)
 {
     uint32_t waiting = raftkv->node.waiting_count;
     bool again = false;
@@ -297,7 +297,7 @@ static bool turn(void *context, struct sim_time time, int *status)
     set_time(raftkv, time);
     do
         node_turn(node);
-    while (!node->ended && (answer_clients(raftkv) || node_can_go_on(node)));
+    while (!node->ended && (respond_clients(raftkv) || node_can_go_on(node)));
     *status = node->exit_code;
     return !node->ended;
 }

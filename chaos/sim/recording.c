@@ -82,7 +82,7 @@ static void on_step(void *context, const struct sim_world *world)
 {
     struct recording *recording = context;
     struct text json = {0};
-    recording_tell_faults(world, &json);
+    recording_write_faults(world, &json);
     struct recording_faults faults = {sim_now(world), json.data};
     add(recording, &recording->faults, &faults, sizeof(faults));
 }
@@ -133,13 +133,13 @@ int recording_make(struct recording *recording, const struct sim_setup *setup, s
     choose_keys(recording);
     uint64_t due = experiment->duration_ns / NS_PER_MS * experiment->workload.rate_per_s / 1000;
     if (due <= RECORDING_OPERATIONS_MAX)
-        sim_run(&watched, &recording->result, &recording->obstacle);
+        sim_run(&watched, &recording->result, &recording->run_error);
     if (due > RECORDING_OPERATIONS_MAX || recording->full)
         return error_set(
             error, -E2BIG,
             "this run is too long to record: lower its duration or rate, or run it with sever sim");
     if (!result->start_ns) {
-        *error = recording->obstacle;
+        *error = recording->run_error;
         return error->code;
     }
     recording->end_ns = result->history.final.read ? result->history.final.at_ns : result->end_ns;

@@ -43,7 +43,7 @@ struct recording_faults { /* in force from this moment on */
 struct recording {
     const struct experiment *experiment;
     struct sim_result result;
-    struct error obstacle; /* why it ended early; else its code is 0 */
+    struct error run_error; /* why it ended early; else its code is 0 */
     uint64_t end_ns;
     char keys[RECORDING_KEYS_MAX][HISTORY_KEY_MAX];
     size_t key_count;
@@ -65,18 +65,18 @@ uint64_t recording_seek(const struct recording *recording, uint64_t at_ns, bool 
 
 /* ---- as JSON, of the types in wasm/types.ts -------------------------------------------------- */
 
-void recording_tell_summary(const struct recording *recording, struct text *out);
-void recording_tell_state(const struct recording *recording, uint64_t at_ns, struct text *out);
+void recording_write_summary(const struct recording *recording, struct text *out);
+void recording_write_state(const struct recording *recording, uint64_t at_ns, struct text *out);
 /* Those that are under way at some moment of this span. */
-void recording_tell_messages(const struct recording *recording, uint64_t from_ns, uint64_t until_ns,
-                             struct text *out);
-void recording_tell_operations(const struct recording *recording, uint64_t from_ns,
-                               uint64_t until_ns, struct text *out);
+void recording_write_messages(const struct recording *recording, uint64_t from_ns,
+                              uint64_t until_ns, struct text *out);
+void recording_write_operations(const struct recording *recording, uint64_t from_ns,
+                                uint64_t until_ns, struct text *out);
 /* Each expectation, judged by what clients knew at that moment. */
-void recording_tell_verdict(const struct recording *recording, uint64_t at_ns, struct text *out);
+void recording_write_verdict(const struct recording *recording, uint64_t at_ns, struct text *out);
 
 /* Inside. */
-void recording_tell_faults(const struct sim_world *world, struct text *out);
-void recording_tell_operation(const struct recording *recording, size_t index, struct text *out);
+void recording_write_faults(const struct sim_world *world, struct text *out);
+void recording_write_operation(const struct recording *recording, size_t index, struct text *out);
 
 #endif

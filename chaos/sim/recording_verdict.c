@@ -10,9 +10,9 @@
 
 #include "chaos/check/coverage.h"
 #include "chaos/history/txn.h"
+#include "chaos/nemesis/verdict.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
-#include "chaos/timeline/verdict.h"
 
 /* A page must go on drawing: a longer search is unknown. */
 static const struct check_linearizable_limits limits = {.memory_bytes = 128 << 20,
@@ -67,14 +67,14 @@ struct finding {
     size_t evidence_count;
 };
 
-static void tell_finding(const struct moment *moment, struct finding finding, struct text *out)
+static void report_finding(const struct moment *moment, struct finding finding, struct text *out)
 {
     sim_json_string(out, "verdict", finding.verdict);
     sim_json_string(out, "summary", finding.summary);
     sim_json_string(out, "why", finding.why ? finding.why : "");
     sim_json_open(out, "evidence", '[');
     for (size_t i = 0; i < finding.evidence_count; i++)
-        recording_tell_operation(moment->recording, finding.evidence[i], out);
+        recording_write_operation(moment->recording, finding.evidence[i], out);
     sim_json_close(out, ']');
 }
 
@@ -103,8 +103,8 @@ static const char *explain(const struct moment *moment, const struct check_linea
     return why + strlen(mark);
 }
 
-static void tell_linearizable(const struct moment *moment,
-                              const struct experiment_expectation *expectation, struct text *out)
+static void report_linearizable(const struct moment *moment,
+                                const struct experiment_expectation *expectation, struct text *out)
 {
     struct check_linearizable found = {0};
     struct text explanation = {0};
@@ -113,11 +113,11 @@ static void tell_linearizable(const struct moment *moment,
     verdict_sum_up(&found, moment->recording->experiment->workload.keys, summary, sizeof(summary));
     const char *verdict = final_verdict(moment, expectation, found.verdict, summary);
     bool open = !moment->over && found.verdict == CHECK_UNKNOWN && !found.tested;
-    tell_finding(moment,
-                 (struct finding){open ? "open" : verdict, open ? "" : summary,
-                                  explain(moment, &found, &explanation), found.core,
-                                  found.core_count},
-                 out);
+    report_finding(moment,
+                   (struct finding){open ? "open" : verdict, open ? "" : summary,
+                                    explain(moment, &found, &explanation), found.core,
+                                    found.core_count},
+                   out);
     text_free(&explanation);
     check_linearizable_free(&found);
 }
@@ -142,45 +142,46 @@ static void check_so_far(const struct moment *moment,
     free(past);
 }
 
-static void tell_by_timeline(const struct moment *moment,
-                             const struct experiment_expectation *expectation, struct text *out)
+static void report_by_timeline(const struct moment *moment,
+                               const struct experiment_expectation *expectation, struct text *out)
 {
     struct check_result found = {.verdict = CHECK_UNKNOWN, .summary = VERDICT_NOT_THROUGH};
-    int code = moment->recording->obstacle.code;
+    int code = moment->recording->run_error.code;
     if ((code == 0 || code == -ECHILD) && (moment->over || judged_early[expectation->kind]))
         check_so_far(moment, expectation, &found);
     char summary[SUMMARY_MAX];
     snprintf(summary, sizeof(summary), "%s", found.summary);
     const char *verdict = final_verdict(moment, expectation, found.verdict, summary);
     if (!moment->over && found.verdict == CHECK_UNKNOWN)
-        tell_finding(moment, (struct finding){.verdict = "open", .summary = ""}, out);
+        report_finding(moment, (struct finding){.verdict = "open", .summary = ""}, out);
     else
-        tell_finding(moment,
-                     (struct finding){verdict, summary, NULL, found.evidence, found.evidence_count},
-                     out);
+        report_finding(
+            moment, (struct finding){verdict, summary, NULL, found.evidence, found.evidence_count},
+            out);
 }
 
-static void tell_expectation(const struct moment *moment,
-                             const struct experiment_expectation *expectation, struct text *out)
+static void report_expectation(const struct moment *moment,
+                               const struct experiment_expectation *expectation, struct text *out)
 {
     bool ordered = expectation->kind == EXPECT_LINEARIZABLE;
     sim_json_open(out, NULL, '{');
     sim_json_string(out, "expectation", expectation->text);
     if (expectation->kind == EXPECT_TRANSACTIONS ||
         (ordered && moment->recording->experiment->workload.kind == EXPERIMENT_KV))
-        tell_finding(moment,
-                     (struct finding){
-                         .verdict = "unknown",
-                         .summary = "this checker is not available in the browser: use sever sim"},
-                     out);
+        report_finding(
+            moment,
+            (struct finding){.verdict = "unknown",
+                             .summary =
+                                 "this checker is not available in the browser: use sever sim"},
+            out);
     else if (ordered)
-        tell_linearizable(moment, expectation, out);
+        report_linearizable(moment, expectation, out);
     else
-        tell_by_timeline(moment, expectation, out);
+        report_by_timeline(moment, expectation, out);
     sim_json_close(out, '}');
 }
 
-void recording_tell_verdict(const struct recording *recording, uint64_t at_ns, struct text *out)
+void recording_write_verdict(const struct recording *recording, uint64_t at_ns, struct text *out)
 {
     const struct experiment *experiment = recording->experiment;
     const struct sim_result *result = &recording->result;
@@ -197,7 +198,7 @@ void recording_tell_verdict(const struct recording *recording, uint64_t at_ns, s
     forget_later(&moment, at_ns);
     sim_json_open(out, NULL, '[');
     for (size_t i = 0; i < experiment->expectation_count; i++)
-        tell_expectation(&moment, &experiment->expectations[i], out);
+        report_expectation(&moment, &experiment->expectations[i], out);
     sim_json_close(out, ']');
     free(moment.history.operations);
     free(moment.txns.txns);

@@ -33,20 +33,20 @@ static void hang_up(struct sim_session *session)
 
 static void ask(struct sim_session *session);
 
-static void take(struct sim_session *session, const struct talk_answer *answer)
+static void take(struct sim_session *session, const struct exchange_response *answer)
 {
     session->question++;
     session->waits = false;
     if (answer->code < 0)
         hang_up(session);
-    if (talk_take(&session->talk, answer)) {
+    if (exchange_take(&session->talk, answer)) {
         ask(session);
         return;
     }
     if (session->talk.spoiled)
         hang_up(session);
     sim_timer_set(&session->timer, SIM_NEVER);
-    talk_end(&session->talk);
+    exchange_end(&session->talk);
     session->over = true;
     if (session->done)
         session->done(session);
@@ -55,13 +55,13 @@ static void take(struct sim_session *session, const struct talk_answer *answer)
 static void fail(struct sim_session *session, int code, const char *message)
 {
     struct resp_reply none = {.kind = RESP_NIL, .text = ""};
-    take(session, &(struct talk_answer){
+    take(session, &(struct exchange_response){
                       .code = code, .sent = session->sent, .reply = &none, .message = message});
 }
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
-static void on_answer(void *object, uint64_t number)
+static void on_response(void *object, uint64_t number)
 {
     struct sim_session *session = object;
     struct resp_reply reply;
@@ -71,7 +71,7 @@ static void on_answer(void *object, uint64_t number)
     if (used <= 0)
         fail(session, -EPROTO, "malformed reply");
     else
-        take(session, &(struct talk_answer){.sent = true, .reply = &reply, .message = ""});
+        take(session, &(struct exchange_response){.sent = true, .reply = &reply, .message = ""});
 }
 
 static void on_end(void *object, uint64_t number)
@@ -88,12 +88,12 @@ static void on_refusal(void *object, uint64_t number)
         fail(session, -ECONNREFUSED, "connection refused");
 }
 
-static void on_question(void *object, uint64_t number)
+static void on_request(void *object, uint64_t number)
 {
     struct sim_session *session = object;
     const struct text *question = &session->talk.question;
     if (session->question == number && session->connection)
-        sim_node_take(node_of(session), SIM_QUESTION, session->connection, text_get(question),
+        sim_node_take(node_of(session), SIM_REQUEST, session->connection, text_get(question),
                       question->length);
 }
 
@@ -103,7 +103,7 @@ static void on_connected(void *object, uint64_t number)
     if (session->question != number || !session->connection)
         return;
     session->sent = true;
-    later(session, on_question);
+    later(session, on_request);
 }
 
 /* Whoever is paused is connected to all the same: by its kernel. */
@@ -137,7 +137,7 @@ static void ask(struct sim_session *session)
     if (session->talk.bound && !session->connection)
         later(session, on_end); /* with what was begun on it */
     else
-        later(session, session->connection ? on_question : on_dialled);
+        later(session, session->connection ? on_request : on_dialled);
 }
 
 void sim_session_operate(struct sim_session *session, struct history_operation *operation,
@@ -145,7 +145,7 @@ void sim_session_operate(struct sim_session *session, struct history_operation *
 {
     struct sim_world *world = session->world;
     session->over = false;
-    talk_begin(&session->talk, world->experiment->cluster.system, "", operation, txns);
+    exchange_begin(&session->talk, world->experiment->cluster.system, "", operation, txns);
     sim_timer_set(&session->timer, deadline_ns);
     ask(session);
 }
@@ -156,8 +156,8 @@ void sim_session_give_up(struct sim_session *session)
         fail(session, -ECANCELED, "given up");
 }
 
-void sim_session_answer(struct sim_world *world, unsigned connection, const void *bytes,
-                        size_t length)
+void sim_session_response(struct sim_world *world, unsigned connection, const void *bytes,
+                          size_t length)
 {
     struct sim_session *session = &world->sessions[(connection - 1) % world->session_count];
     if (session->connection != connection || !session->waits || session->answered)
@@ -165,7 +165,7 @@ void sim_session_answer(struct sim_world *world, unsigned connection, const void
     session->answered = true;
     text_clear(&session->answer);
     text_append_bytes(&session->answer, bytes, length);
-    later(session, on_answer);
+    later(session, on_response);
 }
 
 void sim_sessions_lose(struct sim_world *world, size_t node)
@@ -190,6 +190,6 @@ void sim_session_init(struct sim_session *session, struct sim_world *world, size
 void sim_session_free(struct sim_session *session)
 {
     if (session->waits)
-        talk_end(&session->talk);
+        exchange_end(&session->talk);
     text_free(&session->answer);
 }

@@ -4,7 +4,7 @@
  * and timeline begin at the same moment; at the end of the duration clients stop, proofs are
  * judged, all is healed, and a set is read. What waits in a real run plays events here. */
 #include "chaos/sim/sim.h"
-#include "chaos/load/probe.h"
+#include "chaos/workload/probe.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -41,7 +41,7 @@ static void node_changed(void *context, size_t node)
 
 static void create_sessions(struct sim_world *world)
 {
-    world->answer = sim_session_answer;
+    world->answer = sim_session_response;
     world->lose = sim_sessions_lose;
     const struct experiment_workload *workload = &world->experiment->workload;
     world->session_count = workload->clients + probe_count(workload, world->node_count) + 1;
@@ -85,7 +85,7 @@ static int refuse_exits(const struct sim_world *world, struct error *error)
 static bool says(struct sim_world *world, size_t node, const char *line)
 {
     struct text told = {0};
-    bool result = sim_node_tell(&world->nodes[node], &told) &&
+    bool result = sim_node_report(&world->nodes[node], &told) &&
                   (!line || resp_info_has_line(text_get(&told), told.length, line));
     text_free(&told);
     return result;
@@ -181,7 +181,7 @@ static int play(struct sim_world *world, struct error *error)
     sim_timeline_finish(world);
     if (workload_type_of(experiment->workload.kind)->reads_final)
         code = sim_read_final(world, error);
-    return code < 0 ? code : sim_timeline_judge_exits(world, error);
+    return code < 0 ? code : sim_timeline_check_exits(world, error);
 }
 
 void sim_world_free(struct sim_world *world)

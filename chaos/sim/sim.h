@@ -10,9 +10,9 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
+#include "chaos/nemesis/periods.h"
+#include "chaos/nemesis/record.h"
 #include "chaos/sim/network.h"
-#include "chaos/timeline/periods.h"
-#include "chaos/timeline/record.h"
 #include "proxy/base/error.h"
 
 struct sim_node;

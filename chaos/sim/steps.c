@@ -1,11 +1,11 @@
-/* One function per action of the timeline, as of a real run (chaos/nemesis/steps.c). */
+/* One function per action of the timeline, as of a real run (chaos/player/steps.c). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/nemesis/clock_step.h"
 #include "chaos/sim/timeline.h"
-#include "chaos/timeline/clock_step.h"
 #include "proxy/base/units.h"
 
 #define LEADER_PAUSE_NS (20 * NS_PER_MS)
@@ -32,7 +32,7 @@ static int find_leader(struct sim_world *world)
     for (size_t i = 0; line && i < world->node_count; i++) {
         char term[24];
         text_clear(&told);
-        if (!sim_node_tell(&world->nodes[i], &told) ||
+        if (!sim_node_report(&world->nodes[i], &told) ||
             !resp_info_has_line(text_get(&told), told.length, line))
             continue;
         resp_info_field(text_get(&told), told.length, "term", term, sizeof(term));

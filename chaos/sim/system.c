@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/load/talk.h"
+#include "chaos/workload/exchange.h"
 
 char **sim_make_arguments(const struct sim_node_setup *setup, char *program)
 {

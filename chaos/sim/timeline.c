@@ -1,4 +1,4 @@
-/* The timeline, played as that of a real run (chaos/nemesis/nemesis.c), with virtual time between
+/* The timeline, played as that of a real run (chaos/player/nemesis.c), with virtual time between
  * the steps. */
 #include "chaos/sim/timeline.h"
 

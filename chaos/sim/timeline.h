@@ -2,9 +2,9 @@
 #ifndef SEVER_CHAOS_SIM_TIMELINE_H
 #define SEVER_CHAOS_SIM_TIMELINE_H
 
+#include "chaos/nemesis/proof.h"
+#include "chaos/nemesis/select.h"
 #include "chaos/sim/world.h"
-#include "chaos/timeline/proof.h"
-#include "chaos/timeline/select.h"
 
 struct sim_active { /* a partition or fault in force */
     bool cuts;

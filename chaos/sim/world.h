@@ -2,12 +2,12 @@
 #ifndef SEVER_CHAOS_SIM_WORLD_H
 #define SEVER_CHAOS_SIM_WORLD_H
 
-#include "chaos/load/load.h"
-#include "chaos/load/talk.h"
 #include "chaos/sim/events.h"
 #include "chaos/sim/network.h"
 #include "chaos/sim/sim.h"
 #include "chaos/sim/system.h"
+#include "chaos/workload/exchange.h"
+#include "chaos/workload/workload.h"
 #include "proxy/base/clock_rule.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
@@ -30,8 +30,8 @@ struct sim_node {
     struct sim_timer soon, due; /* for its next turn: something has come; it wants one */
     struct sim_mail *first_mail, **mail_end; /* that came while it was paused */
     struct clock_shift clock;
-    const char *told_role; /* to the observer, last; NULL: nothing since it was started */
-    uint64_t told_term;
+    const char *reported_role; /* to the observer, last; NULL: nothing since it was started */
+    uint64_t reported_term;
     bool exited; /* by itself, and nobody has looked yet */
     int exit_status;
     uint64_t exited_ns;
@@ -64,7 +64,7 @@ struct sim_world {
     size_t node_count;
     struct sim_session *sessions; /* the workload's clients, then who reads at the end */
     size_t session_count;
-    /* How nodes reach them: sim_session_answer and sim_sessions_lose. */
+    /* How nodes reach them: sim_session_response and sim_sessions_lose. */
     void (*answer)(struct sim_world *world, unsigned connection, const void *bytes, size_t length);
     void (*lose)(struct sim_world *world, size_t node);
     struct sim_clients *clients;
@@ -100,10 +100,10 @@ void sim_node_set_clock(struct sim_node *node, const struct clock_rule *rule);
 /* Its turn comes soon: something has changed for it. */
 void sim_node_wake(struct sim_node *node);
 /* Appends what it says of itself, with a line ready:0 or ready:1. False: it does not answer. */
-bool sim_node_tell(struct sim_node *node, struct text *out);
+bool sim_node_report(struct sim_node *node, struct text *out);
 
 /* What has come for it, now or when it goes on. */
-enum sim_mail_kind { SIM_MESSAGE, SIM_QUESTION, SIM_FAREWELL };
+enum sim_mail_kind { SIM_MESSAGE, SIM_REQUEST, SIM_FAREWELL };
 /* from: a node, or a client's connection. */
 void sim_node_take(struct sim_node *node, enum sim_mail_kind kind, size_t from, const void *bytes,
                    size_t length);
@@ -113,13 +113,14 @@ void sim_node_take(struct sim_node *node, enum sim_mail_kind kind, size_t from, 
 /* Of a client, with its node. */
 void sim_session_init(struct sim_session *session, struct sim_world *world, size_t index);
 void sim_session_free(struct sim_session *session);
-/* Does an operation on its node. operation, txns: as talk_begin's; elements are then in `talk`. */
+/* Does an operation on its node. operation, txns: as exchange_begin's; elements are then in
+ * `talk`. */
 void sim_session_operate(struct sim_session *session, struct history_operation *operation,
                          struct txn_history *txns, uint64_t deadline_ns);
 void sim_session_give_up(struct sim_session *session); /* the one that is under way */
 /* A node's answer has left it. */
-void sim_session_answer(struct sim_world *world, unsigned connection, const void *bytes,
-                        size_t length);
+void sim_session_response(struct sim_world *world, unsigned connection, const void *bytes,
+                          size_t length);
 /* All connections to a node end with it. */
 void sim_sessions_lose(struct sim_world *world, size_t node);
 
@@ -146,6 +147,6 @@ int sim_timeline_play(struct sim_world *world, uint64_t start_ns, struct error *
 /* Judges what was pending, and ends what is in force. */
 void sim_timeline_finish(struct sim_world *world);
 /* -ECHILD when a node ended by itself and nothing excuses it. */
-int sim_timeline_judge_exits(struct sim_world *world, struct error *error);
+int sim_timeline_check_exits(struct sim_world *world, struct error *error);
 
 #endif

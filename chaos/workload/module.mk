@@ -1,2 +1,2 @@
-$(eval $(call module,chaos/workload,proxy/base chaos/experiment chaos/history chaos/load chaos/client,jansson libcurl libpq))
+$(eval $(call module,chaos/workload,pure proxy/base chaos/experiment chaos/history,))
 $(eval $(call tests,unit,chaos/workload,chaos/workload,))

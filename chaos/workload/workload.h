@@ -1,13 +1,7 @@
-/* The workloads: clients that read, write and compare-and-set keys, add unique elements to a set,
- * run transactions and more, one thread each.
- *
- * Client k (from 0) talks to node k mod nodes only, through severd, from its own address, and has
- * one operation in flight. The k-th operation of a client (what it does, to which key) depends on
- * the seed and the client alone; when it runs, what it finds, and how often it must be tried where
- * clients try again, is up to the cluster. While all clients of a node hang, one more thread
- * probes it (chaos/load/probe.h). */
-#ifndef SEVER_CHAOS_WORKLOAD_H
-#define SEVER_CHAOS_WORKLOAD_H
+/* What the clients of each workload do next, and when: a file for each workload, NAME.c. Pure, so
+ * that clients under virtual time choose as those of a real run. */
+#ifndef SEVER_CHAOS_WORKLOAD_WORKLOAD_H
+#define SEVER_CHAOS_WORKLOAD_WORKLOAD_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,64 +9,78 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
-#include "chaos/load/load.h"
-#include "chaos/workload/driver.h"
-#include "proxy/base/address.h"
+#include "chaos/history/txn.h"
+#include "proxy/base/random.h"
 
-struct workload_setup {
-    enum experiment_system system;
-    const struct experiment_workload *workload;
-    const char *leader_line;   /* of the cluster; NULL: none */
-    const char *prefix;        /* of the cluster; NULL: none */
-    uint16_t sentinel_port;    /* 0: none */
-    struct programs *programs; /* of system: client; NULL: none */
-    uint64_t seed;
-    const char (*nodes)[RULESET_NAME_MAX];
-    size_t node_count;
-    const struct address *targets; /* per node: where clients reach it, with port */
-    const struct address *sources; /* per client: its address; NULL: any */
-    /* Brings the calling thread to where this client is, before it starts the client's thread,
-     * which is then there too; NULL: clients are where everybody is. */
-    int (*go_to_client)(const void *context, unsigned client, struct error *error);
-    /* Per node: where it is reached from its own place, and how the calling thread gets there.
-     * NULL: as clients reach it. */
-    const struct address *direct;
-    int (*go_to_node)(const void *context, size_t node, struct error *error);
-    /* Where nodes move, instead of `targets` and `direct`; else NULL. Any thread. It is another
-     * pointer after each move: the node's clients then go there again, and connect anew. */
-    const struct address *(*locate)(const void *context, size_t node);
-    const void *context;
-    /* Every two seconds while workload_prepare or workload_read_final waits: what for. Or NULL. */
-    void (*tell)(void *teller, const struct error *waiting);
-    void *teller;
-    int abort_fd; /* readable: workload_start gives up. -1: none */
-    uint64_t start_within_ns;
+enum workload_only { WORKLOAD_MIX, WORKLOAD_READS, WORKLOAD_WRITES };
+
+/* What a client knows when it chooses: the value it last saw under each key. */
+struct workload_client {
+    unsigned index;                      /* of the client, from 0 */
+    struct random_stream stream, before; /* before: as it was for the last choice */
+    enum workload_only only;             /* what it chooses from */
+    uint64_t slot;                       /* that it chooses for, from 0 */
+    uint64_t values;                     /* how many values it has handed out */
+    uint64_t stride;                     /* the distance between two of its values */
+    int64_t *last_seen;                  /* per key; HISTORY_NIL: none, or known to be stale */
+    struct txn_history *txns; /* that it has chosen; NULL where its workload has none. Borrowed */
 };
 
-struct workload;
+void workload_client_init(struct workload_client *client, unsigned index, uint64_t seed,
+                          unsigned keys);
+void workload_client_free(struct workload_client *client);
 
-/* Starts the threads, each where its client is, and waits until all could ask something; the
- * workload's time 0 is then: *start_ns (monotonic), set here. setup is copied but for the arrays it
- * points to, which must outlive the workload. */
-int workload_start(const struct workload_setup *setup, struct workload **workload,
-                   uint64_t *start_ns, struct error *error);
-/* Any thread. counts: node_count entries. */
-void workload_read_counts(struct workload *workload, struct workload_counts *counts);
-/* No new operations; those in flight end or time out. abandon: they are given up at once. Joins
- * the threads and hands over the history, sorted; the caller frees it. The workload is freed. */
-void workload_stop(struct workload *workload, bool abandon, struct history *history);
+/* Fills function, key, value and expected of *operation, and *key_index. Values are unique in the
+ * run. A cas whose expected value is not known yet is a read instead. */
+void workload_choose(struct workload_client *client, const struct experiment_workload *workload,
+                     struct history_operation *operation, unsigned *key_index);
+/* The last choice once more, with values of its own: what became of each attempt can be told. A cas
+ * that may have happened is a read now, as its client no longer knows what is there. */
+void workload_choose_again(struct workload_client *client,
+                           const struct experiment_workload *workload,
+                           struct history_operation *operation, unsigned *key_index);
+/* Keeps what the outcome tells about the key's value. history: which has the operation's list. */
+void workload_learn(struct workload_client *client, const struct experiment_workload *workload,
+                    unsigned key_index, const struct history *history,
+                    const struct history_operation *operation);
 
-/* Has the nodes asked, one after the other, until one has made what the workload needs and says
- * that there is nothing yet, or the deadline is over. -EEXIST when something is there, -ETIMEDOUT.
- */
-int workload_prepare(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
-                     struct error *error);
+/* The length of a slot, in which each client sends one operation. */
+uint64_t workload_slot_ns(const struct experiment_workload *workload);
+/* Nanoseconds after the start at which the client's slot number `slot` is due: slots of all
+ * clients together make the rate, and each is moved within its interval by seed, so that clients
+ * meet at every phase. */
+uint64_t workload_slot_due(const struct workload_client *client,
+                           const struct experiment_workload *workload, uint64_t seed,
+                           uint64_t slot);
 
-/* Reads the elements of a set where the experiment says, or on the node that leads: the only one
- * that shows the leader line, and whom the sentinel of every node that answers names; where
- * programs answer that tell no roles, on whoever does. Waits for that until the deadline;
- * -ETIMEDOUT says what was in the way. The history's final is filled; nothing else has it. */
-int workload_read_final(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
-                        struct history_final *final, struct error *error);
+struct workload_attempt {
+    uint64_t slot;
+    unsigned number; /* of those in this slot, from 1 */
+    uint64_t begun_ns, ended_ns;
+};
+
+/* When the next one is due after this one has failed. */
+uint64_t workload_retry_due(const struct workload_client *client,
+                            const struct experiment_retry *retry, uint64_t seed,
+                            const struct workload_attempt *failed);
+
+/* One history of what each client has seen, sorted. histories: by client, each with the
+ * transactions that it has chosen, if the workload has any. */
+void workload_gather(const struct experiment_workload *workload,
+                     const struct history *const *histories, size_t count, struct history *history);
+
+struct workload_counts { /* of one node; counters only go up */
+    uint64_t ok;         /* answered, a failed comparison included */
+    uint64_t refused;    /* certainly did not happen */
+    uint64_t timed_out;  /* changed nothing either, but nobody refused it */
+    uint64_t unknown;
+    uint64_t unsent; /* the client's program was not running; these are not in the history */
+    char reason[64]; /* what tells the last refusal or loss */
+};
+/* Whether the operation is a read, or an attempt to connect, that got no answer in time. A history
+ * records it as failed because it changed nothing. */
+bool workload_timed_out(const struct history_operation *operation);
+/* Adds what came of an operation. */
+void workload_count(struct workload_counts *counts, const struct history_operation *operation);
 
 #endif

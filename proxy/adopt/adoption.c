@@ -9,7 +9,7 @@
 
 /* A worker that hangs is noticed one of these later, and then a lease still has to run out. */
 #define RENEW_NS (100 * NS_PER_MS)
-_Static_assert(RENEW_NS + GATE_LEASE_NS < NS_PER_S, "the cable is whole within a second");
+_Static_assert(RENEW_NS + HOOK_LEASE_NS < NS_PER_S, "the cable is whole within a second");
 
 int adoption_create(const struct adoption_options *options, struct adoption **out,
                     struct error *error)
@@ -62,7 +62,7 @@ uint64_t adoption_due_ns(const struct adoption *adoption)
     return adoption->count > 0 ? adoption->renew_ns : UINT64_MAX;
 }
 
-static void tell_state(struct adopted *node)
+static void report_state(struct adopted *node)
 {
     enum adopted_state state = adopted_state_of(node);
     const char *name = node->target.node;
@@ -70,10 +70,10 @@ static void tell_state(struct adopted *node)
         return;
     node->told = state;
     if (state == ADOPTED_FAILED)
-        adoption_lapse(node->adoption, name, node->problem.message);
+        adoption_fail_open(node->adoption, name, node->problem.message);
     else
-        adoption_tell(node->adoption, "%s %s", name,
-                      state == ADOPTED_STOPPED ? "has stopped" : "is adopted again");
+        adoption_report(node->adoption, "%s %s", name,
+                        state == ADOPTED_STOPPED ? "has stopped" : "is adopted again");
 }
 
 /* False: nothing is left of it. */
@@ -82,11 +82,11 @@ static bool look_after(struct adopted *node)
     struct error ignored; /* it is tried again */
     pthread_mutex_lock(&node->adoption->lock);
     bool gone = node->gone, ended = node->ended;
-    tell_state(node);
+    report_state(node);
     if (gone && node->member)
-        adoption_tell(node->adoption,
-                      "%s no longer exists, so its partitions and faults were removed",
-                      node->target.node);
+        adoption_report(node->adoption,
+                        "%s no longer exists, so its partitions and faults were removed",
+                        node->target.node);
     pthread_mutex_unlock(&node->adoption->lock);
     if (gone && node->member)
         adoption_dismiss(node->adoption, node, &ignored);

@@ -21,20 +21,20 @@ static int set_number(int fd, int level, int name, uint32_t value)
     return setsockopt(fd, level, name, &value, sizeof(value)) ? -errno : 0;
 }
 
-static int open_socket(const struct gate_place *place)
+static int open_socket(const struct hook_place *place)
 {
     return space_socket(place->space, AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0);
 }
 
 /* At whose place frames of this direction are sent. */
-static enum packet_direction sent_at(const struct gate *gate, enum packet_direction direction)
+static enum packet_direction sent_at(const struct hook *hook, enum packet_direction direction)
 {
-    return gate->flagged == (direction == PACKET_OUT) ? PACKET_IN : PACKET_OUT;
+    return hook->flagged == (direction == PACKET_OUT) ? PACKET_IN : PACKET_OUT;
 }
 
 static int open_sender(struct cable *cable, enum packet_direction direction)
 {
-    const struct gate_place *place = &cable->gate->places[sent_at(cable->gate, direction)];
+    const struct hook_place *place = &cable->hook->places[sent_at(cable->hook, direction)];
     const struct sockaddr_ll address = {.sll_family = AF_PACKET, .sll_ifindex = place->taken_at};
     int fd = cable->senders[direction] = open_socket(place);
     if (fd < 0)
@@ -46,7 +46,7 @@ static int open_sender(struct cable *cable, enum packet_direction direction)
     int result = set_number(fd, SOL_PACKET, PACKET_VNET_HDR, 1);
     return result ? result
                   : set_number(fd, SOL_SOCKET, SO_MARK,
-                               gate_mark(place->taken_at, direction, GATE_PASSED));
+                               hook_mark(place->taken_at, direction, HOOK_PASSED));
 }
 
 static int no_socket(int result, struct error *error)
@@ -55,11 +55,11 @@ static int no_socket(int result, struct error *error)
                      strerror(-result));
 }
 
-int cable_open(struct cable *cable, const struct gate_way *way, const struct gate_request *request,
+int cable_open(struct cable *cable, const struct hook_way *way, const struct hook_request *request,
                struct error *error)
 {
     *cable = (struct cable){.senders = {-1, -1}};
-    int result = way->create(request, &cable->gate, error);
+    int result = way->create(request, &cable->hook, error);
     if (result)
         return result;
     if ((result = open_sender(cable, PACKET_OUT)) || (result = open_sender(cable, PACKET_IN)))
@@ -71,15 +71,15 @@ int cable_open(struct cable *cable, const struct gate_way *way, const struct gat
 
 static int add_port(struct cable *cable, enum packet_direction direction)
 {
-    const struct gate_place *place = &cable->gate->places[direction];
+    const struct hook_place *place = &cable->hook->places[direction];
     int fds[PACKET_RINGS] = {open_socket(place), open_socket(place)};
     int result = fds[0] < 0 ? fds[0] : fds[1];
     if (result >= 0)
         result = packet_sockets_prepare(
-            fds, place->shown_on, gate_mark(place->taken_at, direction, GATE_TAKEN), RING_BYTES);
+            fds, place->shown_on, hook_mark(place->taken_at, direction, HOOK_TAKEN), RING_BYTES);
     if (result == 0) /* no lease waits in a queue */
         result = set_number(fds[PACKET_RING_LARGE], SOL_PACKET, PACKET_QDISC_BYPASS,
-                            cable->gate->flagged);
+                            cable->hook->flagged);
     if (result == 0)
         result = packet_port_create(fds, RING_BYTES, &cable->ports[direction], NULL);
     if (result) {
@@ -88,16 +88,16 @@ static int add_port(struct cable *cable, enum packet_direction direction)
         return result;
     }
     socket_set_receive_bytes(fds[PACKET_RING_LARGE], QUEUE_BYTES / 2); /* the kernel doubles it */
-    packet_port_send_by(cable->ports[direction], cable->senders[direction], cable->gate->flagged);
+    packet_port_send_by(cable->ports[direction], cable->senders[direction], cable->hook->flagged);
     return 0;
 }
 
 /* Addresses are translated at the other end of the device. If the gate has no hook there, that is
  * taken to be severd's own namespace. */
-static int open_conntrack(const struct gate *gate)
+static int open_conntrack(const struct hook *hook)
 {
-    int other = gate->places[gate->flagged ? PACKET_OUT : PACKET_IN].space;
-    if (gate->places[PACKET_OUT].space != gate->places[PACKET_IN].space)
+    int other = hook->places[hook->flagged ? PACKET_OUT : PACKET_IN].space;
+    if (hook->places[PACKET_OUT].space != hook->places[PACKET_IN].space)
         return space_netlink_fd(other, NETLINK_NETFILTER, 0);
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
     return fd < 0 ? -errno : fd;
@@ -105,7 +105,7 @@ static int open_conntrack(const struct gate *gate)
 
 int cable_add_ports(struct cable *cable, struct error *error)
 {
-    cable->nat = nat_create(open_conntrack(cable->gate));
+    cable->nat = nat_create(open_conntrack(cable->hook));
     int result = add_port(cable, PACKET_OUT);
     if (result == 0)
         result = add_port(cable, PACKET_IN);
@@ -114,8 +114,8 @@ int cable_add_ports(struct cable *cable, struct error *error)
 
 void cable_close(struct cable *cable)
 {
-    if (cable->gate)
-        cable->gate->way->destroy(cable->gate);
+    if (cable->hook)
+        cable->hook->way->destroy(cable->hook);
     nat_destroy(cable->nat);
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
         packet_port_destroy(cable->ports[i]);
@@ -125,15 +125,15 @@ void cable_close(struct cable *cable)
 
 /* An empty frame, which the gate drops: where that is before it is sent, it is told as ENOBUFS. Not
  * by the sender once that is in use, for its buffer may be full. */
-static int signal_gate(const struct cable *cable, enum packet_direction direction,
-                       enum gate_mark kind)
+static int signal_hook(const struct cable *cable, enum packet_direction direction,
+                       enum hook_mark kind)
 {
-    const struct gate *gate = cable->gate;
-    const struct packet_port *port = cable->ports[sent_at(gate, direction)];
+    const struct hook *hook = cable->hook;
+    const struct packet_port *port = cable->ports[sent_at(hook, direction)];
     int fd = port ? packet_port_fd(port, PACKET_RING_LARGE) : cable->senders[direction];
     struct sockaddr_ll to = {.sll_family = AF_PACKET,
-                             .sll_ifindex = gate->places[sent_at(gate, direction)].taken_at};
-    uint32_t mark = gate_mark(gate->places[direction].taken_at, direction, kind);
+                             .sll_ifindex = hook->places[sent_at(hook, direction)].taken_at};
+    uint32_t mark = hook_mark(hook->places[direction].taken_at, direction, kind);
     unsigned char frame[sizeof(struct virtio_net_hdr) + ETH_ZLEN] = {0};
     union {
         struct cmsghdr header;
@@ -148,15 +148,15 @@ static int signal_gate(const struct cable *cable, enum packet_direction directio
                                    .msg_control = &control,
                                    .msg_controllen = sizeof(control)};
     memcpy(CMSG_DATA(&control.header), &mark, sizeof(mark));
-    gate_mark_as_address(mark, frame + sizeof(struct virtio_net_hdr) + FRAME_MAC);
+    hook_mark_as_address(mark, frame + sizeof(struct virtio_net_hdr) + FRAME_MAC);
     if (sendmsg(fd, &message, MSG_DONTWAIT) >= 0)
-        return gate->flagged ? 0 : -ENOLINK;
-    return errno == ENOBUFS && !gate->flagged ? 0 : -errno;
+        return hook->flagged ? 0 : -ENOLINK;
+    return errno == ENOBUFS && !hook->flagged ? 0 : -errno;
 }
 
 bool cable_check_lease(struct cable *cable)
 {
-    if (cable->down || !cable->renewed_ns || monotonic_now_ns() < cable->renewed_ns + GATE_LEASE_NS)
+    if (cable->down || !cable->renewed_ns || monotonic_now_ns() < cable->renewed_ns + HOOK_LEASE_NS)
         return true;
     cable->renewed_ns = 0;
     return false;
@@ -165,8 +165,8 @@ bool cable_check_lease(struct cable *cable)
 bool cable_renew(struct cable *cable)
 {
     uint64_t now_ns = monotonic_now_ns();
-    int in = signal_gate(cable, PACKET_IN, GATE_RENEW),
-        out = signal_gate(cable, PACKET_OUT, GATE_RENEW);
+    int in = signal_hook(cable, PACKET_IN, HOOK_RENEW),
+        out = signal_hook(cable, PACKET_OUT, HOOK_RENEW);
     cable->down = in == -ENETDOWN || out == -ENETDOWN || out == -ENXIO;
     bool has_held = cable_check_lease(cable);
     /* Where renewals keep failing, each lease that it should have had is a lapse. */
@@ -177,7 +177,7 @@ bool cable_renew(struct cable *cable)
 
 void cable_end_lease(struct cable *cable)
 {
-    signal_gate(cable, PACKET_OUT, GATE_END);
-    signal_gate(cable, PACKET_IN, GATE_END);
+    signal_hook(cable, PACKET_OUT, HOOK_END);
+    signal_hook(cable, PACKET_IN, HOOK_END);
     cable->renewed_ns = 0;
 }

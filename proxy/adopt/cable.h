@@ -3,10 +3,10 @@
 #ifndef SEVER_ADOPT_CABLE_H
 #define SEVER_ADOPT_CABLE_H
 
-#include "proxy/adopt/gate.h"
+#include "proxy/adopt/hook.h"
 
 struct cable {
-    struct gate *gate;
+    struct hook *hook;
     int senders[PACKET_DIRECTIONS];
     struct packet_port *ports[PACKET_DIRECTIONS];
     struct nat *nat;     /* It is created with the ports. */
@@ -16,7 +16,7 @@ struct cable {
 
 /* With request->at_once frames are lost from now until there are ports; else they pass until the
  * first lease. To be closed after a failure, too. */
-int cable_open(struct cable *cable, const struct gate_way *way, const struct gate_request *request,
+int cable_open(struct cable *cable, const struct hook_way *way, const struct hook_request *request,
                struct error *error);
 int cable_add_ports(struct cable *cable, struct error *error);
 void cable_close(struct cable *cable);

@@ -85,7 +85,7 @@ void adopted_drop_devices(struct adopted *node)
 }
 
 static void drop_orphans(struct adopted *node, struct survey survey, bool has[SURVEY_DEVICES_MAX],
-                         struct gate_request request)
+                         struct hook_request request)
 {
     for (size_t i = 0; i < survey.count; i++) {
         request.device = &survey.devices[i];
@@ -101,7 +101,7 @@ static void discard(struct adopted_device *device)
     free(device);
 }
 
-static struct adopted_device *open_device(struct adopted *node, const struct gate_request *request,
+static struct adopted_device *open_device(struct adopted *node, const struct hook_request *request,
                                           struct error *error)
 {
     if (!request->device->ethernet) {
@@ -131,8 +131,8 @@ static int hand_over(struct adopted_device *device, bool late, struct error *err
         adoption->stale = true;
     }
     if (late || (device->node->troubled && !device->cable.renewed_ns))
-        adoption_lapse(adoption, device->node->target.node,
-                       "it was running before its new device was adopted");
+        adoption_fail_open(adoption, device->node->target.node,
+                           "it was running before its new device was adopted");
     pthread_mutex_unlock(&adoption->lock);
     adoption_wake(adoption);
     return fits ? 0
@@ -140,7 +140,7 @@ static int hand_over(struct adopted_device *device, bool late, struct error *err
 }
 
 int adopted_set_devices(struct adopted *node, const struct survey *survey,
-                        struct gate_request request, struct error *error)
+                        struct hook_request request, struct error *error)
 {
     struct adopted_device *made[SURVEY_DEVICES_MAX];
     bool has[SURVEY_DEVICES_MAX] = {false};

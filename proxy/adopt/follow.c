@@ -140,7 +140,7 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
     }
     if (target->kind == TARGET_PROCESS)
         return take_process(follow, (pid_t)strtol(target->what, NULL, 10), error);
-    int result = engine_ask(target->engine, target->what, stop, &answer, error);
+    int result = runtime_ask(target->runtime, target->what, stop, &answer, error);
     pid_t pid = 0;
     if (result == 0)
         result = target_read_state(answer, target->what, follow->id, &pid);
@@ -159,9 +159,9 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
 void follow_end(struct follow *follow)
 {
     if (follow->call.fd >= 0)
-        engine_call_end(&follow->call);
+        runtime_call_end(&follow->call);
     if (follow->search.fd >= 0)
-        engine_call_end(&follow->search);
+        runtime_call_end(&follow->search);
     space_close_fd(&follow->process);
     space_close_fd(&follow->mounts);
     space_close_fd(&follow->space);
@@ -186,17 +186,18 @@ static void follow_path(struct follow *follow, uint64_t now_ns)
     note_missing(follow, !follow->running, now_ns);
 }
 
-static void ask_engine(struct follow *follow, bool hurried, uint64_t now_ns)
+static void ask_runtime(struct follow *follow, bool hurried, uint64_t now_ns)
 {
     json_t *answer = NULL;
     const struct target *target = follow->target;
-    bool often = hurried || engine_socket_path(target->engine);
+    bool often = hurried || runtime_socket_path(target->runtime);
     if (follow->call.fd < 0 && now_ns < follow->asked_ns + (often ? ASK_OFTEN_NS : ASK_COMMAND_NS))
         return;
     follow->asked_ns = now_ns;
-    if (follow->call.fd < 0 && engine_call_begin(&follow->call, target->engine, target->what, NULL))
+    if (follow->call.fd < 0 &&
+        runtime_call_begin(&follow->call, target->runtime, target->what, NULL))
         return;
-    int result = engine_call_continue(&follow->call, &answer, NULL);
+    int result = runtime_call_continue(&follow->call, &answer, NULL);
     if (result == 0 && !follow->running)
         result = take_state(follow, answer, NULL);
     else if (result == 0)
@@ -210,13 +211,14 @@ static void search_id(struct follow *follow, bool hurried, uint64_t now_ns)
 {
     json_t *answer = NULL;
     const struct target *target = follow->target;
-    if (follow->search.fd < 0 && (!hurried || !engine_socket_path(target->engine) ||
+    if (follow->search.fd < 0 && (!hurried || !runtime_socket_path(target->runtime) ||
                                   now_ns < follow->searched_ns + SEARCH_NS))
         return;
     follow->searched_ns = now_ns;
-    if (follow->search.fd < 0 && engine_call_search(&follow->search, target->engine, target->what))
+    if (follow->search.fd < 0 &&
+        runtime_call_search(&follow->search, target->runtime, target->what))
         return;
-    if (engine_call_continue(&follow->search, &answer, NULL) == 0 && !follow->running)
+    if (runtime_call_continue(&follow->search, &answer, NULL) == 0 && !follow->running)
         target_find_id(answer, target->what, follow->id);
     json_decref(answer);
 }
@@ -280,7 +282,7 @@ int follow_step(struct follow *follow, bool urgent)
     bool uninspected =
         follow->target->kind == TARGET_CONTAINER && !follow->inspected && !follow->gone;
     if (follow->call.fd >= 0 || uninspected)
-        ask_engine(follow, hurried, now_ns);
+        ask_runtime(follow, hurried, now_ns);
     if (follow->running)
         return uninspected ? STOPPED_MS : QUIET_MS;
     return follow->imminent ? IMMINENT_MS : urgent ? URGENT_MS : STOPPED_MS;

@@ -27,7 +27,7 @@ struct follow {
     bool relayed;       /* its published ports are dialled from inside, as by rootless podman */
     bool inspected;     /* The engine has described the container since it last started. */
     struct target_ports ports;
-    struct engine_call call, search;
+    struct runtime_call call, search;
 
     uint64_t missed_ns; /* since when nothing has its name */
     uint64_t asked_ns, searched_ns;

@@ -71,7 +71,7 @@ struct adoption_request {
 
 struct adoption {
     struct adoption_options options;
-    const struct gate_way *way; /* chosen when it is first needed */
+    const struct hook_way *way; /* chosen when it is first needed */
     int wake;
     uint64_t renew_ns;
     struct adopted *nodes[TARGETS_MAX];
@@ -93,16 +93,16 @@ struct adoption {
 /* tell.c: for any thread, the last two under the lock */
 
 void adoption_wake(struct adoption *adoption);
-void adoption_tell(struct adoption *adoption, const char *format, ...)
+void adoption_report(struct adoption *adoption, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-void adoption_lapse(struct adoption *adoption, const char *node, const char *why);
+void adoption_fail_open(struct adoption *adoption, const char *node, const char *why);
 
 /* devices.c: for a node's thread */
 
 /* Gives it the cables that the survey asks for, and takes the others. request: but for the device.
  * Returns the last failure. */
 int adopted_set_devices(struct adopted *node, const struct survey *survey,
-                        struct gate_request request, struct error *error);
+                        struct hook_request request, struct error *error);
 /* They are closed some time later. */
 void adopted_drop_devices(struct adopted *node);
 
@@ -115,7 +115,7 @@ void adopted_destroy(struct adopted *node); /* waits for its thread */
 /* wiring.c */
 
 extern const char *const adoption_beyond[PACKET_BEYOND];
-const struct gate_way *adoption_way(struct adoption *adoption);
+const struct hook_way *adoption_way(struct adoption *adoption);
 struct adopted *adoption_find(const struct adoption *adoption, const char *name); /* a member */
 /* Publishes the cables of all members. members_changed: the ruleset has to follow, which may fail;
  * the caller then takes that back, and calls again. */

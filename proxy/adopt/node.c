@@ -99,7 +99,7 @@ static void survey_space(struct watch *watch)
     if (watch->follow.space < 0 || (!watch->route && enter_space(watch, &watch->problem)) ||
         survey_take(watch->route, &survey, &watch->problem))
         return;
-    struct gate_request request = {
+    struct hook_request request = {
         .space = watch->follow.space, .route = watch->route, .pid = watch->follow.pid};
     request.at_once = node->troubled;
     adopted_set_devices(node, &survey, request, &watch->problem);

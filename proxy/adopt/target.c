@@ -23,7 +23,7 @@ static bool is_made_of(const char *text, const char *characters)
 }
 
 static int add(struct targets *targets, const char *node, enum target_kind kind, const char *what,
-               const char *engine, struct error *error)
+               const char *runtime, struct error *error)
 {
     if (targets->count == TARGETS_MAX)
         return error_set(error, -E2BIG, "at most %d nodes can be adopted", TARGETS_MAX);
@@ -36,7 +36,7 @@ static int add(struct targets *targets, const char *node, enum target_kind kind,
     *target = (struct target){.kind = kind};
     snprintf(target->node, sizeof(target->node), "%s", node);
     snprintf(target->what, sizeof(target->what), "%s", what);
-    snprintf(target->engine, sizeof(target->engine), "%s", engine);
+    snprintf(target->runtime, sizeof(target->runtime), "%s", runtime);
     return 0;
 }
 
@@ -166,7 +166,7 @@ static void leave_out_idle(struct targets *targets, json_t *chosen)
     }
 }
 
-static int add_chosen(struct targets *targets, const char *engine, json_t *chosen,
+static int add_chosen(struct targets *targets, const char *runtime, json_t *chosen,
                       enum meaning meaning, const char *node, struct error *error)
 {
     for (size_t i = 0; i < json_array_size(chosen); i++) {
@@ -177,7 +177,7 @@ static int add_chosen(struct targets *targets, const char *engine, json_t *chose
         int result = check_same(json_array_get(chosen, 0), container, node, error);
         if (!result)
             result =
-                add(targets, text_get(&name), TARGET_CONTAINER, name_of(container), engine, error);
+                add(targets, text_get(&name), TARGET_CONTAINER, name_of(container), runtime, error);
         text_free(&name);
         if (result)
             return result;
@@ -190,7 +190,7 @@ static int add_chosen(struct targets *targets, const char *engine, json_t *chose
     return 0;
 }
 
-int targets_choose(struct targets *targets, const char *engine, json_t *containers,
+int targets_choose(struct targets *targets, const char *runtime, json_t *containers,
                    const char *node, const char *what, struct error *error)
 {
     int result = 0;
@@ -199,7 +199,7 @@ int targets_choose(struct targets *targets, const char *engine, json_t *containe
          meaning++) {
         json_t *chosen = select_by(containers, meaning, what);
         leave_out_idle(targets, chosen);
-        result = add_chosen(targets, engine, chosen, meaning, node, error);
+        result = add_chosen(targets, runtime, chosen, meaning, node, error);
         json_decref(chosen);
     }
     qsort(targets->list + before, targets->count - before, sizeof(targets->list[0]), by_node);
@@ -291,21 +291,21 @@ int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], 
 /* --- words --- */
 
 struct lookup {
-    struct engines engines;
-    json_t *lists[ENGINES_MAX]; /* NULL: not asked yet */
-    struct text told;           /* what each has said, for people */
+    struct runtimes runtimes;
+    json_t *lists[RUNTIMES_MAX]; /* NULL: not asked yet */
+    struct text told;            /* what each has said, for people */
     int stop;
 };
 
 static json_t *list_of(struct lookup *lookup, size_t index)
 {
     struct error error;
-    const char *engine = lookup->engines.names[index];
+    const char *runtime = lookup->runtimes.names[index];
     json_t **list = &lookup->lists[index];
     if (*list)
         return *list;
-    text_append(&lookup->told, "%s%s", index ? "; " : "", engine);
-    if (engine_ask(engine, NULL, lookup->stop, list, &error) == 0) {
+    text_append(&lookup->told, "%s%s", index ? "; " : "", runtime);
+    if (runtime_ask(runtime, NULL, lookup->stop, list, &error) == 0) {
         text_append(&lookup->told, " lists %zu containers for user %u", json_array_size(*list),
                     geteuid());
     } else {
@@ -320,8 +320,8 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
 {
     char path[TARGET_TEXT_MAX];
     size_t before = targets->count, idle = strlen(targets->idle);
-    for (size_t i = 0; i < lookup->engines.count; i++) {
-        int result = targets_choose(targets, lookup->engines.names[i], list_of(lookup, i), node,
+    for (size_t i = 0; i < lookup->runtimes.count; i++) {
+        int result = targets_choose(targets, lookup->runtimes.names[i], list_of(lookup, i), node,
                                     what, error);
         if (result || targets->count > before)
             return result;
@@ -334,9 +334,9 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
     return error_set(
         error, -ENOENT,
         "no running container, compose service, compose project or namespace has this name (%s)%s",
-        lookup->engines.count ? text_get(&lookup->told)
-                              : "severd found neither Docker's socket nor podman: start it with "
-                                "DOCKER_HOST=unix://PATH",
+        lookup->runtimes.count ? text_get(&lookup->told)
+                               : "severd found neither Docker's socket nor podman: start it with "
+                                 "DOCKER_HOST=unix://PATH",
         geteuid() ? ""
                   : "; for a rootless container runtime, start severd as its user or give the PID");
 }
@@ -365,13 +365,13 @@ static int resolve(struct targets *targets, struct lookup *lookup, const char *w
 int targets_resolve(struct targets *targets, json_t *words, int stop, struct error *error)
 {
     int result = 0;
-    struct lookup lookup = {.engines = engines_find(), .stop = stop};
+    struct lookup lookup = {.runtimes = runtimes_find(), .stop = stop};
     for (size_t i = 0; i < json_array_size(words) && !result; i++) {
         const char *word = text_of(json_array_get(words, i));
         if ((result = resolve(targets, &lookup, word, error)))
             error_prefix_place(error, word);
     }
-    for (size_t i = 0; i < lookup.engines.count; i++)
+    for (size_t i = 0; i < lookup.runtimes.count; i++)
         json_decref(lookup.lists[i]);
     text_free(&lookup.told);
     return result;

@@ -4,7 +4,7 @@
 #ifndef SEVER_ADOPT_TARGET_H
 #define SEVER_ADOPT_TARGET_H
 
-#include "proxy/adopt/engine.h"
+#include "proxy/adopt/runtime.h"
 #include "proxy/fault/ruleset.h"
 #include "proxy/packet/cable.h"
 
@@ -14,8 +14,8 @@ enum target_kind { TARGET_PROCESS, TARGET_PATH, TARGET_CONTAINER };
 struct target {
     char node[RULESET_NAME_MAX];
     enum target_kind kind;
-    char what[TARGET_TEXT_MAX];   /* the number, the path, or the container's name */
-    char engine[ENGINE_NAME_MAX]; /* of a container */
+    char what[TARGET_TEXT_MAX];     /* the number, the path, or the container's name */
+    char runtime[RUNTIME_NAME_MAX]; /* of a container */
     char project[TARGET_TEXT_MAX], service[TARGET_TEXT_MAX]; /* empty unless compose has made it */
     bool implied;                                            /* only its project was named */
     bool replica; /* its service was named, which has others */
@@ -39,7 +39,7 @@ struct targets {
 int targets_resolve(struct targets *targets, json_t *words, int stop, struct error *error);
 
 /* Adds those of an engine's list that WHAT means, if any. node: their name; "" for their own. */
-int targets_choose(struct targets *targets, const char *engine, json_t *containers,
+int targets_choose(struct targets *targets, const char *runtime, json_t *containers,
                    const char *node, const char *what, struct error *error);
 /* Whether WHAT means it: by itself, by its service or by its project. */
 bool target_is_meant(const struct target *target, const char *what);

@@ -97,7 +97,7 @@ static json_t *describe_node(const struct adopted *node)
     return json_pack("{s:s, s:s, s:o, s:o, s:s, s:s, s:i, s:o, s:o}", "name", target->node, "state",
                      states[adopted_state_of(node)], "problem",
                      plain_text(node->state == ADOPTED_FAILED ? node->problem.message : ""),
-                     "engine", plain_text(target->engine), "container",
+                     "engine", plain_text(target->runtime), "container",
                      target->kind == TARGET_CONTAINER ? target->what : "", "id", node->id, "pid",
                      (int)node->pid, "namespace",
                      plain_text(target->kind == TARGET_PATH ? target->what : path), "devices",

@@ -12,10 +12,10 @@
 const char *const adoption_beyond[PACKET_BEYOND] = {
     [BEYOND_HOST] = "host", [BEYOND_PEERS] = "peers", [BEYOND_WORLD] = "world"};
 
-const struct gate_way *adoption_way(struct adoption *adoption)
+const struct hook_way *adoption_way(struct adoption *adoption)
 {
     if (!adoption->way)
-        adoption->way = gate_choose_way(adoption->options.way);
+        adoption->way = hook_choose_way(adoption->options.way);
     return adoption->way;
 }
 
@@ -144,7 +144,7 @@ static void look_at_leases(struct adoption *adoption, bool (*has_held)(struct ca
             lapsed = lapsed ? "several nodes" : device->node->target.node;
     }
     if (lapsed)
-        adoption_lapse(adoption, lapsed, "severd was stalled, or a device was down");
+        adoption_fail_open(adoption, lapsed, "severd was stalled, or a device was down");
     pthread_mutex_unlock(&adoption->lock);
 }
 
@@ -201,7 +201,7 @@ static void note_published(struct adoption *adoption)
     {
         device->published = device->wired;
         if (device->wired)
-            adoption->way->tell(device->cable.gate, adoption->cables);
+            adoption->way->tell(device->cable.hook, adoption->cables);
     }
     pthread_cond_broadcast(&adoption->changed);
     pthread_mutex_unlock(&adoption->lock);

@@ -34,7 +34,7 @@ int api_apply(struct api_call *call, const struct ruleset *next, struct error *e
     json_t *changes = api_describe_changes(api_current(call), next);
     code = api->backend.change(api->backend.context, next, call->by, error);
     if (code == 0)
-        api_listeners_tell_change(&api->listeners, api_current(call)->version, call->by, changes);
+        api_listeners_report_change(&api->listeners, api_current(call)->version, call->by, changes);
     json_decref(changes);
     return code_of_failure(code, error->place);
 }
@@ -57,6 +57,6 @@ void api_note_change(struct api *api, const struct ruleset *before, const struct
                      const char *by)
 {
     json_t *changes = api_describe_changes(before, after);
-    api_listeners_tell_change(&api->listeners, after->version, by, changes);
+    api_listeners_report_change(&api->listeners, after->version, by, changes);
     json_decref(changes);
 }

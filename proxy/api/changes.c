@@ -110,11 +110,11 @@ tell(struct teller *teller, const char *format, ...)
 struct kind {
     const char *noun, *appeared, *gone;
     bool (*same)(const void *a, const void *b);
-    void (*tell_changed)(struct teller *teller, const void *before, const void *after);
+    void (*report_changed)(struct teller *teller, const void *before, const void *after);
 };
 
-static void tell_difference(struct teller *teller, const struct kind *kind, struct array before,
-                            struct array after)
+static void report_difference(struct teller *teller, const struct kind *kind, struct array before,
+                              struct array after)
 {
     size_t hint = 0;
     for (size_t i = 0; i < before.count; i++)
@@ -127,18 +127,18 @@ static void tell_difference(struct teller *teller, const struct kind *kind, stru
         if (!old && kind->appeared)
             tell(teller, "%s %s %s", kind->noun, (const char *)now, kind->appeared);
         else if (!old || !kind->same(old, now))
-            kind->tell_changed(teller, old, now);
+            kind->report_changed(teller, old, now);
     }
 }
 
-static void tell_node(struct teller *teller, const void *before, const void *after)
+static void report_node(struct teller *teller, const void *before, const void *after)
 {
     const struct ruleset_node *node = after;
     (void)before;
     tell(teller, "node %s changed", node->name);
 }
 
-static void tell_route(struct teller *teller, const void *before, const void *after)
+static void report_route(struct teller *teller, const void *before, const void *after)
 {
     const struct ruleset_route *old = before, *route = after;
     struct ruleset_route only_enabled = *old;
@@ -149,28 +149,28 @@ static void tell_route(struct teller *teller, const void *before, const void *af
         tell(teller, "route %s changed", route->name);
 }
 
-static void tell_partition(struct teller *teller, const void *before, const void *after)
+static void report_partition(struct teller *teller, const void *before, const void *after)
 {
     const struct ruleset_partition *partition = after;
     (void)before;
     tell(teller, "partition %s changed", partition->name);
 }
 
-static void tell_fault(struct teller *teller, const void *before, const void *after)
+static void report_fault(struct teller *teller, const void *before, const void *after)
 {
     const struct ruleset_fault *fault = after;
     (void)before;
     tell(teller, "fault %s changed", fault->name);
 }
 
-static void tell_table(struct teller *teller, const void *before, const void *after)
+static void report_table(struct teller *teller, const void *before, const void *after)
 {
     const struct ruleset_table *table = after;
     (void)before;
     tell(teller, "table %s changed", table->name);
 }
 
-static void tell_clock(struct teller *teller, const void *before, const void *after)
+static void report_clock(struct teller *teller, const void *before, const void *after)
 {
     const struct ruleset_clock *clock = after;
     struct text rule = {0};
@@ -190,28 +190,29 @@ static void tell_clock(struct teller *teller, const void *before, const void *af
 
 json_t *api_describe_changes(const struct ruleset *before, const struct ruleset *after)
 {
-    static const struct kind nodes = {"node", "added", "removed", same_node, tell_node};
-    static const struct kind routes = {"route", "added", "removed", same_route, tell_route};
+    static const struct kind nodes = {"node", "added", "removed", same_node, report_node};
+    static const struct kind routes = {"route", "added", "removed", same_route, report_route};
     static const struct kind partitions = {"partition", "set", "healed", same_partition,
-                                           tell_partition};
-    static const struct kind faults = {"fault", "set", "removed", same_fault, tell_fault};
-    static const struct kind clocks = {"clock", NULL, "back to true time", same_clock, tell_clock};
-    static const struct kind tables = {"table", "added", "removed", same_table, tell_table};
+                                           report_partition};
+    static const struct kind faults = {"fault", "set", "removed", same_fault, report_fault};
+    static const struct kind clocks = {"clock", NULL, "back to true time", same_clock,
+                                       report_clock};
+    static const struct kind tables = {"table", "added", "removed", same_table, report_table};
     struct teller teller = {.texts = memory_must(json_array())};
     if (before->seed != after->seed)
         tell(&teller, "seed %llu", (unsigned long long)after->seed);
-    tell_difference(&teller, &nodes, ARRAY(before, nodes, node_count),
-                    ARRAY(after, nodes, node_count));
-    tell_difference(&teller, &routes, ARRAY(before, routes, route_count),
-                    ARRAY(after, routes, route_count));
-    tell_difference(&teller, &partitions, ARRAY(before, partitions, partition_count),
-                    ARRAY(after, partitions, partition_count));
-    tell_difference(&teller, &faults, ARRAY(before, faults, fault_count),
-                    ARRAY(after, faults, fault_count));
-    tell_difference(&teller, &clocks, ARRAY(before, clocks, clock_count),
-                    ARRAY(after, clocks, clock_count));
-    tell_difference(&teller, &tables, ARRAY(before, tables, table_count),
-                    ARRAY(after, tables, table_count));
+    report_difference(&teller, &nodes, ARRAY(before, nodes, node_count),
+                      ARRAY(after, nodes, node_count));
+    report_difference(&teller, &routes, ARRAY(before, routes, route_count),
+                      ARRAY(after, routes, route_count));
+    report_difference(&teller, &partitions, ARRAY(before, partitions, partition_count),
+                      ARRAY(after, partitions, partition_count));
+    report_difference(&teller, &faults, ARRAY(before, faults, fault_count),
+                      ARRAY(after, faults, fault_count));
+    report_difference(&teller, &clocks, ARRAY(before, clocks, clock_count),
+                      ARRAY(after, clocks, clock_count));
+    report_difference(&teller, &tables, ARRAY(before, tables, table_count),
+                      ARRAY(after, tables, table_count));
     if (teller.more > 0)
         json_array_append_new(teller.texts, json_sprintf("and %zu more", teller.more));
     return teller.texts;

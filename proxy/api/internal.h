@@ -9,14 +9,14 @@
 #include <jansson.h>
 #include <microhttpd.h>
 
+#include "proxy/api/access/permissions.h"
 #include "proxy/api/api.h"
-#include "proxy/api/captures.h"
-#include "proxy/api/doctor.h"
 #include "proxy/api/ends.h"
-#include "proxy/api/lab_changes.h"
-#include "proxy/api/lab_processes.h"
 #include "proxy/api/listeners.h"
-#include "proxy/api/rights.h"
+#include "proxy/api/v1/captures.h"
+#include "proxy/api/v1/doctor.h"
+#include "proxy/api/v1/lab_changes.h"
+#include "proxy/api/v1/lab_processes.h"
 #include "proxy/api/wait.h"
 #include "proxy/base/random.h"
 #include "proxy/base/text.h"

@@ -112,8 +112,8 @@ static void push_to_all(struct api_listeners *listeners, struct api_event *event
 }
 
 /* What came to be, by whom: `changes` is borrowed. */
-static struct api_event *create_told(uint64_t version, const char *type, const char *by,
-                                     json_t *changes)
+static struct api_event *create_reported(uint64_t version, const char *type, const char *by,
+                                         json_t *changes)
 {
     json_t *data =
         json_pack("{s:I, s:s, s:O}", "version", (json_int_t)version, "by", by, "changes", changes);
@@ -123,10 +123,10 @@ static struct api_event *create_told(uint64_t version, const char *type, const c
     return event;
 }
 
-void api_listeners_tell_change(struct api_listeners *listeners, uint64_t version, const char *by,
-                               json_t *changes)
+void api_listeners_report_change(struct api_listeners *listeners, uint64_t version, const char *by,
+                                 json_t *changes)
 {
-    struct api_event *event = create_told(version, "ruleset", by, changes);
+    struct api_event *event = create_reported(version, "ruleset", by, changes);
     struct api_event **place =
         &listeners->history[listeners->history_count++ % API_LISTENER_EVENTS_MAX];
     push_to_all(listeners, event);
@@ -134,12 +134,12 @@ void api_listeners_tell_change(struct api_listeners *listeners, uint64_t version
     *place = event;
 }
 
-void api_listeners_tell_news(struct api_listeners *listeners, uint64_t version, const char *type,
-                             const char *by, const char *text)
+void api_listeners_report_news(struct api_listeners *listeners, uint64_t version, const char *type,
+                               const char *by, const char *text)
 {
     json_t *changes = json_array();
     json_array_append_new(changes, json_string(text));
-    struct api_event *event = create_told(version, type, by, changes);
+    struct api_event *event = create_reported(version, type, by, changes);
     push_to_all(listeners, event);
     release_event(event);
     json_decref(changes);
@@ -257,7 +257,7 @@ struct MHD_Response *api_listeners_add(struct api_listeners *listeners,
         listeners->heartbeat_ns = now_ns + HEARTBEAT_NS;
     if (!since || !push_history(listener, *since, version)) {
         json_t *none = json_array();
-        struct api_event *event = create_told(version, "ruleset", by, none);
+        struct api_event *event = create_reported(version, "ruleset", by, none);
         push(listener, event);
         release_event(event);
         json_decref(none);

@@ -28,11 +28,11 @@ struct api_listeners {
 };
 
 /* A change came into force. changes: an array of texts, borrowed. */
-void api_listeners_tell_change(struct api_listeners *listeners, uint64_t version, const char *by,
-                               json_t *changes);
+void api_listeners_report_change(struct api_listeners *listeners, uint64_t version, const char *by,
+                                 json_t *changes);
 /* Something happened that is no change of the ruleset; it is not kept for later ones. */
-void api_listeners_tell_news(struct api_listeners *listeners, uint64_t version, const char *type,
-                             const char *by, const char *text);
+void api_listeners_report_news(struct api_listeners *listeners, uint64_t version, const char *type,
+                               const char *by, const char *text);
 /* Sends a heartbeat if it is due. */
 void api_listeners_run(struct api_listeners *listeners, uint64_t version, uint64_t now_ns);
 /* 0 when libmicrohttpd has to run at once, UINT64_MAX when there is no listener. */

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "proxy/api/metrics.h"
-#include "proxy/api/toxiproxy_http.h"
+#include "proxy/api/toxiproxy/http.h"
 #include "proxy/base/units.h"
 #include "proxy/base/version.h"
 
@@ -44,8 +44,8 @@ static void single(struct text *page, const char *name, const char *type, const 
 
 /* --- the whole --- */
 
-static void tell_program(struct text *page, const struct ruleset *ruleset,
-                         const struct api_status *status)
+static void report_program(struct text *page, const struct ruleset *ruleset,
+                           const struct api_status *status)
 {
     head(page, "sever_build_info", "gauge", "Always 1; the version is a label.");
     text_append(page, "sever_build_info{version=\"%s\"} 1\n", SEVER_VERSION);
@@ -70,7 +70,7 @@ static void tell_program(struct text *page, const struct ruleset *ruleset,
 }
 
 /* Bucket i of the loop ends at 2^(i+1) ns. */
-static void tell_lateness(struct text *page, const struct api_status *status)
+static void report_lateness(struct text *page, const struct api_status *status)
 {
     static const char name[] = "sever_timer_lateness_seconds";
     uint64_t below = 0;
@@ -86,7 +86,7 @@ static void tell_lateness(struct text *page, const struct api_status *status)
 
 /* --- links --- */
 
-struct told_link {
+struct reported_link {
     const char *from, *to;
     struct api_link_state state;
 };
@@ -125,14 +125,14 @@ static bool tells(const struct api_link_state *state)
 }
 
 /* Caller frees. */
-static struct told_link *read_links(const struct api_backend *backend,
-                                    const struct ruleset *ruleset, size_t *count)
+static struct reported_link *read_links(const struct api_backend *backend,
+                                        const struct ruleset *ruleset, size_t *count)
 {
     size_t nodes = ruleset->node_count;
-    struct told_link *links = memory_allocate_zeroed(nodes * nodes + 1, sizeof(*links));
+    struct reported_link *links = memory_allocate_zeroed(nodes * nodes + 1, sizeof(*links));
     *count = 0;
     for (size_t i = 0; i < nodes * nodes; i++) {
-        struct told_link *link = &links[*count];
+        struct reported_link *link = &links[*count];
         link->from = ruleset->nodes[i / nodes].name;
         link->to = ruleset->nodes[i % nodes].name;
         backend->link_state(backend->context, link->from, link->to, &link->state);
@@ -141,11 +141,11 @@ static struct told_link *read_links(const struct api_backend *backend,
     return links;
 }
 
-static void tell_links(struct text *page, const struct api_backend *backend,
-                       const struct ruleset *ruleset)
+static void report_links(struct text *page, const struct api_backend *backend,
+                         const struct ruleset *ruleset)
 {
     size_t count;
-    struct told_link *links = read_links(backend, ruleset, &count);
+    struct reported_link *links = read_links(backend, ruleset, &count);
     for (size_t m = 0; m < sizeof(link_metrics) / sizeof(link_metrics[0]); m++) {
         const struct link_metric *metric = &link_metrics[m];
         if (metric->help)
@@ -164,17 +164,18 @@ static void tell_links(struct text *page, const struct api_backend *backend,
 
 /* --- routes and faults --- */
 
-struct told_route {
+struct reported_route {
     const struct ruleset_route *route;
     char listen[ADDRESS_TEXT_MAX]; /* "" when it does not */
     struct api_route_state state;
 };
 
 /* Caller frees. */
-static struct told_route *read_routes(const struct api_backend *backend,
-                                      const struct ruleset *ruleset)
+static struct reported_route *read_routes(const struct api_backend *backend,
+                                          const struct ruleset *ruleset)
 {
-    struct told_route *routes = memory_allocate_zeroed(ruleset->route_count + 1, sizeof(*routes));
+    struct reported_route *routes =
+        memory_allocate_zeroed(ruleset->route_count + 1, sizeof(*routes));
     for (size_t i = 0; i < ruleset->route_count; i++) {
         routes[i].route = &ruleset->routes[i];
         backend->route_listening(backend->context, routes[i].route->name, routes[i].listen);
@@ -198,8 +199,8 @@ static const struct byte_metric {
 };
 
 /* One family. proxies: with Toxiproxy's names and labels, and of streams only. */
-static void tell_bytes(struct text *page, const struct told_route *routes, size_t count,
-                       const struct byte_metric *metric, bool proxies)
+static void report_bytes(struct text *page, const struct reported_route *routes, size_t count,
+                         const struct byte_metric *metric, bool proxies)
 {
     struct text name = {0};
     text_append(&name, "%s_%s_bytes_total", proxies ? "toxiproxy_proxy" : "sever_route",
@@ -225,7 +226,8 @@ static void tell_bytes(struct text *page, const struct told_route *routes, size_
     text_free(&name);
 }
 
-static void tell_route_connections(struct text *page, const struct told_route *routes, size_t count)
+static void report_route_connections(struct text *page, const struct reported_route *routes,
+                                     size_t count)
 {
     head(page, "sever_route_connections_total", "counter",
          "Total number of connections or sessions.");
@@ -244,7 +246,7 @@ static void tell_route_connections(struct text *page, const struct told_route *r
     }
 }
 
-static void tell_untold(struct text *page, const struct told_route *routes, size_t count)
+static void report_untold(struct text *page, const struct reported_route *routes, size_t count)
 {
     static const char name[] = "sever_route_untold_total";
     head(page, name, "counter",
@@ -258,8 +260,8 @@ static void tell_untold(struct text *page, const struct told_route *routes, size
     }
 }
 
-static void tell_faults(struct text *page, const struct api_backend *backend,
-                        const struct ruleset *ruleset)
+static void report_faults(struct text *page, const struct api_backend *backend,
+                          const struct ruleset *ruleset)
 {
     static const char name[] = "sever_fault_touched_total";
     head(page, name, "counter",
@@ -273,16 +275,16 @@ static void tell_faults(struct text *page, const struct api_backend *backend,
     }
 }
 
-static void tell_routes(struct text *page, const struct api *api, const struct ruleset *ruleset)
+static void report_routes(struct text *page, const struct api *api, const struct ruleset *ruleset)
 {
-    struct told_route *routes = read_routes(&api->backend, ruleset);
+    struct reported_route *routes = read_routes(&api->backend, ruleset);
     for (size_t i = 0; i < sizeof(byte_metrics) / sizeof(byte_metrics[0]); i++)
-        tell_bytes(page, routes, ruleset->route_count, &byte_metrics[i], false);
-    tell_route_connections(page, routes, ruleset->route_count);
-    tell_untold(page, routes, ruleset->route_count);
+        report_bytes(page, routes, ruleset->route_count, &byte_metrics[i], false);
+    report_route_connections(page, routes, ruleset->route_count);
+    report_untold(page, routes, ruleset->route_count);
     if (api->options.proxy_metrics) {
-        tell_bytes(page, routes, ruleset->route_count, &byte_metrics[0], true);
-        tell_bytes(page, routes, ruleset->route_count, &byte_metrics[1], true);
+        report_bytes(page, routes, ruleset->route_count, &byte_metrics[0], true);
+        report_bytes(page, routes, ruleset->route_count, &byte_metrics[1], true);
     }
     free(routes);
 }
@@ -293,13 +295,13 @@ unsigned metrics_get(struct toxiproxy_call *call)
     const struct ruleset *ruleset = api_current(call->call);
     struct api_status status;
     api->backend.status(api->backend.context, &status);
-    tell_program(&call->page, ruleset, &status);
-    tell_lateness(&call->page, &status);
-    tell_links(&call->page, &api->backend, ruleset);
-    tell_routes(&call->page, api, ruleset);
-    tell_faults(&call->page, &api->backend, ruleset);
+    report_program(&call->page, ruleset, &status);
+    report_lateness(&call->page, &status);
+    report_links(&call->page, &api->backend, ruleset);
+    report_routes(&call->page, api, ruleset);
+    report_faults(&call->page, &api->backend, ruleset);
     if (api->options.runtime_metrics)
-        metrics_tell_process(&call->page);
+        metrics_report_process(&call->page);
     call->page_type = "text/plain; version=0.0.4";
     return MHD_HTTP_OK;
 }

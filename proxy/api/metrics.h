@@ -6,6 +6,6 @@
 
 /* process_*: CPU, memory, descriptors and start of this process, under the names that every
  * Prometheus client library has for them. What /proc does not tell is left out. */
-void metrics_tell_process(struct text *page);
+void metrics_report_process(struct text *page);
 
 #endif

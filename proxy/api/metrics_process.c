@@ -63,7 +63,7 @@ static unsigned count_descriptors(void)
     return count > 3 ? count - 3 : 0; /* ".", "..", and the directory's own */
 }
 
-static void tell_descriptors(struct text *page)
+static void report_descriptors(struct text *page)
 {
     struct rlimit limit;
     tell(page, "open_fds", "gauge", "Number of open file descriptors.", count_descriptors());
@@ -72,7 +72,7 @@ static void tell_descriptors(struct text *page)
              (double)limit.rlim_cur);
 }
 
-void metrics_tell_process(struct text *page)
+void metrics_report_process(struct text *page)
 {
     char stat[1024];
     double ticks = (double)sysconf(_SC_CLK_TCK), boot = boot_time();
@@ -90,5 +90,5 @@ void metrics_tell_process(struct text *page)
                  "Start time of the process since unix epoch in seconds.",
                  boot + (double)stat_field(stat, STAT_START) / ticks);
     }
-    tell_descriptors(page);
+    report_descriptors(page);
 }

@@ -1,2 +1,3 @@
-$(eval $(call module,proxy/api,proxy/base proxy/fault proxy/wire,libmicrohttpd))
+$(eval $(call module,proxy/api,proxy/base proxy/fault/ruleset.h proxy/fault/ruleset_parameters.h \
+    proxy/fault/ruleset_text.h proxy/wire,libmicrohttpd))
 $(eval $(call tests,unit,proxy/api,proxy/api proxy/io,))

@@ -27,9 +27,9 @@
 #include <strings.h>
 
 #include "proxy/api/internal.h"
-#include "proxy/api/live_page.h"
-#include "proxy/api/toxiproxy_http.h"
+#include "proxy/api/toxiproxy/http.h"
 #include "proxy/api/url.h"
+#include "proxy/api/web_ui.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -51,7 +51,7 @@ struct api_request {
     const struct api_path *path;
     bool for_toxiproxy;
     struct toxiproxy_request toxiproxy; /* then, instead of path */
-    const struct live_page_file *file;  /* instead of both */
+    const struct web_ui_file *file;     /* instead of both */
     struct text body;
     struct outcome outcome;
     struct error error;
@@ -216,13 +216,13 @@ static bool wants_body(const struct api_request *request)
 }
 
 /* What the headers decide. 0 or a negative errno. */
-static int judge_headers(struct api_request *request, const struct api_server *server,
+static int check_headers(struct api_request *request, const struct api_server *server,
                          const char *url, const char *method)
 {
     struct api_call *call = &request->call;
     struct error *error = &request->error;
     request->for_toxiproxy = toxiproxy_has(url);
-    request->file = is_browsed(call->connection) ? live_page_find(method, url) : NULL;
+    request->file = is_browsed(call->connection) ? web_ui_find(method, url) : NULL;
     int code = check_host(server, call->connection, error);
     if (code == 0)
         code = check_origin(call->connection, error);
@@ -233,7 +233,7 @@ static int judge_headers(struct api_request *request, const struct api_server *s
     if (code < 0 || request->file)
         return code;
     if (request->for_toxiproxy) {
-        toxiproxy_judge(&request->toxiproxy, call->connection, method, url);
+        toxiproxy_check(&request->toxiproxy, call->connection, method, url);
         return read_by(call, "toxiproxy", error);
     }
     request->path = api_find_path(method, url, call->name, request->outcome.allow,
@@ -241,7 +241,7 @@ static int judge_headers(struct api_request *request, const struct api_server *s
     if (!request->path)
         return error->code;
     if (request->path->need)
-        code = api_check_rights(call, request->path->need, error);
+        code = api_check_permissions(call, request->path->need, error);
     if (code == 0)
         code = check_query(call, request->path, error);
     return code < 0 ? code : read_by(call, "api", error);
@@ -369,14 +369,14 @@ static enum MHD_Result send_response(struct api_call *call, unsigned status,
     return result;
 }
 
-static enum MHD_Result answer_toxiproxy(struct api_request *request)
+static enum MHD_Result respond_toxiproxy(struct api_request *request)
 {
     struct MHD_Response *response;
     unsigned status = status_of(request->code);
     if (request->code < 0)
         response = toxiproxy_refuse(&request->toxiproxy, status, request->error.message);
     else
-        response = toxiproxy_answer(&request->toxiproxy, &request->call, &request->body, &status);
+        response = toxiproxy_response(&request->toxiproxy, &request->call, &request->body, &status);
     forget_body(request);
     return send_response(&request->call, status, response);
 }
@@ -429,14 +429,14 @@ enum MHD_Result api_handle_request(void *context, struct MHD_Connection *connect
         request->call =
             (struct api_call){.api = server->api, .server = server, .connection = connection};
         api_set_deadline(connection, server->api->now_ns + REQUEST_NS);
-        request->code = judge_headers(request, server, url, method);
+        request->code = check_headers(request, server, url, method);
         return MHD_YES;
     }
     if (*upload_data_size == 0) {
         api_set_deadline(connection, server->api->now_ns + REQUEST_NS);
         if (request->file && request->code == 0)
-            return send_response(&request->call, MHD_HTTP_OK, live_page_respond(request->file));
-        return request->for_toxiproxy ? answer_toxiproxy(request) : answer(request);
+            return send_response(&request->call, MHD_HTTP_OK, web_ui_respond(request->file));
+        return request->for_toxiproxy ? respond_toxiproxy(request) : answer(request);
     }
     take_body(request, upload_data, *upload_data_size);
     *upload_data_size = 0;

@@ -7,7 +7,7 @@
 #include "proxy/base/monotonic.h"
 
 /* To take the answer. */
-#define ANSWER_NS (30 * NS_PER_S)
+#define RESPONSE_NS (30 * NS_PER_S)
 
 bool api_wait_begin(struct api_wait *wait)
 {
@@ -26,6 +26,6 @@ void api_wait_end(struct api *api, struct api_wait *wait)
         return;
     wait->suspended = false;
     api->resumed = true;
-    api_set_deadline(wait->connection, api->now_ns + ANSWER_NS);
+    api_set_deadline(wait->connection, api->now_ns + RESPONSE_NS);
     MHD_resume_connection(wait->connection);
 }

@@ -29,7 +29,7 @@ bool kernel_lacks(int code)
 }
 
 /* Of two filters that answer with an errno, the later one's counts. */
-static void answer_enosys(unsigned call)
+static void respond_enosys(unsigned call)
 {
     struct sock_filter instructions[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
@@ -50,7 +50,7 @@ void kernel_let_libc_fall_back(void)
     static const unsigned calls[] = {CLONE3, FACCESSAT2, FCHMODAT2};
     for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
         if (syscall(calls[i], -1L, 0L, -1L, -1L) < 0 && errno == EPERM) /* else EINVAL */
-            answer_enosys(calls[i]);
+            respond_enosys(calls[i]);
 }
 
 /* The kernel lists descriptors by number, so that it goes on behind the one just closed. */

@@ -38,7 +38,7 @@ void log_write(enum log_level level, const char *format, ...) __attribute__((for
 uint64_t log_number(void);
 void log_write_of(uint64_t number, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* As log_debug. */
-#define log_tell(number, ...)                                                                      \
+#define log_report(number, ...)                                                                    \
     do {                                                                                           \
         if (log_shows(LOG_LEVEL_DEBUG))                                                            \
             log_write_of(number, __VA_ARGS__);                                                     \

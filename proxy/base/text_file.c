@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proxy/base/guard.h"
+#include "proxy/base/safe_path.h"
 
 /* All of it, or more than limit bytes. 0 or -errno. */
 static int read_all(int fd, size_t limit, struct text *content)
@@ -73,7 +73,7 @@ int text_file_read_beneath(int folder, const char *shown, const char *name, size
                            struct text *content, struct error *error)
 {
     char path[ERROR_PLACE_MAX];
-    int fd = guard_open_beneath(folder, shown, name, error);
+    int fd = safe_path_open_beneath(folder, shown, name, error);
     if (fd < 0)
         return fd;
     int code = read_all(fd, limit, content);

@@ -12,7 +12,7 @@
  * content: -errno; -E2BIG when there are more than `limit` bytes; -EINVAL for UTF-16. */
 int text_file_read(const char *path, size_t limit, struct text *content, struct error *error);
 
-/* The same for a file below a directory, which is opened with guard_open_beneath (guard.h). */
+/* The same for a file below a directory, which is opened with safe_path_open_beneath (guard.h). */
 int text_file_read_beneath(int folder, const char *shown, const char *name, size_t limit,
                            struct text *content, struct error *error);
 

@@ -52,7 +52,7 @@ enum capture_fate {
     CAPTURE_DROPPED,
     CAPTURE_DELIVERED,
     CAPTURE_ANSWERED, /* a question about a node's address, which severd answers */
-    CAPTURE_ANSWER,   /* what severd says to node `to` in the place of node `from` */
+    CAPTURE_RESPONSE, /* what severd says to node `to` in the place of node `from` */
 };
 
 /* A packet whose fate is known. */

@@ -133,7 +133,7 @@ int capture_open(struct captures *captures, const struct capture_spec *spec, str
         captures->name_count = 0;
     capture->from_name = capture->from[0] ? captures_name(captures, capture->from) : 0;
     capture->to_name = capture->to[0] ? captures_name(captures, capture->to) : 0;
-    capture->begun_ns = capture->told_ns = monotonic_now_ns();
+    capture->begun_ns = capture->reported_ns = monotonic_now_ns();
     capture->wall_offset_ns = (uint64_t)wall_now_ns() - capture->begun_ns;
     captures->list[captures->count++] = capture;
     *out = capture;

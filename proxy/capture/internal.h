@@ -49,16 +49,16 @@ struct capture {
     uint64_t wall_offset_ns; /* wall clock less monotonic clock */
     uint64_t begun_ns;       /* monotonic, as all */
     uint64_t read_ns;        /* the last read that found something */
-    uint64_t told_ns;        /* when loss was told */
-    uint64_t told_lost;
+    uint64_t reported_ns;    /* when loss was told */
+    uint64_t reported_lost;
     uint64_t ended_ns;         /* once it has ended: younger packets are not its own */
     bool begun, ended, closed; /* the first, and the last block written */
     uint16_t first_names;      /* described at the beginning */
-    uint16_t interface_of[CAPTURE_NAMES_MAX];  /* in the file, from 1; 0: not yet */
-    uint16_t name_of[CAPTURE_NAMES_MAX];       /* of interfaces */
-    uint64_t written[CAPTURE_NAMES_MAX];       /* packets, by interface */
-    uint64_t told_lost_of[CAPTURE_NAMES_MAX];  /* by interface */
-    uint16_t interface_count, statistics_next; /* statistics_next: of those at the end */
+    uint16_t interface_of[CAPTURE_NAMES_MAX];     /* in the file, from 1; 0: not yet */
+    uint16_t name_of[CAPTURE_NAMES_MAX];          /* of interfaces */
+    uint64_t written[CAPTURE_NAMES_MAX];          /* packets, by interface */
+    uint64_t reported_lost_of[CAPTURE_NAMES_MAX]; /* by interface */
+    uint16_t interface_count, statistics_next;    /* statistics_next: of those at the end */
 };
 
 struct captures {

@@ -20,7 +20,7 @@
 
 #define SETTLE_NS (5 * NS_PER_MS)
 #define READ_NS (2 * NS_PER_MS)
-#define TELL_NS (200 * NS_PER_MS)
+#define REPORT_NS (200 * NS_PER_MS)
 
 _Static_assert(CAPTURE_READ_MIN >=
                    CAPTURE_SNAPLEN_DEFAULT + PCAPNG_PACKET_OVERHEAD + 4 * PCAPNG_TEXT_MAX,
@@ -79,7 +79,7 @@ void capture_describe(const struct captures *captures, const struct capture_reco
     case CAPTURE_ANSWERED:
         snprintf(rest, size, "answered by severd");
         break;
-    case CAPTURE_ANSWER:
+    case CAPTURE_RESPONSE:
         snprintf(rest, size, "severd's answer%s%s", by[0] ? ", by fault " : "", by);
         break;
     case CAPTURE_DROPPED:
@@ -275,25 +275,25 @@ static bool write_statistics(struct capture *capture, uint16_t interface, uint64
                                            .comment = comment};
     if (!pcapng_statistics(buffer, &statistics))
         return false;
-    capture->told_lost_of[interface] = lost;
+    capture->reported_lost_of[interface] = lost;
     return true;
 }
 
 /* Interfaces that have lost packets since they were told. */
-static bool tell_lost(struct capture *capture, uint64_t now_ns, struct pcapng_buffer *buffer)
+static bool print_lost(struct capture *capture, uint64_t now_ns, struct pcapng_buffer *buffer)
 {
     uint64_t lost = lost_sum(capture);
-    if (lost == capture->told_lost || now_ns < capture->told_ns + TELL_NS)
+    if (lost == capture->reported_lost || now_ns < capture->reported_ns + REPORT_NS)
         return true;
     for (uint16_t name = 0; name < capture->captures->name_count; name++)
         if (lost_of(capture, name) && !open_interface(capture, name, buffer))
             return false;
     for (uint16_t i = 0; i < capture->interface_count; i++)
-        if (lost_of(capture, capture->name_of[i]) != capture->told_lost_of[i] &&
+        if (lost_of(capture, capture->name_of[i]) != capture->reported_lost_of[i] &&
             !write_statistics(capture, i, now_ns, buffer))
             return false;
-    capture->told_lost = lost;
-    capture->told_ns = now_ns;
+    capture->reported_lost = lost;
+    capture->reported_ns = now_ns;
     return true;
 }
 
@@ -311,7 +311,7 @@ size_t capture_read(struct capture *capture, uint64_t now_ns, void *bytes, size_
 {
     struct pcapng_buffer buffer = {.bytes = bytes, .size = size};
     if (write_beginning(capture, &buffer) && write_packets(capture, now_ns, &buffer) &&
-        tell_lost(capture, now_ns, &buffer) && capture->ended && !capture->closed)
+        print_lost(capture, now_ns, &buffer) && capture->ended && !capture->closed)
         write_end(capture, now_ns, &buffer);
     if (buffer.used)
         capture->read_ns = now_ns;
@@ -334,8 +334,8 @@ uint64_t capture_due_ns(struct capture *capture)
         atomic_store(&capture->armed, true);
         due_ns = record_due_ns(capture);
     }
-    if (lost_sum(capture) != capture->told_lost && capture->told_ns + TELL_NS < due_ns)
-        due_ns = capture->told_ns + TELL_NS;
+    if (lost_sum(capture) != capture->reported_lost && capture->reported_ns + REPORT_NS < due_ns)
+        due_ns = capture->reported_ns + REPORT_NS;
     if (due_ns != UINT64_MAX && due_ns < capture->read_ns + READ_NS)
         due_ns = capture->read_ns + READ_NS;
     return due_ns;

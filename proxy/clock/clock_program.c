@@ -12,8 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "proxy/base/guard.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/safe_path.h"
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/preload/kernel.h"
 
@@ -45,7 +45,7 @@ int clock_program_check_page(const char *path, struct error *error)
 {
     struct stat status;
     uint64_t magic = 0;
-    int fd = guard_open_file(path, error);
+    int fd = safe_path_open_file(path, error);
     if (fd < 0)
         return fd;
     bool whole = fstat(fd, &status) == 0 && status.st_size == CLOCK_PAGE_SIZE &&

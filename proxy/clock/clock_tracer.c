@@ -66,11 +66,11 @@ static int tell(int channel, int code, int fd)
                             .msg_iovlen = 1,
                             .msg_control = control,
                             .msg_controllen = fd < 0 ? 0 : sizeof(control)};
-    struct cmsghdr *rights = CMSG_FIRSTHDR(&header);
-    if (rights) {
-        *rights = (struct cmsghdr){
+    struct cmsghdr *permissions = CMSG_FIRSTHDR(&header);
+    if (permissions) {
+        *permissions = (struct cmsghdr){
             .cmsg_len = CMSG_LEN(sizeof(fd)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-        memcpy(CMSG_DATA(rights), &fd, sizeof(fd));
+        memcpy(CMSG_DATA(permissions), &fd, sizeof(fd));
     }
     return sendmsg(channel, &header, MSG_NOSIGNAL) < 0 ? -errno : 0;
 }

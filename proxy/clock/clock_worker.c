@@ -206,14 +206,14 @@ static void take_call(struct clock_worker *self)
 
 bool clock_worker_prepare(struct clock_worker *self)
 {
-    const int rights = PROT_READ | PROT_WRITE;
+    const int permissions = PROT_READ | PROT_WRITE;
     sigset_t child;
     sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
     self->signals = signalfd(-1, &child, SFD_NONBLOCK);
-    self->call = mmap(NULL, sizeof(*self->call), rights, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    self->marks = mmap(NULL, THREAD_IDS, rights, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    self->call = mmap(NULL, sizeof(*self->call), permissions, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    self->marks = mmap(NULL, THREAD_IDS, permissions, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     return self->signals >= 0 && self->call != MAP_FAILED && self->marks != MAP_FAILED;
 }
 

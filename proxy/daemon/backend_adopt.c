@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proxy/adopt/engine.h"
+#include "proxy/adopt/runtime.h"
 #include "proxy/daemon/backend_internal.h"
 #include "proxy/daemon/lab_ruleset.h"
 
@@ -171,7 +171,7 @@ struct api_adoption backend_adopt_api(void)
     return (struct api_adoption){
         .describe = describe,
         .has_node = has_node,
-        .admits = engines_admit,
+        .admits = runtimes_admit,
         .begin = begin,
         .poll_fd = poll_fd,
         .due_ns = due_ns,

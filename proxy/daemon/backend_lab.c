@@ -154,11 +154,12 @@ static void work_watch(void *context)
 }
 
 /* Programs in nodes read their clocks there, whatever folders are their own. */
-static void share_folder(struct wire_lab_wanted *wanted, const char *path)
+static void share_directory(struct wire_lab_wanted *wanted, const char *path)
 {
-    size_t used = strlen(wanted->shared_folders), room = sizeof(wanted->shared_folders) - used;
-    if (wanted->private_folders[0] && path[0] && strlen(path) + 1 < room)
-        snprintf(wanted->shared_folders + used, room, "%s%s", used ? "\n" : "", path);
+    size_t used = strlen(wanted->shared_directories),
+           room = sizeof(wanted->shared_directories) - used;
+    if (wanted->private_directories[0] && path[0] && strlen(path) + 1 < room)
+        snprintf(wanted->shared_directories + used, room, "%s%s", used ? "\n" : "", path);
 }
 
 static void share_clocks(struct backend *backend)
@@ -168,8 +169,8 @@ static void share_clocks(struct backend *backend)
     char *slash = strrchr(library, '/');
     if (slash)
         *slash = '\0';
-    share_folder(&backend->lab_change.wanted, backend->options.directory);
-    share_folder(&backend->lab_change.wanted, library);
+    share_directory(&backend->lab_change.wanted, backend->options.directory);
+    share_directory(&backend->lab_change.wanted, library);
 }
 
 static void work_up(struct backend *backend)

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proxy/base/guard.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/safe_path.h"
 #include "proxy/base/text.h"
 #include "proxy/clock/clock_control.h"
 
@@ -62,7 +62,7 @@ static int add_page(struct clocks *clocks, struct page **link, const char *node,
                     struct error *error)
 {
     if (clocks->folder < 0)
-        clocks->folder = guard_open_folder(AT_FDCWD, clocks->directory, error);
+        clocks->folder = safe_path_open_directory(AT_FDCWD, clocks->directory, error);
     if (clocks->folder < 0)
         return clocks->folder;
     struct text path = {0};
@@ -81,7 +81,7 @@ static int add_page(struct clocks *clocks, struct page **link, const char *node,
     return 0;
 }
 
-static void close_unused_folder(struct clocks *clocks)
+static void close_unused_directory(struct clocks *clocks)
 {
     if (clocks->pages || clocks->folder < 0)
         return;
@@ -116,7 +116,7 @@ static void drop_pages(struct clocks *clocks, const struct ruleset *ruleset)
         free(page->path);
         free(page);
     }
-    close_unused_folder(clocks);
+    close_unused_directory(clocks);
 }
 
 void clocks_destroy(struct clocks *clocks)
@@ -136,7 +136,7 @@ static void take_back(struct clocks *clocks, struct page **link)
         free(page->path);
         free(page);
     }
-    close_unused_folder(clocks);
+    close_unused_directory(clocks);
 }
 
 int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct error *error)

@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proxy/api/toxiproxy.h"
+#include "proxy/api/toxiproxy/toxiproxy.h"
 #include "proxy/base/log.h"
 #include "proxy/base/text.h"
 #include "proxy/base/text_file.h"

@@ -15,8 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proxy/base/guard.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/safe_path.h"
 
 #define TEMPORARY_PREFIX "severd-"
 #define TEMPORARY_NAME TEMPORARY_PREFIX "XXXXXX"
@@ -108,7 +108,7 @@ static int make_given(struct directory *directory, const char *given, struct err
 {
     char own[64];
     struct error reason = {0};
-    int folder = guard_make_folder(given, &directory->made, &reason);
+    int folder = safe_path_make_directory(given, &directory->made, &reason);
     if (folder < 0)
         return error_set_at(error, folder, "--run-dir", "%s: %s", given, reason.message);
     snprintf(own, sizeof(own), "/proc/self/fd/%d/.", folder);
@@ -121,7 +121,7 @@ static int make_given(struct directory *directory, const char *given, struct err
 static int lock(struct directory *directory, struct error *error)
 {
     struct error reason = {0};
-    directory->lock_fd = guard_open_folder(AT_FDCWD, directory->path, &reason);
+    directory->lock_fd = safe_path_open_directory(AT_FDCWD, directory->path, &reason);
     if (directory->lock_fd < 0)
         return error_set_at(error, reason.code, "--run-dir", "%s: %s", directory->path,
                             reason.message);

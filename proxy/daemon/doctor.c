@@ -86,7 +86,7 @@ static const struct check checks[] = {
      "containers can be adopted only with eBPF",
      "use Linux 5.12 or newer with namespaces and netdev nftables, and run modprobe nft_fwd_netdev "
      "as root; a container also needs the capabilities SYS_ADMIN and NET_ADMIN"},
-    {"container engines", false, doctor_engines, "containers can be adopted by name",
+    {"container engines", false, doctor_runtimes, "containers can be adopted by name",
      "only PIDs and namespaces can be adopted",
      "start severd with DOCKER_HOST=unix://PATH, or with podman in its PATH"},
 };
@@ -94,7 +94,7 @@ static const struct check checks[] = {
 _Static_assert(CHECK_COUNT <= API_CHECKS_MAX, "as many as the API takes");
 _Static_assert((int)ADVICE_MAX <= (int)API_CHECK_ADVICE_MAX, "the advice for labs must fit");
 
-bool doctor_tell(char *found, const char *what, int result)
+bool doctor_report(char *found, const char *what, int result)
 {
     snprintf(found, API_CHECK_FOUND_MAX, "%s%s%s", what, result ? ": " : "",
              result ? strerror(-result) : "");

@@ -32,7 +32,7 @@ struct veth_request {
     char name[8]; /* "veth", NUL, padding */
 };
 
-struct netlink_answer {
+struct netlink_response {
     struct nlmsghdr header;
     struct nlmsgerr error;
     char more[1024];
@@ -49,7 +49,7 @@ static int try_veth(void)
         .kind = {.rta_len = sizeof(request.kind) + sizeof("veth"), .rta_type = IFLA_INFO_KIND},
         .name = "veth",
     };
-    struct netlink_answer answer = {0};
+    struct netlink_response answer = {0};
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     if (fd < 0)
         return -errno;
@@ -117,37 +117,37 @@ bool doctor_namespaces(const struct doctor *doctor, char *found)
 {
     const struct lab_outcome *lab = &doctor->lab;
     if (lab->mount)
-        return doctor_tell(found, "namespaces, but no mounts in them", lab->mount);
+        return doctor_report(found, "namespaces, but no mounts in them", lab->mount);
     if (lab->user_namespace == 0 && lab->network_namespace == 0)
-        return doctor_tell(found, "user and network namespaces", 0);
+        return doctor_report(found, "user and network namespaces", 0);
     if (lab->user_namespace == 0)
-        return doctor_tell(found, "network namespaces, only inside user namespaces", 0);
+        return doctor_report(found, "network namespaces, only inside user namespaces", 0);
     if (lab->network_namespace == 0)
-        return doctor_tell(found, "network namespaces; no user namespaces", 0);
-    return doctor_tell(found, "none", lab->user_namespace);
+        return doctor_report(found, "network namespaces; no user namespaces", 0);
+    return doctor_report(found, "none", lab->user_namespace);
 }
 
-static bool tell_lab(const struct lab_outcome *lab, char *found, int result)
+static bool report_lab(const struct lab_outcome *lab, char *found, int result)
 {
     if (!has_namespaces(lab))
-        return doctor_tell(found, "not tested, because it needs namespaces", 0) && false;
-    return doctor_tell(found, result ? "refused" : "there", result);
+        return doctor_report(found, "not tested, because it needs namespaces", 0) && false;
+    return doctor_report(found, result ? "refused" : "there", result);
 }
 
 bool doctor_veth(const struct doctor *doctor, char *found)
 {
-    return tell_lab(&doctor->lab, found, doctor->lab.veth);
+    return report_lab(&doctor->lab, found, doctor->lab.veth);
 }
 
 bool doctor_packet(const struct doctor *doctor, char *found)
 {
-    return tell_lab(&doctor->lab, found, doctor->lab.packet);
+    return report_lab(&doctor->lab, found, doctor->lab.packet);
 }
 
 /* Only looked for: trying it could load a module into the kernel for nothing. */
 bool doctor_netem(const struct doctor *doctor, char *found)
 {
     (void)doctor;
-    doctor_tell(found, access("/sys/module/sch_netem", F_OK) ? "not loaded" : "loaded", 0);
+    doctor_report(found, access("/sys/module/sch_netem", F_OK) ? "not loaded" : "loaded", 0);
     return true;
 }

@@ -101,7 +101,7 @@ bool doctor_epoll(const struct doctor *doctor, char *found)
     (void)doctor;
     if (fd >= 0)
         close(fd);
-    return doctor_tell(found, result ? "refused" : "there", result);
+    return doctor_report(found, result ? "refused" : "there", result);
 }
 
 /* As the loop sets it, on this thread, and back. */
@@ -138,7 +138,7 @@ bool doctor_timer_lateness(const struct doctor *doctor, char *found)
     (void)doctor;
     int result = loop_create(&loop, NULL);
     if (result)
-        return doctor_tell(found, "cannot create an event loop", result);
+        return doctor_report(found, "cannot create an event loop", result);
     for (int i = 0; i < 2 * TIMERS; i++) {
         uint64_t due_ns = monotonic_now_ns() + NS_PER_MS;
         loop_timer_set(loop, &timer, due_ns);
@@ -157,8 +157,8 @@ bool doctor_clock_library(const struct doctor *doctor, char *found)
 {
     const char *library = doctor->options->clock_library;
     if (!library[0])
-        return doctor_tell(found, "not found", 0) && false;
-    return doctor_tell(found, library, access(library, R_OK) ? -errno : 0);
+        return doctor_report(found, "not found", 0) && false;
+    return doctor_report(found, library, access(library, R_OK) ? -errno : 0);
 }
 
 /* A page like any node's; no node has a blank in its name. */
@@ -170,7 +170,7 @@ bool doctor_clock_page(const struct doctor *doctor, char *found)
     int result = clock_page_create(AT_FDCWD, path, &page, NULL);
     if (result == 0)
         clock_page_destroy(page, AT_FDCWD, path);
-    return doctor_tell(found, doctor->options->directory, result);
+    return doctor_report(found, doctor->options->directory, result);
 }
 
 static void read_word(const char *path, char *word, size_t size)
@@ -185,17 +185,17 @@ static void read_word(const char *path, char *word, size_t size)
 
 bool doctor_vdso(const struct doctor *doctor, char *found)
 {
-    struct error obstacle = {0};
+    struct error run_error = {0};
     char scope[8] = "";
     (void)doctor;
-    if (clock_tracer_try(&obstacle))
-        return doctor_tell(found, obstacle.message, 0) && false;
+    if (clock_tracer_try(&run_error))
+        return doctor_report(found, run_error.message, 0) && false;
     read_word("/proc/sys/kernel/yama/ptrace_scope", scope, sizeof(scope));
-    return doctor_tell(found,
-                       scope[0] == '1' && geteuid() != 0
-                           ? "in labs; elsewhere Yama blocks it for a command's children"
-                           : "ptrace and seccomp are allowed",
-                       0);
+    return doctor_report(found,
+                         scope[0] == '1' && geteuid() != 0
+                             ? "in labs; elsewhere Yama blocks it for a command's children"
+                             : "ptrace and seccomp are allowed",
+                         0);
 }
 
 bool doctor_clock_reading(const struct doctor *doctor, char *found)

@@ -24,7 +24,7 @@ struct doctor {
 typedef bool (*doctor_probe)(const struct doctor *doctor, char *found);
 
 /* Writes "WHAT" for 0 and "WHAT: strerror" otherwise. Returns whether result is 0. */
-bool doctor_tell(char *found, const char *what, int result);
+bool doctor_report(char *found, const char *what, int result);
 
 /* doctor_machine.c */
 bool doctor_open_files(const struct doctor *doctor, char *found);
@@ -50,7 +50,7 @@ bool doctor_reuse_port(const struct doctor *doctor, char *found);
 /* doctor_adopt.c */
 bool doctor_adopt_ebpf(const struct doctor *doctor, char *found);
 bool doctor_adopt_nftables(const struct doctor *doctor, char *found);
-bool doctor_engines(const struct doctor *doctor, char *found);
+bool doctor_runtimes(const struct doctor *doctor, char *found);
 
 /* doctor_lab.c */
 void doctor_try_lab(struct lab_outcome *outcome);

@@ -16,7 +16,7 @@ bool doctor_filters(const struct doctor *doctor, char *found)
 {
     (void)doctor;
     int result = filter_allowed();
-    return doctor_tell(found, result ? "refused" : "allowed", result);
+    return doctor_report(found, result ? "refused" : "allowed", result);
 }
 
 bool doctor_filter_loading(const struct doctor *doctor, char *found)
@@ -26,7 +26,7 @@ bool doctor_filter_loading(const struct doctor *doctor, char *found)
     filter_compile(&(struct filter_spec){.cut = true}, &program);
     int result = filter_load(&program);
     filter_free(&program);
-    return doctor_tell(found, result ? "bpf(2) refused" : "bpf(2) allowed", result);
+    return doctor_report(found, result ? "bpf(2) refused" : "bpf(2) allowed", result);
 }
 
 static int try_socket(int domain, int type, int protocol)
@@ -42,7 +42,7 @@ bool doctor_raw_icmp(const struct doctor *doctor, char *found)
 {
     (void)doctor;
     int result = try_socket(AF_INET, SOCK_RAW, IPPROTO_ICMP);
-    return doctor_tell(found, result ? "refused" : "allowed", result);
+    return doctor_report(found, result ? "refused" : "allowed", result);
 }
 
 bool doctor_congestion(const struct doctor *doctor, char *found)
@@ -54,7 +54,7 @@ bool doctor_congestion(const struct doctor *doctor, char *found)
     int result = getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, &length) ? -errno : 0;
     if (fd >= 0)
         close(fd);
-    doctor_tell(found, result ? "unknown" : name, result);
+    doctor_report(found, result ? "unknown" : name, result);
     return result == 0 && strncmp(name, "bbr", 3) != 0;
 }
 
@@ -80,8 +80,8 @@ bool doctor_ipv6(const struct doctor *doctor, char *found)
         result = socket_listen(&loopback, false, &bound, NULL);
     if (result >= 0)
         close(result);
-    return doctor_tell(found, result < 0 ? "cannot listen on ::1" : "there",
-                       result < 0 ? result : 0);
+    return doctor_report(found, result < 0 ? "cannot listen on ::1" : "there",
+                         result < 0 ? result : 0);
 }
 
 bool doctor_reuse_port(const struct doctor *doctor, char *found)
@@ -95,5 +95,5 @@ bool doctor_reuse_port(const struct doctor *doctor, char *found)
         close(first);
     if (second >= 0)
         close(second);
-    return doctor_tell(found, second < 0 ? "refused" : "allowed", second < 0 ? second : 0);
+    return doctor_report(found, second < 0 ? "refused" : "allowed", second < 0 ? second : 0);
 }

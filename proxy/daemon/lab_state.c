@@ -127,8 +127,8 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
                                         .subnet6_optional = wanted->subnet6_optional,
                                         .mtu = wanted->mtu,
                                         .ring_bytes = wanted->ring_bytes,
-                                        .private_folders = wanted->private_folders,
-                                        .shared_folders = wanted->shared_folders};
+                                        .private_directories = wanted->private_directories,
+                                        .shared_directories = wanted->shared_directories};
     int result = lab_create(&options, &state->lab, error);
     if (result) {
         state->lab = NULL;
@@ -372,7 +372,7 @@ void lab_state_commit(struct lab_state *state)
     }
     if (!state->up) {
         state->user_namespace = lab_in_user_namespace(state->lab);
-        state->keeper = lab_keeper(state->lab);
+        state->supervisor = lab_supervisor(state->lab);
     }
     state->up = !state->ending;
     if (state->ending)

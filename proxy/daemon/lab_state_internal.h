@@ -28,7 +28,7 @@ struct lab_state {
     size_t gone_count;
     /* The control thread's; the other reads `up` and `lost`, which change only while it waits. */
     bool up, user_namespace;
-    pid_t keeper;
+    pid_t supervisor;
     struct lab_entry *entries[LAB_NODES_MAX];
     size_t count;
     struct wire_lab_port ports[LAB_PORTS_MAX];

@@ -34,7 +34,7 @@ void lab_state_describe(const struct lab_state *state, struct wire_lab *lab)
     if (!state->up)
         return;
     lab->user_namespace = state->user_namespace;
-    lab->keeper = state->keeper;
+    lab->supervisor = state->supervisor;
     lab->mtu = state->options.mtu;
     memcpy(lab->subnet, state->options.subnet, sizeof(lab->subnet));
     memcpy(lab->subnet6, state->options.subnet6, sizeof(lab->subnet6));

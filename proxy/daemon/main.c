@@ -1,5 +1,5 @@
 /* severd: start-up in one direction, end in the other. (Or a lab's keeper, which is the same
- * program: lab_keeper_main.) The order: options, limits, run directory,
+ * program: lab_supervisor_main.) The order: options, limits, run directory,
  * ruleset, control sockets, workers, API. SIGINT, SIGTERM and SIGHUP are blocked before any thread
  * starts and read by the control thread. */
 #include <limits.h>
@@ -224,7 +224,7 @@ int main(int argc, char **argv)
     struct daemon daemon = {.directory.lock_fd = -1};
     struct error error = {0};
     char text[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
-    lab_keeper_main(argc, argv);
+    lab_supervisor_main(argc, argv);
     int result = options_parse(argc, argv, count_cores(), &daemon.options, &error);
     if (result) {
         fprintf(stderr, "severd: %s\n", error_text(&error, text, sizeof(text)));

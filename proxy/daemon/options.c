@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proxy/api/toxiproxy.h"
+#include "proxy/api/toxiproxy/toxiproxy.h"
 #include "proxy/base/address.h"
 #include "proxy/base/units.h"
 #include "proxy/base/version.h"

@@ -198,7 +198,7 @@ static bool sender_of(struct datagram_flow *flow, uint16_t port, struct address 
 }
 
 /* That nobody takes its datagram. */
-static void tell_sender(struct datagram_flow *flow, const struct datagram_unit *unit)
+static void report_sender(struct datagram_flow *flow, const struct datagram_unit *unit)
 {
     struct datagram_session *session = flow->session;
     struct datagram_plane *plane = session->plane;
@@ -238,7 +238,7 @@ static void sink_drop(void *context, struct fault_unit *fault_unit, enum fault_c
     (void)fault_slot;
     count_drop(flow, cause, 1);
     if (cause == FAULT_CAUSE_REJECT)
-        tell_sender(flow, unit);
+        report_sender(flow, unit);
     unit_release(flow, unit);
 }
 

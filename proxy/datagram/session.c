@@ -121,15 +121,15 @@ static uint16_t session_from(struct datagram_session *session)
 }
 
 /* What its flows meet, where that is something else than before. */
-static void tell_flows(struct datagram_session *session)
+static void report_flows(struct datagram_session *session)
 {
     char meets[FAULT_MEETS_MAX];
     for (int i = 0; i < DATAGRAM_FLOWS; i++) {
         struct datagram_flow *flow = &session->flows[i];
-        if (fault_pipeline_tell(flow->pipeline_ready ? flow->pipeline : NULL, flow->cut,
-                                &flow->told, meets))
-            log_tell(session->number, "%s is affected by %s",
-                     flow->upstream ? "client to server" : "server to client", meets);
+        if (fault_pipeline_report(flow->pipeline_ready ? flow->pipeline : NULL, flow->cut,
+                                  &flow->told, meets))
+            log_report(session->number, "%s is affected by %s",
+                       flow->upstream ? "client to server" : "server to client", meets);
     }
 }
 
@@ -150,7 +150,7 @@ void datagram_session_apply(struct datagram_session *session)
     datagram_flow_apply(up, from, to, up_entries, up_count);
     datagram_flow_apply(down, to, from, down_entries, down_count);
     if (log_shows(LOG_LEVEL_DEBUG))
-        tell_flows(session);
+        report_flows(session);
 }
 
 /* One batch from the upstream, of which each run from one port goes on together; how many. */
@@ -230,12 +230,12 @@ static void session_init(struct datagram_session *session, struct datagram_liste
     session->flows[DATAGRAM_UP].healed_ns = listener->healed_ns;
 }
 
-static void tell_arrival(const struct datagram_session *session)
+static void report_arrival(const struct datagram_session *session)
 {
     const struct route_spec *spec = session->listener->spec;
     char peer[ADDRESS_TEXT_MAX], place[FAULT_PLACE_MAX];
-    log_tell(session->number, "started from %s on %s", address_format(&session->peer, peer),
-             fault_plan_place(session->plane->plan, spec->slot, session->node, spec->to, place));
+    log_report(session->number, "started from %s on %s", address_format(&session->peer, peer),
+               fault_plan_place(session->plane->plan, spec->slot, session->node, spec->to, place));
 }
 
 static void session_free(struct datagram_session *session)
@@ -274,7 +274,7 @@ struct datagram_session *datagram_session_begin(struct datagram_listener *listen
     *bucket = session;
     age_push(session);
     if (log_shows(LOG_LEVEL_DEBUG))
-        tell_arrival(session);
+        report_arrival(session);
     datagram_session_apply(session);
     fault_counter_add(&session->flows[DATAGRAM_UP].counters->connections, 1);
     fault_counter_add(&plane->counters->routes[session->route_slot].connections, 1);
@@ -290,8 +290,8 @@ void datagram_session_end(struct datagram_session *session, const char *why)
     struct datagram_plane *plane = session->plane;
     struct datagram_session **link = bucket_of(plane, session->hash);
     assert(session->listener != NULL);
-    log_tell(session->number, "ended after %.3f s: %s",
-             (double)(loop_now_ns(plane->loop) - session->begun_ns) / NS_PER_S, why);
+    log_report(session->number, "ended after %.3f s: %s",
+               (double)(loop_now_ns(plane->loop) - session->begun_ns) / NS_PER_S, why);
     datagram_upstream_end(session);
     for (int i = 0; i < DATAGRAM_FLOWS; i++)
         datagram_flow_discard(&session->flows[i]);

@@ -281,8 +281,8 @@ bool fault_pipeline_is_full(const struct fault_pipeline *pipeline)
     return false;
 }
 
-bool fault_pipeline_tell(const struct fault_pipeline *pipeline, bool cut, uint64_t *told,
-                         char meets[FAULT_MEETS_MAX])
+bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *told,
+                           char meets[FAULT_MEETS_MAX])
 {
     size_t length = (size_t)snprintf(meets, FAULT_MEETS_MAX, "%s", cut ? "a partition" : "");
     for (size_t i = 0; pipeline && i < pipeline->stage_count && length < FAULT_MEETS_MAX; i++) {

@@ -275,8 +275,8 @@ bool fault_pipeline_is_needed(const struct fault_pipeline *pipeline);
 /* For the log, what a flow meets: "a cut, lag, loss-1", or "nothing any more". pipeline: NULL when
  * it has none. False: that is what *told stands for already, which is 0 at first. */
 enum { FAULT_MEETS_MAX = 256 };
-bool fault_pipeline_tell(const struct fault_pipeline *pipeline, bool cut, uint64_t *told,
-                         char meets[FAULT_MEETS_MAX]);
+bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *told,
+                           char meets[FAULT_MEETS_MAX]);
 
 /* unit->bytes and ->segments set by the caller; at_ns is set to now_ns. May call the sink. now_ns
  * here may be ahead of the time of the loop's turn, which run and apply are told: a unit that was

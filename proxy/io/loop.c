@@ -289,7 +289,7 @@ static void drain_wake(struct loop *loop)
 }
 
 /* Between two callbacks: a wake need not wait for the rest of the turn. */
-static void answer_wake(struct loop *loop)
+static void respond_wake(struct loop *loop)
 {
     if (!atomic_load_explicit(&loop->wake_pending, memory_order_acquire))
         return;
@@ -307,7 +307,7 @@ static void run_timers(struct loop *loop)
             note_lateness(loop, loop->now_ns - timer->due_ns);
         loop_timer_cancel(timer);
         timer->fn(timer);
-        answer_wake(loop);
+        respond_wake(loop);
     }
     loop->running_timers = false;
 }
@@ -474,7 +474,7 @@ int loop_turn(struct loop *loop, uint64_t deadline_ns)
         struct loop_watch *watch = event->data.ptr;
         if (watch && event->events)
             watch->fn(watch, event->events);
-        answer_wake(loop);
+        respond_wake(loop);
     }
     loop->batch_count = 0;
     loop->batch_next = 0;

@@ -59,11 +59,11 @@ static int open_listener(const struct address *address, bool share_port, struct 
     struct address chosen = {0};
     if (address->storage.ss_family == AF_UNIX || address_port(address) != 0)
         return open_bound(address, SOCK_STREAM, share_port, bound, error);
-    int holder = open_bound(address, SOCK_STREAM, share_port, &chosen, error);
-    if (holder < 0)
-        return holder;
+    int node_init = open_bound(address, SOCK_STREAM, share_port, &chosen, error);
+    if (node_init < 0)
+        return node_init;
     int fd = open_bound(&chosen, SOCK_STREAM, share_port, bound, error);
-    close(holder);
+    close(node_init);
     return fd;
 }
 

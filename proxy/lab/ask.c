@@ -10,27 +10,29 @@
 
 /* For one node; the keeper's own waits are shorter, but on a busy machine the kernel's are long.
  * One that is stopped is given up sooner. */
-#define ANSWER_NS (20 * NS_PER_S)
+#define RESPONSE_NS (20 * NS_PER_S)
 #define STOPPED_NS (5 * NS_PER_S)
 
-static int await_reply(const struct lab *lab, struct keeper_reply *reply, int *fds, size_t fd_count)
+static int await_reply(const struct lab *lab, struct supervisor_reply *reply, int *fds,
+                       size_t fd_count)
 {
     uint64_t begin_ns = monotonic_now_ns(), deadline_ns = begin_ns;
     int result;
     do {
         deadline_ns += STOPPED_NS;
-        result =
-            message_receive(lab->keeper.control, reply, sizeof(*reply), fds, fd_count, deadline_ns);
-    } while (result == -ETIMEDOUT && deadline_ns < begin_ns + ANSWER_NS &&
-             !lab_keeper_is_stopped(&lab->keeper));
+        result = message_receive(lab->supervisor.control, reply, sizeof(*reply), fds, fd_count,
+                                 deadline_ns);
+    } while (result == -ETIMEDOUT && deadline_ns < begin_ns + RESPONSE_NS &&
+             !lab_supervisor_is_stopped(&lab->supervisor));
     return result;
 }
 
-int lab_ask(struct lab *lab, const struct keeper_request *request, struct keeper_reply *reply,
-            int *fds, size_t fd_count, struct error *error)
+int lab_ask(struct lab *lab, const struct supervisor_request *request,
+            struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error)
 {
-    int result =
-        lab->lost ? -EPIPE : message_send(lab->keeper.control, request, sizeof(*request), NULL, 0);
+    int result = lab->lost
+                     ? -EPIPE
+                     : message_send(lab->supervisor.control, request, sizeof(*request), NULL, 0);
     if (result == 0)
         result = await_reply(lab, reply, fds, fd_count);
     if (result == -EMFILE)
@@ -39,7 +41,7 @@ int lab_ask(struct lab *lab, const struct keeper_request *request, struct keeper
             "out of file descriptors for a node's sockets: raise the limit on open files");
     if (result) {
         lab->lost = true;
-        kill(lab->keeper.pid, SIGKILL);
+        kill(lab->supervisor.pid, SIGKILL);
         return error_set(error, result == -EPIPE ? -EIO : result,
                          result == -ETIMEDOUT
                              ? "the lab's supervisor does not respond, so the lab was terminated"

@@ -155,11 +155,11 @@ _Noreturn void gateway_main(const char *name, int socket)
 }
 
 /* The process between: its exit tells nothing, the gateway's first message does. */
-static _Noreturn void enter_and_clone(const struct holder *holder, int socket)
+static _Noreturn void enter_and_clone(const struct node_init *node_init, int socket)
 {
     struct gateway_reply refused = {0};
     unshare(CLONE_FS); /* as in lab_entry_enter */
-    if (setns(holder->pidfd,
+    if (setns(node_init->pidfd,
               CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC))
         refused.result = error_set(&refused.error, -errno,
                                    "cannot access the gateway's namespaces: %s", strerror(errno));
@@ -174,7 +174,7 @@ static _Noreturn void enter_and_clone(const struct holder *holder, int socket)
     _exit(EXIT_SUCCESS);
 }
 
-int gateway_start(const struct holder *holder, int *socket, struct error *error)
+int gateway_start(const struct node_init *node_init, int *socket, struct error *error)
 {
     int pair[2];
     int result = message_pair(pair);
@@ -182,7 +182,7 @@ int gateway_start(const struct holder *holder, int *socket, struct error *error)
         return error_set(error, result, "socket: %s", strerror(-result));
     pid_t pid = fork();
     if (pid == 0)
-        enter_and_clone(holder, pair[1]);
+        enter_and_clone(node_init, pair[1]);
     close(pair[1]);
     *socket = pair[0];
     if (pid > 0)

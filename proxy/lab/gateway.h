@@ -9,8 +9,8 @@
 
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
-#include "proxy/lab/holder.h"
 #include "proxy/lab/lab.h"
+#include "proxy/lab/node_init.h"
 
 enum { GATEWAY_SLOTS = LAB_PORTS_MAX * LAB_NODE_ADDRESSES };
 
@@ -28,7 +28,7 @@ struct gateway_reply {
 /* Starts it in the namespaces of a holder, from a process with one thread that ignores SIGCHLD.
  * *socket: where it says first whether it is ready (gateway_reply), then takes requests, one at a
  * time, and answers; it ends when all other ends of that are closed. */
-int gateway_start(const struct holder *holder, int *socket, struct error *error);
+int gateway_start(const struct node_init *node_init, int *socket, struct error *error);
 /* The calling process becomes one where it is, by that name, with the other end of such a
  * socket. */
 _Noreturn void gateway_main(const char *name, int socket);

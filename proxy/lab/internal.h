@@ -2,9 +2,9 @@
 #ifndef SEVER_LAB_INTERNAL_H
 #define SEVER_LAB_INTERNAL_H
 
-#include "proxy/lab/keeper.h"
 #include "proxy/lab/lab.h"
 #include "proxy/lab/subnet.h"
+#include "proxy/lab/supervisor.h"
 
 struct lab_member {
     bool used; /* else: name is who had the number before, "" for nobody */
@@ -21,19 +21,19 @@ struct lab_port {
     uint16_t out; /* in place of bound: the gateway's port that leads out */
 };
 
-struct lab_keeper {
+struct lab_supervisor {
     pid_t pid;
     int pidfd, control, notes; /* -1: not there */
 };
 
 struct lab {
-    struct lab_keeper keeper;
+    struct lab_supervisor supervisor;
     bool user_namespace;
     bool lost; /* the keeper has ended, or does not answer; said by lab_check */
     bool said;
-    int poll;                 /* epoll of keeper.notes, gateway and outlet.control */
-    int gateway;              /* socket to its process; -1: there is none */
-    struct lab_keeper outlet; /* gateway.h; from the first port that leads out */
+    int poll;                     /* epoll of keeper.notes, gateway and outlet.control */
+    int gateway;                  /* socket to its process; -1: there is none */
+    struct lab_supervisor outlet; /* gateway.h; from the first port that leads out */
     struct subnet subnets[LAB_NODE_ADDRESSES];
     size_t subnet_count;
     uint32_t mtu;
@@ -46,18 +46,18 @@ struct lab {
 };
 
 /* Starts the keeper's process; it waits for its first request. */
-int lab_keeper_spawn(struct lab_keeper *keeper, struct error *error);
+int lab_supervisor_spawn(struct lab_supervisor *supervisor, struct error *error);
 /* Whether somebody has stopped it: it does not even run. */
-bool lab_keeper_is_stopped(const struct lab_keeper *keeper);
+bool lab_supervisor_is_stopped(const struct lab_supervisor *supervisor);
 /* Closes its sockets, and waits until it is gone, with all that it has started. */
-void lab_keeper_end(struct lab_keeper *keeper);
+void lab_supervisor_end(struct lab_supervisor *supervisor);
 
 /* NULL when there is none. */
 struct lab_member *lab_find_member(struct lab *lab, const char *name);
 /* A request to the keeper and its answer. fds: room for fd_count. A keeper that does not answer is
  * killed: the lab is lost. */
-int lab_ask(struct lab *lab, const struct keeper_request *request, struct keeper_reply *reply,
-            int *fds, size_t fd_count, struct error *error);
+int lab_ask(struct lab *lab, const struct supervisor_request *request,
+            struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error);
 /* The node has gone: so have the ports that lead to it, or all when it was the gateway. */
 void lab_ports_forget_node(struct lab *lab, const char *name);
 /* Whether a process that relays for ports has ended. */

@@ -52,30 +52,30 @@ static int take_options(struct lab *lab, const struct lab_options *options, stru
     return 0;
 }
 
-static int take_folders(const char *list, char own[FOLDERS_BYTES_MAX], struct error *error)
+static int take_directories(const char *list, char own[DIRECTORIES_BYTES_MAX], struct error *error)
 {
-    if (list && strlen(list) >= FOLDERS_BYTES_MAX)
+    if (list && strlen(list) >= DIRECTORIES_BYTES_MAX)
         return error_set_at(error, -EINVAL, "private", "the directory names exceed %d bytes",
-                            FOLDERS_BYTES_MAX - 1);
-    snprintf(own, FOLDERS_BYTES_MAX, "%s", list ? list : "");
+                            DIRECTORIES_BYTES_MAX - 1);
+    snprintf(own, DIRECTORIES_BYTES_MAX, "%s", list ? list : "");
     return 0;
 }
 
 static int start(struct lab *lab, const struct lab_options *options, struct error *error)
 {
-    struct keeper_request request = {.verb = KEEPER_START};
-    struct keeper_reply reply;
-    int result = take_folders(options->private_folders, request.folders.own, error);
+    struct supervisor_request request = {.verb = SUPERVISOR_START};
+    struct supervisor_reply reply;
+    int result = take_directories(options->private_directories, request.directories.own, error);
     if (result == 0)
-        result = take_folders(options->shared_folders, request.folders.shared, error);
-    if (result || (result = folders_check(&request.folders, error)))
+        result = take_directories(options->shared_directories, request.directories.shared, error);
+    if (result || (result = directories_check(&request.directories, error)))
         return result;
     lab->poll = epoll_create1(EPOLL_CLOEXEC);
     if (lab->poll < 0)
         return error_set(error, -errno, "epoll: %s", strerror(errno));
-    result = lab_keeper_spawn(&lab->keeper, error);
+    result = lab_supervisor_spawn(&lab->supervisor, error);
     if (result == 0)
-        result = lab_watch(lab, lab->keeper.notes, error);
+        result = lab_watch(lab, lab->supervisor.notes, error);
     if (result == 0)
         result = lab_ask(lab, &request, &reply, NULL, 0, error);
     if (result)
@@ -94,7 +94,8 @@ static int start(struct lab *lab, const struct lab_options *options, struct erro
 int lab_create(const struct lab_options *options, struct lab **out, struct error *error)
 {
     struct lab *lab = memory_allocate_zeroed(1, sizeof(*lab));
-    lab->keeper = lab->outlet = (struct lab_keeper){.pidfd = -1, .control = -1, .notes = -1};
+    lab->supervisor = lab->outlet =
+        (struct lab_supervisor){.pidfd = -1, .control = -1, .notes = -1};
     lab->poll = lab->gateway = -1;
     int result = take_options(lab, options, error);
     if (result == 0)
@@ -112,14 +113,14 @@ void lab_destroy(struct lab *lab)
     if (!lab)
         return;
     lab_ports_forget_node(lab, LAB_GATEWAY);
-    lab_keeper_end(&lab->keeper);
+    lab_supervisor_end(&lab->supervisor);
     message_close_fds(&lab->poll, 1);
     free(lab);
 }
 
-pid_t lab_keeper(const struct lab *lab)
+pid_t lab_supervisor(const struct lab *lab)
 {
-    return lab->keeper.pid;
+    return lab->supervisor.pid;
 }
 
 bool lab_in_user_namespace(const struct lab *lab)
@@ -200,8 +201,8 @@ static int choose_addresses(const struct lab *lab, const char *name, struct devi
     return 0;
 }
 
-static void fill_node(struct lab_node *node, const struct keeper_request *request,
-                      const struct keeper_reply *reply, const int *fds)
+static void fill_node(struct lab_node *node, const struct supervisor_request *request,
+                      const struct supervisor_reply *reply, const int *fds)
 {
     const struct device_spec *device = &request->device;
     *node = (struct lab_node){.number = device->number,
@@ -218,11 +219,11 @@ static void fill_node(struct lab_node *node, const struct keeper_request *reques
 static int add_node(struct lab *lab, const char *name, bool on_host, struct lab_node *node,
                     struct error *error)
 {
-    struct keeper_request request = {
-        .verb = KEEPER_ADD, .ring_bytes = lab->ring_bytes, .on_host = on_host};
+    struct supervisor_request request = {
+        .verb = SUPERVISOR_ADD, .ring_bytes = lab->ring_bytes, .on_host = on_host};
     struct device_spec *device = &request.device;
-    struct keeper_reply reply;
-    int fds[KEEPER_NODE_FDS];
+    struct supervisor_reply reply;
+    int fds[SUPERVISOR_NODE_FDS];
     int result = check_name(name, error);
     if (result)
         return result;
@@ -236,9 +237,9 @@ static int add_node(struct lab *lab, const char *name, bool on_host, struct lab_
     memcpy(device->mac, mac, sizeof(mac));
     snprintf(request.name, sizeof(request.name), "%s", name);
     request.serial = ++lab->serials;
-    if ((result = lab_ask(lab, &request, &reply, fds, KEEPER_NODE_FDS, error))) {
+    if ((result = lab_ask(lab, &request, &reply, fds, SUPERVISOR_NODE_FDS, error))) {
         if (result == -EMFILE && !lab->lost) { /* it is there, but nobody can hold it */
-            request.verb = KEEPER_REMOVE;
+            request.verb = SUPERVISOR_REMOVE;
             lab_ask(lab, &request, &reply, NULL, 0, NULL);
         }
         return result;
@@ -269,8 +270,8 @@ static void forget_member(struct lab *lab, struct lab_member *member)
 
 int lab_remove_node(struct lab *lab, const char *name, struct error *error)
 {
-    struct keeper_request request = {.verb = KEEPER_REMOVE};
-    struct keeper_reply reply;
+    struct supervisor_request request = {.verb = SUPERVISOR_REMOVE};
+    struct supervisor_reply reply;
     struct lab_member *member = lab_find_member(lab, name);
     if (!member)
         return error_set_at(error, -ENOENT, "name", "the lab has no node '%.100s'", name);
@@ -304,10 +305,10 @@ static const char *check_gateway(struct lab *lab)
 
 const char *lab_check(struct lab *lab)
 {
-    struct keeper_note note;
+    struct supervisor_note note;
     int result = -EPIPE;
-    while (!lab->lost &&
-           (result = message_receive(lab->keeper.notes, &note, sizeof(note), NULL, 0, 0)) == 0) {
+    while (!lab->lost && (result = message_receive(lab->supervisor.notes, &note, sizeof(note), NULL,
+                                                   0, 0)) == 0) {
         struct lab_member *member = lab_find_member(lab, note.name);
         if (!member || member->serial != note.serial)
             continue; /* removed meanwhile */

@@ -41,11 +41,11 @@ enum { LAB_MTU_MIN = 576, LAB_MTU_MIN_IPV6 = 1280, LAB_MTU_MAX = 65535 };
 struct lab_options {
     const char *subnet;  /* IPv4 network "10.77.0.0/24", the k-th node has its k-th host address */
     const char *subnet6; /* IPv6 network "fd77::/64"; "": none */
-    bool subnet6_optional;       /* none where the machine has no IPv6, or it is switched off */
-    uint32_t mtu;                /* LAB_MTU_MIN (with IPv6 LAB_MTU_MIN_IPV6) .. LAB_MTU_MAX */
-    uint64_t ring_bytes;         /* of each node's port; 0: the default */
-    const char *private_folders; /* each node has its own, empty; one a line; NULL: none */
-    const char *shared_folders;  /* the machine's, though they lie in such a one */
+    bool subnet6_optional;           /* none where the machine has no IPv6, or it is switched off */
+    uint32_t mtu;                    /* LAB_MTU_MIN (with IPv6 LAB_MTU_MIN_IPV6) .. LAB_MTU_MAX */
+    uint64_t ring_bytes;             /* of each node's port; 0: the default */
+    const char *private_directories; /* each node has its own, empty; one a line; NULL: none */
+    const char *shared_directories;  /* the machine's, though they lie in such a one */
 };
 
 /* What the node is, once it is there. */
@@ -71,7 +71,7 @@ int lab_create(const struct lab_options *options, struct lab **lab, struct error
  * fine. */
 void lab_destroy(struct lab *lab);
 /* The keeper's pid, and whether its namespaces are a user namespace's. */
-pid_t lab_keeper(const struct lab *lab);
+pid_t lab_supervisor(const struct lab *lab);
 bool lab_in_user_namespace(const struct lab *lab);
 /* Whether its nodes have IPv6 addresses, too. */
 bool lab_has_ipv6(const struct lab *lab);
@@ -112,6 +112,6 @@ const char *lab_check(struct lab *lab);
 
 /* What severd's main does, first of all: when this process was started as a keeper it does not
  * return. */
-void lab_keeper_main(int argc, char **argv);
+void lab_supervisor_main(int argc, char **argv);
 
 #endif

@@ -13,13 +13,13 @@
 #include "proxy/lab/internal.h"
 #include "proxy/lab/message.h"
 
-#define ANSWER_NS (10 * NS_PER_S)
+#define RESPONSE_NS (10 * NS_PER_S)
 
 static int take_reply(int relay, struct error *error)
 {
     struct gateway_reply reply;
     int result =
-        message_receive(relay, &reply, sizeof(reply), NULL, 0, monotonic_now_ns() + ANSWER_NS);
+        message_receive(relay, &reply, sizeof(reply), NULL, 0, monotonic_now_ns() + RESPONSE_NS);
     if (result) {
         shutdown(relay, SHUT_RDWR); /* lab_check takes it for ended */
         return error_set(error, -EIO, "the lab's gateway does not respond: %s", strerror(-result));
@@ -31,13 +31,13 @@ static int take_reply(int relay, struct error *error)
 
 static int open_gateway(struct lab *lab, struct error *error)
 {
-    struct keeper_request request = {.verb = KEEPER_GATEWAY, .name = LAB_GATEWAY};
-    struct keeper_reply reply;
+    struct supervisor_request request = {.verb = SUPERVISOR_GATEWAY, .name = LAB_GATEWAY};
+    struct supervisor_reply reply;
     if (lab->gateway >= 0)
         return 0;
     if (!lab_find_member(lab, LAB_GATEWAY))
         return error_set(error, -ENOENT, "the lab has no node '%s'", LAB_GATEWAY);
-    int result = lab_ask(lab, &request, &reply, &lab->gateway, KEEPER_GATEWAY_FDS, error);
+    int result = lab_ask(lab, &request, &reply, &lab->gateway, SUPERVISOR_GATEWAY_FDS, error);
     if (result)
         return result;
     result = take_reply(lab->gateway, error);
@@ -50,17 +50,17 @@ static int open_gateway(struct lab *lab, struct error *error)
 
 static void close_outlet(struct lab *lab)
 {
-    lab_keeper_end(&lab->outlet);
-    lab->outlet = (struct lab_keeper){.pidfd = -1, .control = -1, .notes = -1};
+    lab_supervisor_end(&lab->outlet);
+    lab->outlet = (struct lab_supervisor){.pidfd = -1, .control = -1, .notes = -1};
 }
 
 /* Not the keeper's child: that of an ordinary user can't go back to the host's network. */
 static int open_outlet(struct lab *lab, struct error *error)
 {
-    struct keeper_request request = {.verb = KEEPER_OUTLET};
+    struct supervisor_request request = {.verb = SUPERVISOR_OUTLET};
     if (lab->outlet.control >= 0)
         return 0;
-    int result = lab_keeper_spawn(&lab->outlet, error);
+    int result = lab_supervisor_spawn(&lab->outlet, error);
     if (result == 0 &&
         (result = message_send(lab->outlet.control, &request, sizeof(request), NULL, 0)))
         error_set(error, result, "the lab's gateway has exited: %s", strerror(-result));
@@ -161,11 +161,11 @@ static uint16_t outlet_slot(uint16_t slot, size_t address)
 static int lead_out(struct lab *lab, const struct lab_member *gateway, size_t address,
                     uint16_t slot, const struct address *service, struct error *error)
 {
-    struct keeper_request listen = {
-        .verb = KEEPER_LISTEN, .name = LAB_GATEWAY, .listen = gateway->addresses[address]};
+    struct supervisor_request listen = {
+        .verb = SUPERVISOR_LISTEN, .name = LAB_GATEWAY, .listen = gateway->addresses[address]};
     struct gateway_request relay = {
         .add = true, .slot = outlet_slot(slot, address), .upstream = *service};
-    struct keeper_reply reply;
+    struct supervisor_reply reply;
     uint16_t port = lab->ports[slot].out;
     int fd;
     address_set_port(&listen.listen, port);

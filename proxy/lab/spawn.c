@@ -38,37 +38,37 @@ static int pair_above(int pair[2])
 
 static int execute(int control, int notes, pid_t *pid)
 {
-    static char program[] = KEEPER_PROGRAM;
+    static char program[] = SUPERVISOR_PROGRAM;
     char *arguments[] = {program, NULL};
     posix_spawn_file_actions_t actions;
     if (posix_spawn_file_actions_init(&actions))
         return -ENOMEM;
-    int result = posix_spawn_file_actions_adddup2(&actions, control, KEEPER_CONTROL_FD);
+    int result = posix_spawn_file_actions_adddup2(&actions, control, SUPERVISOR_CONTROL_FD);
     if (result == 0)
-        result = posix_spawn_file_actions_adddup2(&actions, notes, KEEPER_NOTES_FD);
+        result = posix_spawn_file_actions_adddup2(&actions, notes, SUPERVISOR_NOTES_FD);
     if (result == 0)
         result = posix_spawn(pid, "/proc/self/exe", &actions, NULL, arguments, environ);
     posix_spawn_file_actions_destroy(&actions);
     return -result;
 }
 
-int lab_keeper_spawn(struct lab_keeper *keeper, struct error *error)
+int lab_supervisor_spawn(struct lab_supervisor *supervisor, struct error *error)
 {
     int control[2] = {-1, -1}, notes[2] = {-1, -1};
-    *keeper = (struct lab_keeper){.pidfd = -1, .control = -1, .notes = -1};
+    *supervisor = (struct lab_supervisor){.pidfd = -1, .control = -1, .notes = -1};
     int result = pair_above(control);
     if (result == 0)
         result = pair_above(notes);
     if (result == 0)
-        result = execute(control[1], notes[1], &keeper->pid);
+        result = execute(control[1], notes[1], &supervisor->pid);
     if (result == 0) {
-        keeper->pidfd = kernel_open_process(keeper->pid);
-        keeper->control = control[0];
-        keeper->notes = notes[0];
+        supervisor->pidfd = kernel_open_process(supervisor->pid);
+        supervisor->control = control[0];
+        supervisor->notes = notes[0];
         control[0] = notes[0] = -1;
-        if (keeper->pidfd < 0) {
+        if (supervisor->pidfd < 0) {
             result = -errno;
-            lab_keeper_end(keeper);
+            lab_supervisor_end(supervisor);
         }
     }
     message_close_fds(control, 2);
@@ -82,10 +82,10 @@ int lab_keeper_spawn(struct lab_keeper *keeper, struct error *error)
     return 0;
 }
 
-bool lab_keeper_is_stopped(const struct lab_keeper *keeper)
+bool lab_supervisor_is_stopped(const struct lab_supervisor *supervisor)
 {
     char path[64], text[256];
-    snprintf(path, sizeof(path), "/proc/%d/stat", (int)keeper->pid);
+    snprintf(path, sizeof(path), "/proc/%d/stat", (int)supervisor->pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t got = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
     if (fd >= 0)
@@ -104,19 +104,19 @@ static void await_end(int pidfd)
             return;
 }
 
-void lab_keeper_end(struct lab_keeper *keeper)
+void lab_supervisor_end(struct lab_supervisor *supervisor)
 {
-    if (keeper->control >= 0)
-        shutdown(keeper->control, SHUT_RDWR); /* whoever else may hold it open */
-    message_close_fds(&keeper->control, 1);
-    message_close_fds(&keeper->notes, 1);
-    if (keeper->pid <= 0)
+    if (supervisor->control >= 0)
+        shutdown(supervisor->control, SHUT_RDWR); /* whoever else may hold it open */
+    message_close_fds(&supervisor->control, 1);
+    message_close_fds(&supervisor->notes, 1);
+    if (supervisor->pid <= 0)
         return;
-    if (!lab_keeper_is_stopped(keeper))
-        await_end(keeper->pidfd);
-    kill(keeper->pid, SIGKILL); /* no effect on one that has ended: its pid is still its own */
-    while (waitpid(keeper->pid, NULL, 0) < 0 && errno == EINTR)
+    if (!lab_supervisor_is_stopped(supervisor))
+        await_end(supervisor->pidfd);
+    kill(supervisor->pid, SIGKILL); /* no effect on one that has ended: its pid is still its own */
+    while (waitpid(supervisor->pid, NULL, 0) < 0 && errno == EINTR)
         ;
-    message_close_fds(&keeper->pidfd, 1);
-    keeper->pid = 0;
+    message_close_fds(&supervisor->pidfd, 1);
+    supervisor->pid = 0;
 }

@@ -11,8 +11,8 @@
 #include <linux/capability.h>
 
 /* glibc asks it before it reads any file. */
-#define NSCD_FOLDER "/var/run/nscd"
-#define DEVICES_FOLDER "/sys/class/net"
+#define NSCD_DIRECTORY "/var/run/nscd"
+#define DEVICES_DIRECTORY "/sys/class/net"
 
 enum { NOTHING = MS_NOSUID | MS_NODEV | MS_NOEXEC };
 
@@ -47,9 +47,9 @@ static int limit_sys(struct error *error)
 
 int view_limit(struct error *error)
 {
-    if (mount("tmpfs", NSCD_FOLDER, "tmpfs", MS_RDONLY | NOTHING, "size=4k,mode=755") &&
+    if (mount("tmpfs", NSCD_DIRECTORY, "tmpfs", MS_RDONLY | NOTHING, "size=4k,mode=755") &&
         errno != ENOENT)
-        return fail("an empty mount", NSCD_FOLDER, error);
+        return fail("an empty mount", NSCD_DIRECTORY, error);
     return limit_sys(error);
 }
 
@@ -81,14 +81,14 @@ int view_limit_proc(struct error *error)
  * below the second of them, so that what is mounted elsewhere below /sys stays. */
 int view_show_devices(struct error *error)
 {
-    static const char *const folders[] = {"/sys/devices/virtual/net", DEVICES_FOLDER};
-    if (mount("sysfs", DEVICES_FOLDER, "sysfs", MS_RDONLY | NOTHING, NULL))
+    static const char *const directories[] = {"/sys/devices/virtual/net", DEVICES_DIRECTORY};
+    if (mount("sysfs", DEVICES_DIRECTORY, "sysfs", MS_RDONLY | NOTHING, NULL))
         return 0; /* profiles refuse it with various codes, and a lab does without */
-    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
+    for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++) {
         char own[64];
-        snprintf(own, sizeof(own), DEVICES_FOLDER "%s", folders[i] + strlen("/sys"));
-        if (mount(own, folders[i], NULL, MS_BIND, NULL))
-            return fail("a mount", folders[i], error);
+        snprintf(own, sizeof(own), DEVICES_DIRECTORY "%s", directories[i] + strlen("/sys"));
+        if (mount(own, directories[i], NULL, MS_BIND, NULL))
+            return fail("a mount", directories[i], error);
     }
     return 0;
 }

@@ -116,11 +116,11 @@ static const unsigned char *look_up(const void *context, const unsigned char *ad
     return owner->node != question->node->slot ? owner->mac : NULL;
 }
 
-bool packet_answer_neighbour(struct packet_node *node, const struct packet_frame *frame)
+bool packet_respond_neighbour(struct packet_node *node, const struct packet_frame *frame)
 {
     struct {
         struct virtio_net_hdr header;
-        unsigned char bytes[NEIGHBOUR_ANSWER_MAX];
+        unsigned char bytes[NEIGHBOUR_RESPONSE_MAX];
     } answer = {.header = {0}};
     struct packet_plane *plane = node->plane;
     unsigned char mac[FRAME_MAC];
@@ -129,7 +129,7 @@ bool packet_answer_neighbour(struct packet_node *node, const struct packet_frame
     take_claim(node, frame);
     struct question question = {node, mac};
     uint32_t length =
-        neighbour_answer(frame->bytes, frame->length, look_up, &question, answer.bytes);
+        neighbour_response(frame->bytes, frame->length, look_up, &question, answer.bytes);
     if (!length)
         return false;
     const struct packet_node *other = packet_node_find(plane, frame_source(answer.bytes), node);

@@ -159,8 +159,8 @@ static uint32_t write_unreachable(const unsigned char *bytes, const struct frame
     return finish(answer, (uint32_t)(icmp - answer) + ICMP_HEADER + quoted);
 }
 
-uint32_t answer_reject(const unsigned char *bytes, const struct frame *frame,
-                       unsigned char answer[ANSWER_BYTES_MAX])
+uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
+                        unsigned char answer[RESPONSE_BYTES_MAX])
 {
     if (!may_be_answered(bytes, frame))
         return 0;
@@ -171,10 +171,10 @@ uint32_t answer_reject(const unsigned char *bytes, const struct frame *frame,
 }
 
 /* It is the reply to the RST that the sender gets, with the sequence number of the segment. */
-uint32_t answer_reset_receiver(const unsigned char *bytes, const struct frame *frame,
-                               unsigned char answer[ANSWER_BYTES_MAX])
+uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *frame,
+                                unsigned char answer[RESPONSE_BYTES_MAX])
 {
-    unsigned char back[ANSWER_BYTES_MAX];
+    unsigned char back[RESPONSE_BYTES_MAX];
     struct frame parsed;
     if (frame->protocol != IPPROTO_TCP || !may_be_answered(bytes, frame))
         return 0;
@@ -184,8 +184,8 @@ uint32_t answer_reset_receiver(const unsigned char *bytes, const struct frame *f
     return write_reset(back, &parsed, answer);
 }
 
-uint32_t answer_outside(const unsigned char *bytes, const struct frame *frame,
-                        unsigned char answer[ANSWER_BYTES_MAX])
+uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
+                         unsigned char answer[RESPONSE_BYTES_MAX])
 {
     enum { NETWORK_PROHIBITED = 9 }; /* "network unreachable" ends no datagram socket's wait */
     if (frame->kind != FRAME_IPV4 || !may_be_answered(bytes, frame))

@@ -15,18 +15,18 @@
 
 #include "proxy/packet/frame.h"
 
-enum { ANSWER_BYTES_MAX = FRAME_HEADER + FRAME_TAGS_MAX * FRAME_TAG + 1280 };
+enum { RESPONSE_BYTES_MAX = FRAME_HEADER + FRAME_TAGS_MAX * FRAME_TAG + 1280 };
 
 /* Writes the frame for the sender of this one, complete with its checksums. Returns its length; 0:
  * there is no answer. frame: what frame_parse says of the bytes. */
-uint32_t answer_reject(const unsigned char *bytes, const struct frame *frame,
-                       unsigned char answer[ANSWER_BYTES_MAX]);
+uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
+                        unsigned char answer[RESPONSE_BYTES_MAX]);
 /* Writes the RST that the receiver of this TCP segment gets in its place. */
-uint32_t answer_reset_receiver(const unsigned char *bytes, const struct frame *frame,
-                               unsigned char answer[ANSWER_BYTES_MAX]);
+uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *frame,
+                                unsigned char answer[RESPONSE_BYTES_MAX]);
 /* What is for no address of the lab gets "network prohibited" over IPv4, of which connections and
  * datagram sockets end at once; the same are not told. IPv6 has no such answer. */
-uint32_t answer_outside(const unsigned char *bytes, const struct frame *frame,
-                        unsigned char answer[ANSWER_BYTES_MAX]);
+uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
+                         unsigned char answer[RESPONSE_BYTES_MAX]);
 
 #endif

@@ -129,10 +129,10 @@ const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsi
 {
     if (tap->direction == PACKET_OUT)
         return tap->spec->ports[PACKET_IN];
-    unsigned char direct[ANSWER_BYTES_MAX];
+    unsigned char direct[RESPONSE_BYTES_MAX];
     assert(length <= sizeof(direct));
     memcpy(direct, answer, length);
-    nat_translate_answer(tap->spec->nat, direct, length);
+    nat_translate_response(tap->spec->nat, direct, length);
     struct packet_owner to =
         packet_cables_far_end(tap->reader.plane->cables, tap->spec, PACKET_OUT, direct, length);
     if (!to.cable)

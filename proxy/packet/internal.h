@@ -34,7 +34,7 @@ struct packet_bytes {
 };
 
 /* The bytes of a super-packet whose segments are held one by one: a pool block. */
-struct packet_super {
+struct packet_gso {
     struct segmenter segmenter; /* of these bytes */
     uint32_t references;        /* units */
     bool searching;
@@ -51,10 +51,10 @@ struct packet_unit {
     uint32_t length; /* of the frame, as it arrived */
     uint32_t wire_bytes;
     uint32_t network;
-    uint32_t index;             /* of the segment */
-    struct packet_super *super; /* NULL: the bytes are its own */
-    struct packet_bytes *own;   /* NULL: it is a segment */
-    bool searching;             /* as its view, like the next */
+    uint32_t index;           /* of the segment */
+    struct packet_gso *super; /* NULL: the bytes are its own */
+    struct packet_bytes *own; /* NULL: it is a segment */
+    bool searching;           /* as its view, like the next */
     const struct packet_tap *tap;
 };
 
@@ -220,7 +220,7 @@ const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsi
 /* address.c */
 
 /* Answers in the place of the node that the frame asks for. False: it is no such question. */
-bool packet_answer_neighbour(struct packet_node *node, const struct packet_frame *frame);
+bool packet_respond_neighbour(struct packet_node *node, const struct packet_frame *frame);
 
 /* link.c */
 
@@ -245,8 +245,8 @@ static inline struct packet_unit *packet_unit_of(const struct fault_unit *unit)
 /* With a copy of the frame. NULL: the link has its share of the memory, or there is none. */
 struct packet_unit *packet_unit_hold(struct packet_link *link, const struct packet_view *view);
 /* A copy of a super-packet, and units for its segments; a super without units is to be released. */
-struct packet_super *packet_super_hold(struct packet_link *link, const struct packet_view *view);
-struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_super *super,
+struct packet_gso *packet_gso_hold(struct packet_link *link, const struct packet_view *view);
+struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_gso *super,
                                              uint32_t index);
 struct packet_unit *packet_unit_copy(struct packet_link *link, const struct packet_unit *unit);
 /* What is left of the packet: stages cut it short by lowering unit.bytes. */
@@ -256,7 +256,7 @@ struct packet_view packet_unit_view(struct packet_plane *plane, const struct pac
 /* The unit has bytes of its own from now on, which may be changed. False: no memory. */
 bool packet_unit_own(struct packet_link *link, struct packet_unit *unit);
 void packet_unit_release(struct packet_link *link, struct packet_unit *unit);
-void packet_super_release(struct packet_link *link, struct packet_super *super);
+void packet_gso_release(struct packet_link *link, struct packet_gso *super);
 
 /* leave.c */
 

@@ -17,7 +17,7 @@ static void tell(const struct fault_plan *plan, const struct capture_packet *pac
     static const char *const fates[] = {[CAPTURE_DROPPED] = "dropped by ",
                                         [CAPTURE_DELIVERED] = "delivered",
                                         [CAPTURE_ANSWERED] = "answered by severd",
-                                        [CAPTURE_ANSWER] = "sent by severd"};
+                                        [CAPTURE_RESPONSE] = "sent by severd"};
     char place[FAULT_PLACE_MAX];
     const char *fault = fault_plan_fault_name(plan, packet->fault_slot);
     log_debug("packet from %s, %u bytes: %s%s%s%s, %.3f ms after it arrived",
@@ -75,7 +75,7 @@ void packet_say(struct packet_plane *plane, const struct packet_port *port, uint
     struct packet_fate fate = {.from = from,
                                .to = to,
                                .arrived_ns = loop_now_ns(plane->loop),
-                               .what = taken ? CAPTURE_ANSWER : CAPTURE_DROPPED,
+                               .what = taken ? CAPTURE_RESPONSE : CAPTURE_DROPPED,
                                .cause = FAULT_CAUSE_QUEUE,
                                .fault_slot = taken ? fault_slot : UINT16_MAX};
     packet_note(plane, view, &fate);
@@ -126,7 +126,7 @@ static void release_units(const struct packet_leaving *leaving)
 /* Segments side by side are a super-packet again: new headers, and a part of the old payload. */
 static struct packet_parts parts_of(struct packet_leaving *leaving)
 {
-    const struct packet_super *super = leaving->first ? leaving->first->super : NULL;
+    const struct packet_gso *super = leaving->first ? leaving->first->super : NULL;
     if (!super)
         return (struct packet_parts){.header = leaving->view.header,
                                      .length = leaving->view.length};

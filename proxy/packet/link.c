@@ -59,9 +59,9 @@ static bool unit_complete(struct packet_link *link, struct packet_unit *unit)
 }
 
 /* Says it in the receiver's place, unless the way back is cut, or there are too many. */
-static void tell_sender(struct packet_link *link, const struct packet_port *port,
-                        enum fault_answer kind, const struct packet_view *answer,
-                        uint16_t fault_slot)
+static void report_sender(struct packet_link *link, const struct packet_port *port,
+                          enum fault_answer kind, const struct packet_view *answer,
+                          uint16_t fault_slot)
 {
     struct packet_plane *plane = link->plane;
     if (fault_plan_is_cut(plane->plan, link->to, link->from))
@@ -79,7 +79,7 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
 {
     struct {
         struct virtio_net_hdr header;
-        unsigned char frame[ANSWER_BYTES_MAX];
+        unsigned char frame[RESPONSE_BYTES_MAX];
     } answer = {.header = {0}};
     struct packet_view view = packet_unit_view(link->plane, unit);
     struct frame frame;
@@ -88,16 +88,16 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
     frame_parse(view.bytes, view.length, &frame);
     view = (struct packet_view){.header = &answer.header,
                                 .bytes = answer.frame,
-                                .length = answer_reject(view.bytes, &frame, answer.frame),
+                                .length = respond_reject(view.bytes, &frame, answer.frame),
                                 .network = frame.network};
     drop_unit(link, unit, cause, fault_slot);
     if (!view.length || !tells)
         return;
     const struct packet_port *port = tap ? packet_tap_way_back(tap, answer.frame, view.length)
                                          : link->plane->nodes[link->from].spec->port;
-    tell_sender(link, port,
-                frame.protocol == IPPROTO_TCP ? FAULT_ANSWER_RESET : FAULT_ANSWER_UNREACHABLE,
-                &view, fault_slot);
+    report_sender(link, port,
+                  frame.protocol == IPPROTO_TCP ? FAULT_ANSWER_RESET : FAULT_ANSWER_UNREACHABLE,
+                  &view, fault_slot);
 }
 
 /* Drops a TCP segment, and sends a RST to both ends of its connection. */
@@ -105,7 +105,7 @@ static void reset_unit(struct packet_link *link, struct packet_unit *unit)
 {
     struct {
         struct virtio_net_hdr header;
-        unsigned char frame[ANSWER_BYTES_MAX];
+        unsigned char frame[RESPONSE_BYTES_MAX];
     } reset = {.header = {0}};
     struct packet_plane *plane = link->plane;
     struct packet_view view = packet_unit_view(plane, unit);
@@ -113,7 +113,7 @@ static void reset_unit(struct packet_link *link, struct packet_unit *unit)
     frame_parse(view.bytes, view.length, &frame);
     view = (struct packet_view){.header = &reset.header,
                                 .bytes = reset.frame,
-                                .length = answer_reset_receiver(view.bytes, &frame, reset.frame),
+                                .length = respond_reset_receiver(view.bytes, &frame, reset.frame),
                                 .network = frame.network};
     packet_leave_flush(plane); /* the RST must not overtake the segments before it */
     if (view.length)
@@ -331,17 +331,17 @@ static void link_apply(struct packet_link *link)
 }
 
 /* What it meets, for the log, if that is something else than before. */
-static void link_tell(struct packet_link *link)
+static void link_report(struct packet_link *link)
 {
     char meets[FAULT_MEETS_MAX], place[FAULT_PLACE_MAX];
-    if (!fault_pipeline_tell(link->pipeline_ready ? link->pipeline : NULL, link->cut, &link->told,
-                             meets))
+    if (!fault_pipeline_report(link->pipeline_ready ? link->pipeline : NULL, link->cut, &link->told,
+                               meets))
         return;
     if (!link->number)
         link->number = log_number();
-    log_tell(link->number, "%s is affected by %s",
-             fault_plan_place(link->plane->plan, FAULT_NO_ROUTE, link->from, link->to, place),
-             meets);
+    log_report(link->number, "%s is affected by %s",
+               fault_plan_place(link->plane->plan, FAULT_NO_ROUTE, link->from, link->to, place),
+               meets);
 }
 
 void packet_link_open(struct packet_plane *plane, uint16_t from, uint16_t to)
@@ -351,7 +351,7 @@ void packet_link_open(struct packet_plane *plane, uint16_t from, uint16_t to)
         link_begin(plane, from, to);
     link_apply(link);
     if (log_shows(LOG_LEVEL_DEBUG))
-        link_tell(link);
+        link_report(link);
 }
 
 void packet_link_end(struct packet_link *link)
@@ -360,7 +360,7 @@ void packet_link_end(struct packet_link *link)
         fault_pipeline_clear(link->pipeline, FAULT_CAUSE_QUEUE);
     loop_timer_cancel(&link->timer);
     if (link->plane && link->number)
-        log_tell(link->number, "ended");
+        log_report(link->number, "ended");
     assert(link->charge == 0); /* every block has come back */
     link->plane = NULL;
 }
@@ -415,7 +415,7 @@ static void drop_segments(struct packet_link *link, const struct packet_view *vi
 static void hold_segments(struct packet_link *link, const struct packet_view *view)
 {
     struct fault_unit *first = NULL, **end = &first;
-    struct packet_super *super = packet_super_hold(link, view);
+    struct packet_gso *super = packet_gso_hold(link, view);
     uint32_t held = 0;
     for (; super && held < view->segments; held++) {
         struct packet_unit *unit = packet_unit_hold_segment(link, super, held);
@@ -426,7 +426,7 @@ static void hold_segments(struct packet_link *link, const struct packet_view *vi
     }
     *end = NULL;
     if (super && !first)
-        packet_super_release(link, super);
+        packet_gso_release(link, super);
     while (first) {
         struct fault_unit *next = first->next;
         unit_push(link, packet_unit_of(first));

@@ -1,2 +1,2 @@
-$(eval $(call module,proxy/packet,proxy/base proxy/fault proxy/io proxy/match proxy/capture,))
+$(eval $(call module,proxy/packet,proxy/base proxy/capture proxy/fault proxy/io proxy/match,))
 $(eval $(call tests,unit,proxy/packet,proxy/packet,libnl-route-3.0))

@@ -179,7 +179,7 @@ bool nat_find_peer(struct nat *nat, enum packet_direction direction, const unsig
     return true;
 }
 
-void nat_translate_answer(const struct nat *nat, unsigned char *answer, uint32_t length)
+void nat_translate_response(const struct nat *nat, unsigned char *answer, uint32_t length)
 {
     struct frame frame;
     struct conntrack_entry entry;

@@ -35,6 +35,6 @@ bool nat_find_peer(struct nat *nat, enum packet_direction direction, const unsig
                    uint32_t length, uint64_t now_ns, struct nat_peer *peer);
 /* The answer is a TCP reset or an ICMP error from the node. If its flow is translated, this
  * rewrites it as the host would, so that it can be delivered directly to the peer. */
-void nat_translate_answer(const struct nat *nat, unsigned char *answer, uint32_t length);
+void nat_translate_response(const struct nat *nat, unsigned char *answer, uint32_t length);
 
 #endif

@@ -100,8 +100,8 @@ static unsigned char *write_ethernet(unsigned char *answer, const unsigned char 
     return answer + FRAME_HEADER;
 }
 
-static uint32_t answer_arp(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
-                           const void *context, unsigned char *answer)
+static uint32_t respond_arp(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
+                            const void *context, unsigned char *answer)
 {
     const unsigned char *arp = bytes + FRAME_HEADER;
     if (length < FRAME_HEADER + ARP_BYTES || memcmp(arp, arp_kind, sizeof(arp_kind)) != 0 ||
@@ -157,9 +157,9 @@ static void write_advertisement(unsigned char *ip, const unsigned char *to,
     memcpy(option + 2, mac, FRAME_MAC);
 }
 
-static uint32_t answer_solicitation(const unsigned char *bytes, const struct frame *frame,
-                                    neighbour_lookup *lookup, const void *context,
-                                    unsigned char *answer)
+static uint32_t respond_solicitation(const unsigned char *bytes, const struct frame *frame,
+                                     neighbour_lookup *lookup, const void *context,
+                                     unsigned char *answer)
 {
     if (!is_message(bytes, frame, SOLICITATION))
         return 0;
@@ -170,24 +170,24 @@ static uint32_t answer_solicitation(const unsigned char *bytes, const struct fra
     unsigned char *ip = write_ethernet(answer, frame_source(bytes), mac, ETH_P_IPV6);
     write_advertisement(ip, bytes + frame->network + IPV6_SOURCE, target, mac);
     struct frame mine;
-    frame_parse(answer, NEIGHBOUR_ANSWER_MAX, &mine);
+    frame_parse(answer, NEIGHBOUR_RESPONSE_MAX, &mine);
     checksum_repair(answer, &mine);
-    return NEIGHBOUR_ANSWER_MAX;
+    return NEIGHBOUR_RESPONSE_MAX;
 }
 
-uint32_t neighbour_answer(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
-                          const void *context, unsigned char answer[NEIGHBOUR_ANSWER_MAX])
+uint32_t neighbour_response(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
+                            const void *context, unsigned char answer[NEIGHBOUR_RESPONSE_MAX])
 {
     struct frame frame;
     if (length < FRAME_HEADER || frame_is_group(frame_source(bytes)))
         return 0;
     uint16_t ethertype = bytes_get16(bytes + 2 * FRAME_MAC);
     if (ethertype == ETH_P_ARP)
-        return answer_arp(bytes, length, lookup, context, answer);
+        return respond_arp(bytes, length, lookup, context, answer);
     if (ethertype != ETH_P_IPV6)
         return 0;
     frame_parse(bytes, length, &frame);
-    return answer_solicitation(bytes, &frame, lookup, context, answer);
+    return respond_solicitation(bytes, &frame, lookup, context, answer);
 }
 
 static bool read_arp_claim(const unsigned char *bytes, uint32_t length,

@@ -13,7 +13,7 @@
 
 #include "proxy/packet/frame.h"
 
-enum { NEIGHBOUR_ANSWER_MAX = FRAME_HEADER + 40 + 32 };
+enum { NEIGHBOUR_RESPONSE_MAX = FRAME_HEADER + 40 + 32 };
 
 /* Whether a frame, with its Ethernet header at least, may say or ask who has an address; fast for
  * what does not. */
@@ -30,8 +30,8 @@ typedef const unsigned char *neighbour_lookup(const void *context, const unsigne
 
 /* Writes the answer for the sender of the frame, complete with its checksum. Returns its length; 0:
  * the frame is not such a question, and goes its way. */
-uint32_t neighbour_answer(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
-                          const void *context, unsigned char answer[NEIGHBOUR_ANSWER_MAX]);
+uint32_t neighbour_response(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
+                            const void *context, unsigned char answer[NEIGHBOUR_RESPONSE_MAX]);
 
 /* What a frame says of who has an address: the sender of an ARP packet, of a solicitation that says
  * where it can be reached, or the target of an advertisement. */

@@ -404,7 +404,7 @@ union told {
     char bytes[CMSG_SPACE(sizeof(struct timespec)) + CMSG_SPACE(sizeof(struct tpacket_auxdata))];
 };
 
-static void read_told(struct msghdr *message, struct packet_frame *frame)
+static void read_reported(struct msghdr *message, struct packet_frame *frame)
 {
     struct vlan vlan = {0};
     for (struct cmsghdr *part = CMSG_FIRSTHDR(message); part; part = CMSG_NXTHDR(message, part)) {
@@ -452,7 +452,7 @@ static void read_frame(struct mmsghdr *message, struct packet_frame *frame)
                                    .length = message->msg_len - HEADER_BYTES,
                                    .is_partial = message->msg_hdr.msg_flags & MSG_TRUNC,
                                    .kind = PACKET_RING_LARGE};
-    read_told(&message->msg_hdr, frame);
+    read_reported(&message->msg_hdr, frame);
 }
 
 /* Whether there may be more. */

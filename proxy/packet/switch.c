@@ -8,13 +8,13 @@ static void refuse_outside(struct packet_node *node, const struct packet_frame *
 {
     struct {
         struct virtio_net_hdr header;
-        unsigned char bytes[ANSWER_BYTES_MAX];
+        unsigned char bytes[RESPONSE_BYTES_MAX];
     } answer = {.header = {0}};
     struct frame parsed;
     frame_parse(frame->bytes, frame->length, &parsed);
     struct packet_view view = {.header = &answer.header,
                                .bytes = answer.bytes,
-                               .length = answer_outside(frame->bytes, &parsed, answer.bytes),
+                               .length = respond_outside(frame->bytes, &parsed, answer.bytes),
                                .network = parsed.network};
     uint64_t now_ns = loop_now_ns(node->plane->loop);
     if (view.length && answer_limit_allow(&node->outside, ANSWER_LIMIT_RESETS, now_ns))
@@ -51,7 +51,7 @@ static void node_take(struct packet_node *node, const struct packet_frame *frame
     struct packet_plane *plane = node->plane;
     if (memcmp(frame_source(frame->bytes), node->spec->mac, FRAME_MAC) != 0)
         packet_node_learn(node, frame_source(frame->bytes));
-    if (packet_answer_neighbour(node, frame))
+    if (packet_respond_neighbour(node, frame))
         return;
     struct packet_view view = packet_view_of(frame);
     if (frame_is_group(frame->bytes)) {

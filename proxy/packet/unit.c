@@ -15,7 +15,7 @@ static_assert(sizeof(struct packet_bytes) == sizeof(struct virtio_net_hdr),
               "what is held can be sent as it lies");
 static_assert(sizeof(struct packet_unit) + sizeof(struct packet_bytes) + PACKET_BYTES_MAX <=
                       POOL_BLOCK_MAX &&
-                  sizeof(struct packet_super) + PACKET_BYTES_MAX <= POOL_BLOCK_MAX,
+                  sizeof(struct packet_gso) + PACKET_BYTES_MAX <= POOL_BLOCK_MAX,
               "any frame fits into a block");
 
 /* A block that is charged to the link; NULL when it has its share, or the pool is empty. */
@@ -68,9 +68,9 @@ struct packet_unit *packet_unit_hold(struct packet_link *link, const struct pack
     return unit;
 }
 
-struct packet_super *packet_super_hold(struct packet_link *link, const struct packet_view *view)
+struct packet_gso *packet_gso_hold(struct packet_link *link, const struct packet_view *view)
 {
-    struct packet_super *super = block_take(link, sizeof(*super) + view->length);
+    struct packet_gso *super = block_take(link, sizeof(*super) + view->length);
     if (!super)
         return NULL;
     super->references = 0;
@@ -81,7 +81,7 @@ struct packet_super *packet_super_hold(struct packet_link *link, const struct pa
     return super;
 }
 
-struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_super *super,
+struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_gso *super,
                                              uint32_t index)
 {
     const struct frame *frame = &super->segmenter.frame;
@@ -164,7 +164,7 @@ bool packet_unit_own(struct packet_link *link, struct packet_unit *unit)
     if (!own)
         return false;
     write_segment(unit, &own->header, own->frame);
-    packet_super_release(link, unit->super);
+    packet_gso_release(link, unit->super);
     unit->super = NULL;
     unit->own = own;
     return true;
@@ -173,13 +173,13 @@ bool packet_unit_own(struct packet_link *link, struct packet_unit *unit)
 void packet_unit_release(struct packet_link *link, struct packet_unit *unit)
 {
     if (unit->super)
-        packet_super_release(link, unit->super);
+        packet_gso_release(link, unit->super);
     else if (unit->own != behind(unit))
         block_give(link, unit->own);
     block_give(link, unit);
 }
 
-void packet_super_release(struct packet_link *link, struct packet_super *super)
+void packet_gso_release(struct packet_link *link, struct packet_gso *super)
 {
     if (super->references > 1)
         super->references--;

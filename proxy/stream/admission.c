@@ -7,7 +7,7 @@
 #include "proxy/fault/admission.h"
 #include "proxy/stream/internal.h"
 
-struct fault_flow stream_connection_told(const struct stream_connection *connection)
+struct fault_flow stream_connection_reported(const struct stream_connection *connection)
 {
     return (struct fault_flow){.medium = FAULT_STREAM,
                                .ordinal = connection->flow_key,
@@ -46,7 +46,7 @@ bool stream_connection_admit(struct stream_connection *connection)
 {
     const struct stream_flow *up = &connection->flows[STREAM_UP];
     struct fault_entry entries[FAULT_CHAIN_MAX];
-    struct fault_flow told = stream_connection_told(connection);
+    struct fault_flow told = stream_connection_reported(connection);
     struct fault_admission admission = {0};
     connection->admitted = true;
     size_t count = fault_plan_chain(connection->plane->plan, up->from, up->to,
@@ -56,8 +56,8 @@ bool stream_connection_admit(struct stream_connection *connection)
     judge(connection, &told, entries, count, &admission);
     connection->dial_ns = connection->begun_ns + admission.delay_ns;
     if (admission.delay_ns > 0)
-        stream_tell(connection, "is held for %.3f s by accept_delay",
-                    (double)admission.delay_ns / NS_PER_S);
+        stream_report(connection, "is held for %.3f s by accept_delay",
+                      (double)admission.delay_ns / NS_PER_S);
     return !admission.refused;
 }
 
@@ -66,7 +66,7 @@ void stream_connection_review(struct stream_connection *connection,
 {
     struct loop *loop = connection->plane->loop;
     struct fault_entry rejects[FAULT_CHAIN_MAX];
-    struct fault_flow told = stream_connection_told(connection);
+    struct fault_flow told = stream_connection_reported(connection);
     struct fault_admission admission = {0};
     size_t reject_count = 0;
     uint64_t delay_ns = 0;

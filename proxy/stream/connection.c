@@ -94,7 +94,7 @@ void stream_connection_end(struct stream_connection *connection, bool reset, con
 bool stream_end_reset(struct stream_end *end)
 {
     struct stream_connection *connection = end->connection;
-    stream_tell(connection, "%s sent RST", stream_end_name(end));
+    stream_report(connection, "%s sent RST", stream_end_name(end));
     stream_end_close(end, false);
     if (connection->state == STREAM_CLOSING) {
         stream_flow_discard(end->out, FAULT_CAUSE_DISCARD);
@@ -251,7 +251,7 @@ void stream_connection_begin(struct stream_listener *listener, int fd, const str
     }
     for (int i = 0; i < STREAM_FLOWS; i++)
         if (connection->flows[i].untold)
-            stream_flow_tell(&connection->flows[i]);
+            stream_flow_report(&connection->flows[i]);
     stream_connection_dial(connection);
     if (connection->state == STREAM_HELD)
         stream_connection_update(connection);

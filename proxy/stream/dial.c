@@ -112,7 +112,7 @@ static bool has_attempt(struct stream_connection *connection, bool (*test)(int f
  * belongs to the preferred address. */
 static void note_failure(struct stream_connection *connection, int code)
 {
-    stream_tell(connection, "cannot connect to its upstream: %s", strerror(-code));
+    stream_report(connection, "cannot connect to its upstream: %s", strerror(-code));
     if (connection->dial_error == 0)
         connection->dial_error = code;
 }
@@ -205,7 +205,7 @@ static void on_resolved(struct resolver_waiter *waiter, const struct address *ad
 {
     struct stream_connection *connection = loop_container(waiter, struct stream_connection, waiter);
     if (count == 0) {
-        stream_tell(connection, "cannot resolve its upstream: %s", resolver_explain(code));
+        stream_report(connection, "cannot resolve its upstream: %s", resolver_explain(code));
         give_up(connection, resolver_explain(code));
         return;
     }

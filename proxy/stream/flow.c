@@ -86,8 +86,8 @@ static void sink_end(void *context, enum fault_end how, uint16_t fault_slot)
 {
     struct stream_connection *connection = ((struct stream_flow *)context)->connection;
     if (connection->ending == STREAM_GOES_ON)
-        stream_tell(connection, "fault '%s' is ending it",
-                    fault_plan_fault_name(connection->plane->plan, fault_slot));
+        stream_report(connection, "fault '%s' is ending it",
+                      fault_plan_fault_name(connection->plane->plan, fault_slot));
     if (how == FAULT_END_RESET)
         connection->ending = STREAM_TO_RESET;
     else if (connection->ending == STREAM_GOES_ON)
@@ -105,7 +105,7 @@ static void flow_init_pipelines(struct stream_connection *connection)
                                   .flip = sink_flip,
                                   .end = sink_end,
                                   .context = flow};
-        struct fault_flow told = stream_connection_told(connection);
+        struct fault_flow told = stream_connection_reported(connection);
         told.opposite = connection->flows[!i].pipeline;
         fault_pipeline_init(flow->pipeline, &told, &sink);
     }
@@ -129,9 +129,9 @@ static void flow_on_timer(struct loop_timer *timer)
     struct stream_flow *flow = loop_container(timer, struct stream_flow, timer);
     struct stream_connection *connection = flow->connection;
     if (flow->untold)
-        stream_flow_tell(flow);
+        stream_flow_report(flow);
     stream_flow_count_held(flow);
-    stream_flow_judge_slow(flow);
+    stream_flow_check_slow(flow);
     if (flow->loss_change_ns <= loop_now_ns(connection->plane->loop)) {
         flow_set_loss(flow);
         stream_end_filter(flow->source);
@@ -265,7 +265,7 @@ void stream_flow_push_end(struct stream_flow *flow, enum stream_chunk_kind kind)
     struct stream_chunk *chunk = kind == STREAM_FIN ? &flow->fin : &flow->reset;
     flow->ended = true;
     if (kind == STREAM_FIN)
-        stream_tell(flow->connection, "%s sent FIN", stream_end_name(flow->source));
+        stream_report(flow->connection, "%s sent FIN", stream_end_name(flow->source));
     stream_flow_forget(flow);
     if (flow->piped)
         fault_pipeline_push(flow->pipeline, &chunk->unit,

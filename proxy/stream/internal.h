@@ -199,9 +199,9 @@ struct stream_plane {
 
 void stream_connection_enter(struct stream_connection *connection, enum stream_state state);
 /* A line of its story. */
-#define stream_tell(connection, ...) log_tell((connection)->number, __VA_ARGS__)
+#define stream_report(connection, ...) log_report((connection)->number, __VA_ARGS__)
 /* What the flow meets, if that is something else than before. */
-void stream_flow_tell(struct stream_flow *flow);
+void stream_flow_report(struct stream_flow *flow);
 const char *stream_end_name(const struct stream_end *end); /* "client" or "server" */
 
 /* connection.c */
@@ -241,7 +241,7 @@ void stream_connection_stop_dialling(struct stream_connection *connection);
 /* admission.c */
 
 /* What a pipeline and the admission are told of the flow. */
-struct fault_flow stream_connection_told(const struct stream_connection *connection);
+struct fault_flow stream_connection_reported(const struct stream_connection *connection);
 /* Once, before dialling: false when it is refused, which is counted. Sets dial_ns. */
 bool stream_connection_admit(struct stream_connection *connection);
 /* A new plan's chain of the upstream direction: what does it do to a connection that is there? */
@@ -291,7 +291,7 @@ bool stream_flow_keeps(const struct stream_flow *flow);
 /* Copies what waits there, if so. */
 void stream_flow_keep(struct stream_flow *flow);
 /* slow_ns has come: much that waits puts it off. */
-void stream_flow_judge_slow(struct stream_flow *flow);
+void stream_flow_check_slow(struct stream_flow *flow);
 /* The next bytes of the source are in the buffer, peeked at or consumed: what was kept of them
  * takes their place. */
 void stream_flow_restore(struct stream_flow *flow, unsigned char *bytes, size_t length,

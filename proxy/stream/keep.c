@@ -116,7 +116,7 @@ static size_t peek_into(struct stream_flow *flow, struct stream_kept *first)
 
 /* The sink of a bulk stream is full now and then, for some milliseconds where cores are few, with
  * megabytes behind it: to copy these each time would take more than the stream does. */
-void stream_flow_judge_slow(struct stream_flow *flow)
+void stream_flow_check_slow(struct stream_flow *flow)
 {
     uint64_t now_ns = loop_now_ns(flow->connection->plane->loop);
     if (flow->slow_ns == 0 || now_ns < flow->slow_ns || flow->slow_judged || flow->source->fd < 0)

@@ -26,48 +26,48 @@ static const unsigned next_states[] = {
     [STREAM_CLOSING] = TO(STREAM_FREE),
 };
 
-static void tell_arrival(const struct stream_connection *connection)
+static void report_arrival(const struct stream_connection *connection)
 {
     const struct route_spec *spec = connection->listener->spec;
     char peer[ADDRESS_TEXT_MAX], place[FAULT_PLACE_MAX];
-    stream_tell(
+    stream_report(
         connection, "accepted from %s on %s", address_format(&connection->peer, peer),
         fault_plan_place(connection->plane->plan, spec->slot, connection->node, spec->to, place));
 }
 
-static void tell_dial(const struct stream_connection *connection)
+static void report_dial(const struct stream_connection *connection)
 {
     const struct route_spec *spec = connection->listener->spec;
     char upstream[ADDRESS_TEXT_MAX];
     if (spec->upstream.length > 0)
-        stream_tell(connection, "connecting to %s", address_format(&spec->upstream, upstream));
+        stream_report(connection, "connecting to %s", address_format(&spec->upstream, upstream));
     else
-        stream_tell(connection, "connecting to %s:%u", spec->upstream_name, spec->upstream_port);
+        stream_report(connection, "connecting to %s:%u", spec->upstream_name, spec->upstream_port);
 }
 
-static void tell_state(const struct stream_connection *connection, enum stream_state before)
+static void report_state(const struct stream_connection *connection, enum stream_state before)
 {
     uint64_t age_ns = loop_now_ns(connection->plane->loop) - connection->begun_ns;
     switch (connection->state) {
     case STREAM_HELD:
         if (before == STREAM_FREE)
-            tell_arrival(connection);
+            report_arrival(connection);
         else
-            stream_tell(connection, "is held: a partition began before its upstream accepted");
+            stream_report(connection, "is held: a partition began before its upstream accepted");
         break;
     case STREAM_DIALLING:
-        tell_dial(connection);
+        report_dial(connection);
         break;
     case STREAM_OPEN:
-        stream_tell(connection, "is open");
+        stream_report(connection, "is open");
         break;
     case STREAM_CLOSING:
-        stream_tell(connection, "is %s by a fault",
-                    connection->ending == STREAM_TO_RESET ? "reset" : "closed");
+        stream_report(connection, "is %s by a fault",
+                      connection->ending == STREAM_TO_RESET ? "reset" : "closed");
         break;
     case STREAM_FREE:
-        stream_tell(connection, "ended after %.3f s: %s", (double)age_ns / NS_PER_S,
-                    connection->why);
+        stream_report(connection, "ended after %.3f s: %s", (double)age_ns / NS_PER_S,
+                      connection->why);
         break;
     }
 }
@@ -78,7 +78,7 @@ void stream_connection_enter(struct stream_connection *connection, enum stream_s
     assert(next_states[before] & TO(state));
     connection->state = state;
     if (log_shows(LOG_LEVEL_DEBUG))
-        tell_state(connection, before);
+        report_state(connection, before);
 }
 
 const char *stream_end_name(const struct stream_end *end)
@@ -86,14 +86,14 @@ const char *stream_end_name(const struct stream_end *end)
     return end == &end->connection->ends[STREAM_CLIENT] ? "client" : "server";
 }
 
-void stream_flow_tell(struct stream_flow *flow)
+void stream_flow_report(struct stream_flow *flow)
 {
     const struct stream_connection *connection = flow->connection;
     char meets[FAULT_MEETS_MAX];
     flow->untold = false;
     if (connection->state != STREAM_CLOSING && /* its pipelines are left behind */
-        fault_pipeline_tell(connection->pipelines_ready ? flow->pipeline : NULL, flow->cut,
-                            &flow->told, meets))
-        stream_tell(connection, "%s to %s is affected by %s", stream_end_name(flow->source),
-                    stream_end_name(flow->sink), meets);
+        fault_pipeline_report(connection->pipelines_ready ? flow->pipeline : NULL, flow->cut,
+                              &flow->told, meets))
+        stream_report(connection, "%s to %s is affected by %s", stream_end_name(flow->source),
+                      stream_end_name(flow->sink), meets);
 }

@@ -77,7 +77,7 @@ static bool flow_finish(struct stream_flow *flow)
     stream_ready_pop(flow);
     flow->fin_sent = true;
     shutdown(flow->sink->fd, SHUT_WR);
-    stream_tell(flow->connection, "forwarded FIN to the %s", stream_end_name(flow->sink));
+    stream_report(flow->connection, "forwarded FIN to the %s", stream_end_name(flow->sink));
     return stream_connection_settle(flow->connection);
 }
 

@@ -179,7 +179,7 @@ static size_t collect(char *bytes, size_t size, size_t count, void *context)
 {
     struct wire_client *client = context;
     size_t length = size * count;
-    if (client->received.length + length > WIRE_ANSWER_MAX)
+    if (client->received.length + length > WIRE_RESPONSE_MAX)
         return 0;
     text_append_bytes(&client->received, bytes, length);
     return length;
@@ -276,7 +276,7 @@ int wire_client_refusal(const struct wire_client *client, long status, struct er
     struct error ignored;
     int code = code_of_status(status);
     json_t *json = wire_parse_bounded(text_get(&client->received), client->received.length,
-                                      WIRE_ANSWER_MAX, &ignored);
+                                      WIRE_RESPONSE_MAX, &ignored);
     if (json_unpack(json, "{s:{s:s, s?:s}}", "error", "message", &message, "place", &place) == 0)
         error_set_at(error, code, place, "%s", message);
     else
@@ -289,14 +289,14 @@ int wire_client_refusal(const struct wire_client *client, long status, struct er
 }
 
 /* The answer at hand as JSON; NULL for an empty one. */
-static int take_answer(struct wire_client *client, json_t **answer, struct error *error)
+static int take_response(struct wire_client *client, json_t **answer, struct error *error)
 {
     struct error why;
     *answer = NULL;
     if (client->received.length == 0)
         return 0;
     *answer = wire_parse_bounded(text_get(&client->received), client->received.length,
-                                 WIRE_ANSWER_MAX, &why);
+                                 WIRE_RESPONSE_MAX, &why);
     if (*answer)
         return 0;
     return error_set_at(error, -EPROTO, why.place,
@@ -314,7 +314,7 @@ static int exchange(struct wire_client *client, json_t **answer, struct error *e
     if (status < 200 || status > 299)
         return wire_client_refusal(client, status, error);
     json_t *json = NULL;
-    int code = take_answer(client, &json, error);
+    int code = take_response(client, &json, error);
     if (answer && code == 0)
         *answer = json;
     else

@@ -7,7 +7,7 @@
 #include "proxy/base/text.h"
 #include "proxy/wire/client.h"
 
-enum { WIRE_ANSWER_MAX = 64 * 1024 * 1024 }; /* bytes; the largest ruleset is below that */
+enum { WIRE_RESPONSE_MAX = 64 * 1024 * 1024 }; /* bytes; the largest ruleset is below that */
 
 struct wire_client {
     CURL *curl;

@@ -26,8 +26,8 @@ static void finish_event(struct event_stream *stream)
 {
     if (stream->data.length > 0) {
         struct error why;
-        json_t *json =
-            wire_parse_bounded(text_get(&stream->data), stream->data.length, WIRE_ANSWER_MAX, &why);
+        json_t *json = wire_parse_bounded(text_get(&stream->data), stream->data.length,
+                                          WIRE_RESPONSE_MAX, &why);
         if (!json)
             error_set(&stream->error, -EPROTO, "an event from %s is not JSON: %s",
                       stream->client->url, why.message);
@@ -67,7 +67,7 @@ static void take_bytes(struct event_stream *stream, const char *bytes, size_t le
     while (length > 0 && !stream->stopped && stream->error.code == 0) {
         const char *end = memchr(bytes, '\n', length);
         size_t part = end ? (size_t)(end - bytes) : length;
-        if (stream->line.length + stream->data.length + part > WIRE_ANSWER_MAX) {
+        if (stream->line.length + stream->data.length + part > WIRE_RESPONSE_MAX) {
             error_set(&stream->error, -EPROTO, "an event from %s is too long", stream->client->url);
             return;
         }

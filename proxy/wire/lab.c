@@ -54,7 +54,7 @@ static void read_number(struct reader *reader, const char *key, bool required, u
 }
 
 /* What severd answers: any key may be there. */
-static void open_answer(struct reader *reader, json_t *json, struct error *error)
+static void open_response(struct reader *reader, json_t *json, struct error *error)
 {
     *reader = (struct reader){.object = json, .error = error};
     if (!json_is_object(json))
@@ -133,12 +133,12 @@ static void read_subnet6(struct reader *reader, struct wire_lab_wanted *wanted)
 }
 
 /* Which has no control characters, so that a line is a path. */
-static int append_folder(json_t *path, char list[WIRE_LAB_FOLDERS_MAX], struct error *error)
+static int append_directory(json_t *path, char list[WIRE_LAB_DIRECTORIES_MAX], struct error *error)
 {
     size_t used = strlen(list);
     char *at = list + used + (used > 0);
-    int code = used + 1 < WIRE_LAB_FOLDERS_MAX
-                   ? reader_copy_text(path, "", at, WIRE_LAB_FOLDERS_MAX - used - 1, error)
+    int code = used + 1 < WIRE_LAB_DIRECTORIES_MAX
+                   ? reader_copy_text(path, "", at, WIRE_LAB_DIRECTORIES_MAX - used - 1, error)
                    : error_set(error, -EINVAL, "there are too many directories");
     if (code == 0 && (!*at || !ruleset_text_is_printable(at, strlen(at))))
         code = error_set(error, -EINVAL, "expected a path");
@@ -147,13 +147,14 @@ static int append_folder(json_t *path, char list[WIRE_LAB_FOLDERS_MAX], struct e
     return code;
 }
 
-static void read_folders(struct reader *reader, const char *key, char list[WIRE_LAB_FOLDERS_MAX])
+static void read_directories(struct reader *reader, const char *key,
+                             char list[WIRE_LAB_DIRECTORIES_MAX])
 {
     json_t *paths = reader_has(reader, key) ? reader_array(reader, key) : NULL;
     for (size_t i = 0; reader->code == 0 && i < json_array_size(paths); i++) {
         char place[ERROR_PLACE_MAX];
         snprintf(place, sizeof(place), "%s[%zu]", key, i);
-        reader->code = append_folder(json_array_get(paths, i), list, reader->error);
+        reader->code = append_directory(json_array_get(paths, i), list, reader->error);
         if (reader->code < 0)
             error_prefix_place(reader->error, place);
     }
@@ -174,8 +175,8 @@ int wire_decode_lab_wanted(json_t *json, struct wire_lab_wanted *out, struct err
     read_subnet6(&reader, &wanted);
     read_number(&reader, "mtu", false, UINT32_MAX, &mtu);
     reader_unsigned(&reader, "ring_bytes", false, &wanted.ring_bytes);
-    read_folders(&reader, "private", wanted.private_folders);
-    read_folders(&reader, "shared", wanted.shared_folders);
+    read_directories(&reader, "private", wanted.private_directories);
+    read_directories(&reader, "shared", wanted.shared_directories);
     wanted.mtu = (uint32_t)mtu;
     if (reader.code == 0)
         *out = wanted;
@@ -238,7 +239,7 @@ int wire_decode_lab_node(json_t *json, struct wire_lab_node *out, struct error *
     struct reader reader;
     int kind = RULESET_NODE_MEMBER;
     uint64_t number = 0, pid = 0;
-    open_answer(&reader, json, error ? error : &ignored);
+    open_response(&reader, json, error ? error : &ignored);
     reader_text(&reader, "name", true, node.name, sizeof(node.name));
     reader_enum(&reader, "kind", false, parse_kind, &kind);
     read_number(&reader, "number", false, UINT32_MAX, &number);
@@ -278,7 +279,7 @@ static void read_ports(struct reader *reader, struct wire_lab *lab)
         reader_fail(reader, "ports", "a lab can have at most %d ports", WIRE_LAB_PORTS_MAX);
     for (size_t i = 0; reader->code == 0 && i < json_array_size(ports); i++) {
         struct reader port;
-        open_answer(&port, json_array_get(ports, i), reader->error);
+        open_response(&port, json_array_get(ports, i), reader->error);
         read_port(&port, &lab->ports[lab->port_count++]);
         reader->code = port.code;
         if (port.code < 0)
@@ -291,17 +292,17 @@ int wire_decode_lab(json_t *json, struct wire_lab *out, struct error *error)
     struct wire_lab *lab = memory_allocate_zeroed(1, sizeof(*lab));
     struct error ignored = {0};
     struct reader reader;
-    uint64_t keeper = 0, mtu = 0;
-    open_answer(&reader, json, error ? error : &ignored);
+    uint64_t supervisor = 0, mtu = 0;
+    open_response(&reader, json, error ? error : &ignored);
     reader_bool(&reader, "up", &lab->up);
     reader_bool(&reader, "user_namespace", &lab->user_namespace);
-    read_number(&reader, "keeper", false, INT32_MAX, &keeper);
+    read_number(&reader, "keeper", false, INT32_MAX, &supervisor);
     reader_text(&reader, "subnet", false, lab->subnet, sizeof(lab->subnet));
     reader_text(&reader, "subnet6", false, lab->subnet6, sizeof(lab->subnet6));
     read_number(&reader, "mtu", false, UINT32_MAX, &mtu);
     read_nodes(&reader, lab);
     read_ports(&reader, lab);
-    lab->keeper = (pid_t)keeper;
+    lab->supervisor = (pid_t)supervisor;
     lab->mtu = (uint32_t)mtu;
     if (reader.code == 0)
         *out = *lab;
@@ -345,7 +346,7 @@ static json_t *encode_subnet6(const char *subnet6)
 }
 
 /* Nothing is said of none: a severd that knows no such key is asked for what it can do. */
-static void encode_folders(json_t *json, const char *key, const char *list)
+static void encode_directories(json_t *json, const char *key, const char *list)
 {
     json_t *paths = must(json_array());
     for (size_t length; (length = strcspn(list, "\n")) > 0; list += length + (list[length] == '\n'))
@@ -365,8 +366,8 @@ json_t *wire_encode_lab_wanted(const struct wire_lab_wanted *wanted)
         json_object_set_new(json, "subnet6", encode_subnet6(wanted->subnet6));
     json_object_set_new(json, "mtu", count(wanted->mtu));
     json_object_set_new(json, "ring_bytes", count(wanted->ring_bytes));
-    encode_folders(json, "private", wanted->private_folders);
-    encode_folders(json, "shared", wanted->shared_folders);
+    encode_directories(json, "private", wanted->private_directories);
+    encode_directories(json, "shared", wanted->shared_directories);
     return json;
 }
 
@@ -399,7 +400,7 @@ json_t *wire_encode_lab(const struct wire_lab *lab)
     for (size_t i = 0; i < lab->port_count; i++)
         json_array_append_new(ports, wire_encode_lab_port(&lab->ports[i]));
     return must(json_pack("{s:b, s:b, s:o, s:s, s:o, s:o, s:o, s:o}", "up", 1, "user_namespace",
-                          (int)lab->user_namespace, "keeper", count((uint64_t)lab->keeper),
+                          (int)lab->user_namespace, "keeper", count((uint64_t)lab->supervisor),
                           "subnet", lab->subnet, "subnet6", encode_subnet6(lab->subnet6), "mtu",
                           count(lab->mtu), "nodes", nodes, "ports", ports));
 }

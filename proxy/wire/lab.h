@@ -26,7 +26,7 @@ enum {
     WIRE_LAB_LISTEN_MAX = 128,
     WIRE_LAB_MAC_MAX = 18,
     WIRE_LAB_CONNECTIONS_MAX = 4096,
-    WIRE_LAB_FOLDERS_MAX = 4096,
+    WIRE_LAB_DIRECTORIES_MAX = 4096,
     WIRE_LAB_MTU_MIN = 576, /* without IPv6 */
     WIRE_LAB_MTU_MIN_IPV6 = 1280,
     WIRE_LAB_MTU_MAX = 65535,
@@ -51,7 +51,8 @@ struct wire_lab_wanted {
     uint64_t ring_bytes; /* 0: the default */
     /* Absolute paths, one a line: of folders that each node has for itself, new and empty, and of
      * those in them that stay the machine's. */
-    char private_folders[WIRE_LAB_FOLDERS_MAX], shared_folders[WIRE_LAB_FOLDERS_MAX];
+    char private_directories[WIRE_LAB_DIRECTORIES_MAX],
+        shared_directories[WIRE_LAB_DIRECTORIES_MAX];
 };
 /* What stands where nothing is said; without nodes. */
 void wire_lab_wanted_init(struct wire_lab_wanted *wanted);
@@ -83,7 +84,7 @@ struct wire_lab_port {
 struct wire_lab {
     bool up;
     bool user_namespace;
-    pid_t keeper;
+    pid_t supervisor;
     char subnet[WIRE_LAB_ADDRESS_MAX], subnet6[WIRE_LAB_ADDRESS_MAX]; /* subnet6 "": no IPv6 */
     uint32_t mtu;
     struct wire_lab_node nodes[WIRE_LAB_NODES_MAX];

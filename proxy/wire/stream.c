@@ -30,13 +30,13 @@ static size_t receive(char *bytes, size_t size, size_t count, void *context)
     curl_easy_getinfo(stream->client->curl, CURLINFO_RESPONSE_CODE, &status);
     if (status == STATUS_OK)
         stream->stopped = stream->stopped || !stream->fn(stream->context, bytes, length);
-    else if (stream->client->received.length + length <= WIRE_ANSWER_MAX)
+    else if (stream->client->received.length + length <= WIRE_RESPONSE_MAX)
         text_append_bytes(&stream->client->received, bytes, length);
     return stream->stopped ? 0 : length;
 }
 
 /* What the transfer ended with, once it has. */
-static int judge_end(const struct stream *stream, CURLcode result, struct error *error)
+static int check_end(const struct stream *stream, CURLcode result, struct error *error)
 {
     long status = 0;
     if (stream->stopped)
@@ -57,12 +57,12 @@ static int judge_end(const struct stream *stream, CURLcode result, struct error 
 static int follow(struct stream *stream, CURLM *multi, struct error *error)
 {
     int running = 1, left = 0;
-    uint64_t told_ns = monotonic_now_ns();
+    uint64_t reported_ns = monotonic_now_ns();
     for (;;) {
         CURLMcode code = curl_multi_perform(multi, &running);
         if (code == CURLM_OK && running == 0) {
             const CURLMsg *message = curl_multi_info_read(multi, &left);
-            return judge_end(stream, message ? message->data.result : CURLE_RECV_ERROR, error);
+            return check_end(stream, message ? message->data.result : CURLE_RECV_ERROR, error);
         }
         if (code == CURLM_OK)
             code = curl_multi_poll(multi, NULL, 0, TURN_MS, NULL);
@@ -70,8 +70,8 @@ static int follow(struct stream *stream, CURLM *multi, struct error *error)
             return error_set(error, -EIO, "cannot wait for data from %s: %s", stream->client->url,
                              curl_multi_strerror(code));
         uint64_t now_ns = monotonic_now_ns();
-        if (now_ns - told_ns >= TURN_MS * NS_PER_MS) {
-            told_ns = now_ns;
+        if (now_ns - reported_ns >= TURN_MS * NS_PER_MS) {
+            reported_ns = now_ns;
             if (!stream->fn(stream->context, NULL, 0))
                 return 0;
         }

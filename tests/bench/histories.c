@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "chaos/check/check.h"
-#include "chaos/check/kv.h"
+#include "chaos/check/kv/kv.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
 #include "tests/bench/lib/load.h"

@@ -1,7 +1,7 @@
 // Prints how many simulated seconds the page's engine plays, records and judges in a CPU second,
 // once it is warm.   usage: node wasm.js BUILD/wasm EXAMPLE
 import {readFileSync} from 'node:fs';
-import {Engine} from 'chaos/sim/wasm/engine';
+import {Engine} from 'chaos/web/wasm/engine';
 
 const [folder, example] = process.argv.slice(2);
 

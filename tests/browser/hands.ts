@@ -1,6 +1,6 @@
 // What a user does to the picture of a cluster, and what the user waits for.
 import assert from 'node:assert/strict';
-import {along, type Point} from 'chaos/page/cluster/geometry';
+import {along, type Point} from 'chaos/web/cluster/geometry';
 import type {Page} from 'tests/browser/rig';
 
 export async function sees(page: Page, selector: string, text?: string | RegExp): Promise<void> {

@@ -3,13 +3,13 @@
 //   test_links [SEED [COUNT]]    COUNT (1) seeds from that one
 import assert from 'node:assert/strict';
 import {readFileSync} from 'node:fs';
-import {formatAddress, parseAddress} from 'chaos/sim/page/address';
-import {LESSONS} from 'chaos/sim/page/lessons';
-import {stepOf} from 'chaos/sim/page/moves';
-import {play, type Scene} from 'chaos/sim/page/scene';
-import {momentsOf} from 'chaos/sim/page/story';
-import {viewOf} from 'chaos/sim/page/view';
-import {Engine} from 'chaos/sim/wasm/engine';
+import {formatAddress, parseAddress} from 'chaos/web/simulator/address';
+import {LESSONS} from 'chaos/web/simulator/lessons';
+import {stepOf} from 'chaos/web/simulator/moves';
+import {play, type Scene} from 'chaos/web/simulator/scene';
+import {momentsOf} from 'chaos/web/simulator/story';
+import {viewOf} from 'chaos/web/simulator/view';
+import {Engine} from 'chaos/web/wasm/engine';
 import {program, test} from 'tests/browser/rig';
 
 const EDGES = ['', '0', '-0', '-1', '1', '007', '1e3', '0x10', '1.5', 'NaN', '٣', '100', '101',

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
 import {readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {LEFT, WIDE} from 'chaos/page/script/view';
+import {LEFT, WIDE} from 'chaos/web/report/view';
 import {
   contrast, expectFits, folder, open, type Page, program, source, test,
 } from 'tests/browser/rig';

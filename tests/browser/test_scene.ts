@@ -5,7 +5,7 @@ import {spawnSync} from 'node:child_process';
 import {mkdtempSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
-import {LESSONS} from 'chaos/sim/page/lessons';
+import {LESSONS} from 'chaos/web/simulator/lessons';
 import {across, cable, card, choose, drag, outward, press, sees, seesCuts, server, swipe}
   from 'tests/browser/hands';
 import {contrast, expectFits, folder, open, type Page, program, test, type View}

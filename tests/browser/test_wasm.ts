@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
 import {mkdtempSync, readdirSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {Engine} from 'chaos/sim/wasm/engine';
-import {terminal} from 'chaos/sim/wasm/terminal';
-import type {Experiment, Step, Value} from 'chaos/sim/wasm/types';
+import {Engine} from 'chaos/web/wasm/engine';
+import {terminal} from 'chaos/web/wasm/terminal';
+import type {Experiment, Step, Value} from 'chaos/web/wasm/types';
 import {folder, program, test} from 'tests/browser/rig';
 
 const loading = Engine.load(readFileSync(program('../wasm/sim.wasm')),

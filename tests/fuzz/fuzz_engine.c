@@ -26,7 +26,7 @@ static void try_word(const char *word)
 {
     setenv("DOCKER_HOST", "none", 1);
     setenv("CONTAINER_HOST", "none", 1);
-    require(engines_find().count == 0);
+    require(runtimes_find().count == 0);
     json_t *words = json_pack("[o]", json_string_nocheck(word));
     int code = targets_resolve(&targets, words, -1, &fuzz_error);
     require(targets.count == (code == 0));
@@ -55,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     char *word = fuzz_take_line(&bytes, &size);
     try_word(word);
     text_append_bytes(&response, bytes, size);
-    if (fuzz_is_read(engine_read_http(&response, &answer, &fuzz_error)))
+    if (fuzz_is_read(runtime_read_http(&response, &answer, &fuzz_error)))
         try_answer(answer, word);
     json_decref(answer);
     text_free(&response);

@@ -1,5 +1,5 @@
 /* Histories of strings on any bytes: what is refused says where and why; what is read is judged. */
-#include "chaos/check/kv.h"
+#include "chaos/check/kv/kv.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)

@@ -96,7 +96,7 @@ static void play(const char *at, const char *end)
             maelstrom_take_line(test, 0, line.at, line.length);
         at = newline + 1;
     }
-    require(maelstrom_judge(test) != MAELSTROM_CRASHED);
+    require(maelstrom_check(test) != MAELSTROM_CRASHED);
     maelstrom_write_json(test, &out);
     require(raw_is_object(raw_parse(out.data, out.length)));
     maelstrom_write_screen(test, &out);

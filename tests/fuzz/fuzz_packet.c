@@ -134,25 +134,25 @@ static const unsigned char *know_all(const void *context, const unsigned char *a
 /* The RSTs for both ends of a segment belong to its connection. */
 static void check_connection(const unsigned char *input, const struct frame *frame)
 {
-    unsigned char reset[ANSWER_BYTES_MAX];
+    unsigned char reset[RESPONSE_BYTES_MAX];
     struct fault_packet packet, other;
     struct frame parsed;
     bool known = identify_packet(input, frame, 1, 2, &packet);
-    uint32_t size = answer_reset_receiver(input, frame, reset);
+    uint32_t size = respond_reset_receiver(input, frame, reset);
     if (!size)
         return;
     require_packet(reset, size);
     frame_parse(reset, size, &parsed);
     require(known && identify_packet(reset, &parsed, 1, 2, &other));
     require(other.kind == FAULT_PACKET_RST && other.connection == packet.connection);
-    frame_parse(reset, answer_reject(input, frame, reset), &parsed);
+    frame_parse(reset, respond_reject(input, frame, reset), &parsed);
     require(identify_packet(reset, &parsed, 2, 1, &other));
     require(other.kind == FAULT_PACKET_RST && other.connection == packet.connection);
 }
 
 static void check_answers(const unsigned char *input, uint32_t length)
 {
-    unsigned char answer[ANSWER_BYTES_MAX], second[ANSWER_BYTES_MAX];
+    unsigned char answer[RESPONSE_BYTES_MAX], second[RESPONSE_BYTES_MAX];
     struct frame frame;
     struct neighbour_claim claim;
     if (neighbour_read_claim(input, length, &claim)) {
@@ -161,21 +161,21 @@ static void check_answers(const unsigned char *input, uint32_t length)
         require(claim.mac >= input && claim.mac + FRAME_MAC <= input + length);
         require(!frame_is_group(claim.mac));
     }
-    uint32_t size = neighbour_answer(input, length, know_all, NULL, answer);
-    require(size <= NEIGHBOUR_ANSWER_MAX);
+    uint32_t size = neighbour_response(input, length, know_all, NULL, answer);
+    require(size <= NEIGHBOUR_RESPONSE_MAX);
     if (size && bytes_get16(answer + 12) == 0x86dd)
         require_packet(answer, size);
-    require(size == 0 || neighbour_answer(answer, size, know_all, NULL, second) == 0);
+    require(size == 0 || neighbour_response(answer, size, know_all, NULL, second) == 0);
     frame_parse(input, length, &frame);
     require_frame(&frame, length);
     check_connection(input, &frame);
-    size = answer_reject(input, &frame, answer);
+    size = respond_reject(input, &frame, answer);
     if (!size)
         return;
     require(size - frame.network <= (frame.kind == FRAME_IPV4 ? 576 : 1280));
     require_packet(answer, size);
     frame_parse(answer, size, &frame);
-    require(answer_reject(answer, &frame, second) == 0);
+    require(respond_reject(answer, &frame, second) == 0);
 }
 
 /* A cable in 10.64.0.0/10, and one other node: who has sent the frame. */

@@ -2,7 +2,7 @@
  * each of a name of its own, and no more than a ruleset may have. */
 #include "tests/fuzz/fuzz.h"
 
-#include "ctl/regions_text.h"
+#include "ctl/input/regions_text.h"
 #include "proxy/wire/codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)

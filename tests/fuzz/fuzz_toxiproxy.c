@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proxy/api/toxiproxy.h"
+#include "proxy/api/toxiproxy/toxiproxy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

@@ -3,9 +3,9 @@
  * is a fault of the type that was asked for. */
 #include "tests/fuzz/fuzz.h"
 
-#include "ctl/fault_words.h"
+#include "ctl/input/fault_words.h"
+#include "ctl/input/target.h"
 #include "ctl/synonyms.h"
-#include "ctl/target.h"
 #include "proxy/wire/codec.h"
 
 enum { WORDS_MAX = 64 };

@@ -33,17 +33,17 @@ static inline void run_example(const char *name, const char *out, const char *co
 {
     char file[512], directory[256], line[1024];
     struct child child;
-    struct text story = {0};
+    struct text event_log = {0};
     const char *argv[16] = {sever, "run", example(name, file, sizeof(file)), "--out",
                             path_of(directory, sizeof(directory), out, "")};
     for (size_t i = 5; more && more[i - 5]; i++)
         argv[i] = more[i - 5];
     start_program(&child, argv);
     while (child_read_line(&child, line, sizeof(line)))
-        text_append(&story, "%s\n", line);
-    expect_code(child_finish(&child, &story), expected, &story);
+        text_append(&event_log, "%s\n", line);
+    expect_code(child_finish(&child, &event_log), expected, &event_log);
     expect_no_process(out);
-    text_free(&story);
+    text_free(&event_log);
 }
 
 /* The verdict on an expectation whose sentence begins like this. */

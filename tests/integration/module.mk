@@ -1,5 +1,5 @@
 $(eval $(call tests,integration,,proxy/base proxy/io proxy/wire proxy/clock,))
-$(eval $(call tests,integration,workload,chaos/workload chaos/process,))
+$(eval $(call tests,integration,workload,chaos/driver chaos/cluster/process,))
 
 # Fails calls of a program that it is loaded into (test_torture). No sanitizer in it; and where the
 # program has one, allocations are the sanitizer's.

@@ -5,7 +5,7 @@
 #include <sys/syscall.h>
 #include <sys/un.h>
 
-static pid_t engine, unborn;
+static pid_t runtime, unborn;
 static struct child idlers[PLACES];
 
 static int set_up(void **state)
@@ -27,7 +27,7 @@ static void end_process(pid_t *pid)
 
 static int tear_down(void **state)
 {
-    end_process(&engine);
+    end_process(&runtime);
     end_process(&unborn);
     unlink(MOCK_ENGINE);
     for (enum place place = HOST; place < PLACES; place++)
@@ -69,7 +69,7 @@ static void start_engine(void)
     must("mkdir -p /run/containers/shop");
     write_file("/run/containers/json", "[{\"Names\":[\"/shop\"],\"State\":\"running\"}]");
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
-    if ((engine = fork()) == 0 && sigaction(SIGPIPE, &ignore, NULL) == 0)
+    if ((runtime = fork()) == 0 && sigaction(SIGPIPE, &ignore, NULL) == 0)
         for (prctl(PR_SET_PDEATHSIG, SIGKILL);;)
             answer_request(accept(listener, NULL, NULL));
     close(listener);
@@ -81,7 +81,7 @@ static int id_of(int generation)
     return getpid() * 10 + generation;
 }
 
-static void tell_state(int id, pid_t pid)
+static void report_state(int id, pid_t pid)
 {
     write_file("/run/containers/shop/json",
                words("{\"Id\":\"%064d\",\"Name\":\"/shop\",\"State\":{\"Pid\":%d}}", id, pid));
@@ -97,7 +97,7 @@ static void start_process(enum place place, int id)
 static void start_container(int id)
 {
     start_process(A, id);
-    tell_state(id, idlers[A].pid);
+    report_state(id, idlers[A].pid);
 }
 
 /* Of the project app, into the list. At HOME it has ended since it was listed. */
@@ -161,7 +161,7 @@ static void all_is_adopted_or_nothing(void **state)
     expect_refusal("nodes remove a", "only severctl release");
     expect_refusal("clock a +1s", "started under it");
     start_engine();
-    tell_state(id_of(1), getpid());
+    report_state(id_of(1), getpid());
     expect_refusal("adopt n=shop", "--pid host");
     ip(B, "link set lo down");
     expect_refusal("adopt b", "ip link set lo up");
@@ -251,7 +251,7 @@ static void a_node_lasts_as_long_as_its_name(void **state)
     await(!node_of(C));
     expect_whole(B, C, 1);
 
-    tell_state(id_of(1), 0);
+    report_state(id_of(1), 0);
     child_kill(&idlers[A]);
     await(has_text(node_of(A), "state", "stopped"));
     ip(A, "link delete eth1");
@@ -329,7 +329,7 @@ static void a_partition_covers_a_relayed_port(void **state)
     assert_int_equal(count_copies(open_pair_on(B, HOST, "10.1.0.1", SOCK_DGRAM, 5301)), 1);
     assert_int_equal(count_copies(open_pair_on(A, HOST, "10.1.0.1", SOCK_DGRAM, 5300)), 1);
     child_kill(&idlers[A]);
-    tell_state(id_of(1), 0);
+    report_state(id_of(1), 0);
     await(has_text(node_of(A), "state", "stopped"));
     prepare_container(id_of(1));
     await(has_text(node_of(A), "state", "adopted"));

@@ -72,10 +72,10 @@ static void a_program_in_any_language_gives_a_verdict(void **state)
         start(&children[i], name, languages[i], NULL);
     }
     for (size_t i = 0; i < LANGUAGES; i++) {
-        struct text story = {0};
-        expect_code(child_finish(&children[i], &story), PASS, &story);
+        struct text event_log = {0};
+        expect_code(child_finish(&children[i], &event_log), PASS, &event_log);
         expect_no_process(languages[i]);
-        text_free(&story);
+        text_free(&event_log);
     }
 }
 
@@ -92,14 +92,14 @@ static void commands_give_a_verdict(void **state)
         "    role: \"redis-cli -h {address} info | sed -n 's/^role:\\\\([a-z]*\\\\).*/\\\\1/p'\"\n"
         "    refused: 'NOQUORUM|NOTDONE|refused'\n"
         "    mismatch: '^0$'\n";
-    struct text story = {0};
+    struct text event_log = {0};
     child_needs("redis-cli");
     become_as_asked(state);
     write_with("commands.yaml", client, split);
-    expect_code(run("commands.yaml", as_nobody ? "nobody" : "commands", NULL, &story), PASS,
-                &story);
-    assert_non_null(strstr(text_get(&story), " is the leader"));
-    text_free(&story);
+    expect_code(run("commands.yaml", as_nobody ? "nobody" : "commands", NULL, &event_log), PASS,
+                &event_log);
+    assert_non_null(strstr(text_get(&event_log), " is the leader"));
+    text_free(&event_log);
 }
 
 static void a_client_that_remembers_reads_what_is_old(void **state)
@@ -114,35 +114,35 @@ static void a_client_that_remembers_reads_what_is_old(void **state)
     static const char calm[] = "duration: 3s\n"
                                "workload: {kind: register, clients: 3, rate: 60}\n"
                                "expect: [linearizable]\n";
-    struct text story = {0};
+    struct text event_log = {0};
     child_needs("redis-cli");
     write_with("old.yaml", client, calm);
-    expect_code(run("old.yaml", "old", NULL, &story), FAIL, &story);
-    text_free(&story);
+    expect_code(run("old.yaml", "old", NULL, &event_log), FAIL, &event_log);
+    text_free(&event_log);
 }
 
 static void a_client_that_never_begins_is_named_with_its_last_words(void **state)
 {
     (void)state;
-    struct text story = {0};
+    struct text event_log = {0};
     as_nobody = false;
     write_with("never.yaml",
                "  client: {command: [sh, -c, 'echo no module named kazoo >&2; exit 1']}\n", split);
     static const char *const soon[][2] = {{"within: 30s", "within: 2s"}};
     char *file = read_file("never.yaml", "");
     write_changed("never.yaml", file, soon, 1);
-    expect_code(run("never.yaml", "never", NULL, &story), CANNOT_RUN, &story);
+    expect_code(run("never.yaml", "never", NULL, &event_log), CANNOT_RUN, &event_log);
     assert_non_null(
-        strstr(text_get(&story),
+        strstr(text_get(&event_log),
                "n1 is not ready: its program ended, exit status 1: no module named kazoo"));
     free(file);
-    text_free(&story);
+    text_free(&event_log);
 }
 
 static void who_is_ready_only_after_setup_is_told_the_order(void **state)
 {
     (void)state;
-    struct text story = {0};
+    struct text event_log = {0};
     as_nobody = false;
     write_with(
         "order.yaml",
@@ -151,11 +151,11 @@ static void who_is_ready_only_after_setup_is_told_the_order(void **state)
     static const char *const soon[][2] = {{"within: 30s", "within: 2s"}};
     char *file = read_file("order.yaml", "");
     write_changed("order.yaml", file, soon, 1);
-    expect_code(run("order.yaml", "order", NULL, &story), CANNOT_RUN, &story);
+    expect_code(run("order.yaml", "order", NULL, &event_log), CANNOT_RUN, &event_log);
     assert_non_null(
-        strstr(text_get(&story), "'setup' never ran: it runs only when every node is ready"));
+        strstr(text_get(&event_log), "'setup' never ran: it runs only when every node is ready"));
     free(file);
-    text_free(&story);
+    text_free(&event_log);
 }
 
 /* The second node finds what the first has left only if that was there before it. */
@@ -169,13 +169,13 @@ static void nodes_start_one_by_one_and_then_something_happens_once(void **state)
     static const char calm[] = "duration: 500ms\n"
                                "workload: {kind: register, clients: 1, rate: 40}\n"
                                "expect: [availability at least 0%]\n";
-    struct text story = {0};
+    struct text event_log = {0};
     write_with("once.yaml", client, calm);
-    expect_code(run("once.yaml", "once", NULL, &story), PASS, &story);
+    expect_code(run("once.yaml", "once", NULL, &event_log), PASS, &event_log);
     char *tries = read_file("once", "n1/data/once");
     assert_string_equal(tries, "tried\ntried\ntried\n");
     free(tries);
-    text_free(&story);
+    text_free(&event_log);
 }
 
 #define SLEEPS "  command: [sleep, '1000']\n"
@@ -197,7 +197,7 @@ static void a_set_is_read_by_what_there_is(void **state)
     (void)state;
     static const char *const questions[] = {"read", "final"};
     for (size_t i = 0; i < 2; i++) {
-        struct text rest = {0}, story = {0};
+        struct text rest = {0}, event_log = {0};
         text_append(&rest,
                     SLEEPS
                     "  client: {add: 'echo {value} >>{dir}/../../all', %s: 'cat {dir}/../../all || "
@@ -205,10 +205,10 @@ static void a_set_is_read_by_what_there_is(void **state)
                     "workload: {kind: set, clients: 2, rate: 20}\n",
                     questions[i]);
         write_experiment("set.yaml", idle, text_get(&rest));
-        expect_code(run("set.yaml", questions[i], NULL, &story), PASS, &story);
-        assert_non_null(strstr(text_get(&story), " elements read on n"));
+        expect_code(run("set.yaml", questions[i], NULL, &event_log), PASS, &event_log);
+        assert_non_null(strstr(text_get(&event_log), " elements read on n"));
         text_free(&rest);
-        text_free(&story);
+        text_free(&event_log);
     }
 }
 
@@ -224,11 +224,11 @@ static void who_leads_in_the_end_is_asked_then(void **state)
                "    add: ': {value}; echo n2 >{dir}/../../leader'\n"
                "    final: 'echo'\n"
                "workload: {kind: set, clients: 2, rate: 20}\n";
-    struct text story = {0};
+    struct text event_log = {0};
     write_experiment("leads.yaml", idle, rest);
-    expect_code(run("leads.yaml", "leads", NULL, &story), PASS, &story);
-    assert_non_null(strstr(text_get(&story), "0 elements read on n2"));
-    text_free(&story);
+    expect_code(run("leads.yaml", "leads", NULL, &event_log), PASS, &event_log);
+    assert_non_null(strstr(text_get(&event_log), "0 elements read on n2"));
+    text_free(&event_log);
 }
 
 /* A Redis counts right; who always answers the same, once there is anything, does not. */
@@ -288,7 +288,7 @@ static void transactions_of_clients_that_know_nothing_of_each_other(void **state
     static const char rest[] =
         SLEEPS "  client: {command: [python3, alone.py]}\n"
                "workload: {kind: list-append, clients: 3, keys: 2, rate: 100, timeout: 20s}\n";
-    struct text story = {0};
+    struct text event_log = {0};
     child_needs("python3");
     write_experiment("alone.py", program, "");
     write_experiment("alone.yaml", idle, rest);
@@ -296,10 +296,10 @@ static void transactions_of_clients_that_know_nothing_of_each_other(void **state
     static const char *const judged[][2] = {
         {"availability at least 0%", "transactions fit serializable"}, {"500ms", "1500ms"}};
     write_changed("alone.yaml", text, judged, 2);
-    expect_code(run("alone.yaml", "alone", NULL, &story), FAIL, &story);
-    assert_non_null(strstr(text_get(&story), "; but T"));
+    expect_code(run("alone.yaml", "alone", NULL, &event_log), FAIL, &event_log);
+    assert_non_null(strstr(text_get(&event_log), "; but T"));
     free(text);
-    text_free(&story);
+    text_free(&event_log);
 }
 
 /* The first command of the line has written, and the second isn't there. */
@@ -309,13 +309,14 @@ static void a_line_that_the_shell_could_not_end_may_have_happened(void **state)
     static const char rest[] = SLEEPS
         "  client: {write: 'echo {value} >{dir}/value | no-such-filter', read: 'true'}\n"
         "workload: {kind: register, clients: 2, rate: 40, mix: {write: 1, read: 0, cas: 0}}\n";
-    struct text story = {0};
+    struct text event_log = {0};
     write_experiment("filter.yaml", idle, rest);
-    expect_code(run("filter.yaml", "filter", NULL, &story), CANNOT_RUN, &story);
-    assert_non_null(strstr(text_get(&story), "every 'write' was answered with 'no-such-filter"));
-    assert_non_null(strstr(text_get(&story), " 0 refused, "));
-    assert_null(strstr(text_get(&story), " 0 unknown"));
-    text_free(&story);
+    expect_code(run("filter.yaml", "filter", NULL, &event_log), CANNOT_RUN, &event_log);
+    assert_non_null(
+        strstr(text_get(&event_log), "every 'write' was answered with 'no-such-filter"));
+    assert_non_null(strstr(text_get(&event_log), " 0 refused, "));
+    assert_null(strstr(text_get(&event_log), " 0 unknown"));
+    text_free(&event_log);
 }
 
 /* What a node has put into the background is there when `once` is over. */
@@ -329,11 +330,12 @@ static void once_leaves_the_node_as_it_was(void **state)
         "  client:\n"
         "    read: 'was=$(cat {dir}/beat); sleep 1; test \"$was\" != \"$(cat {dir}/beat)\"'\n"
         "workload: {kind: register, clients: 2, rate: 20, timeout: 20s}\n";
-    struct text story = {0};
+    struct text event_log = {0};
     become_as_asked(state);
     write_experiment("beat.yaml", idle, rest);
-    expect_code(run("beat.yaml", as_nobody ? "beat-nobody" : "beat", NULL, &story), PASS, &story);
-    text_free(&story);
+    expect_code(run("beat.yaml", as_nobody ? "beat-nobody" : "beat", NULL, &event_log), PASS,
+                &event_log);
+    text_free(&event_log);
 }
 
 /* As a container does, whose command has only asked for it. */
@@ -350,12 +352,12 @@ static void a_node_that_somebody_else_serves_can_not_be_killed(void **state)
         "            >/dev/null 2>&1 & until test -e {dir}/open; do sleep 0.1; done\"\n"
         "workload: {kind: register, clients: 1, rate: 20}\n"
         "timeline: [{at: 100ms, kill: n1}]\n";
-    struct text story = {0};
+    struct text event_log = {0};
     child_needs("python3");
     write_experiment("served.yaml", idle, rest);
-    expect_code(run("served.yaml", "served", NULL, &story), CANNOT_RUN, &story);
-    assert_non_null(strstr(text_get(&story), "n1 was killed but still has its ports open"));
-    text_free(&story);
+    expect_code(run("served.yaml", "served", NULL, &event_log), CANNOT_RUN, &event_log);
+    assert_non_null(strstr(text_get(&event_log), "n1 was killed but still has its ports open"));
+    text_free(&event_log);
 }
 
 /* The first read after the load takes as long as it takes to be told, and fails. */
@@ -369,13 +371,13 @@ static void what_the_last_read_waits_for_is_told(void **state)
                "    final: 'test -e {dir}/set || exit 0; mkdir {dir}/tried 2>/dev/null ||\n"
                "            exec cat {dir}/set; sleep 2; echo it is stuck >&2; exit 1'\n"
                "workload: {kind: set, clients: 1, rate: 20, final: n1, timeout: 20s}\n";
-    struct text story = {0};
+    struct text event_log = {0};
     write_experiment("stuck.yaml", idle, rest);
-    expect_code(run("stuck.yaml", "stuck", NULL, &story), PASS, &story);
-    const char *told = strstr(text_get(&story), "it is stuck");
+    expect_code(run("stuck.yaml", "stuck", NULL, &event_log), PASS, &event_log);
+    const char *told = strstr(text_get(&event_log), "it is stuck");
     assert_non_null(told);
     assert_non_null(strstr(told, "verdict: "));
-    text_free(&story);
+    text_free(&event_log);
 }
 
 static void a_node_that_never_opens_its_ports_is_named(void **state)
@@ -385,13 +387,13 @@ static void a_node_that_never_opens_its_ports_is_named(void **state)
                                       "  client: {read: 'true'}\n"
                                       "workload: {kind: register, clients: 1, rate: 20}\n";
     static const char *const soon[][2] = {{"within: 30s", "within: 500ms"}};
-    struct text text = {0}, story = {0};
+    struct text text = {0}, event_log = {0};
     text_append(&text, "%s%s", idle, rest);
     write_changed("closed.yaml", text_get(&text), soon, 1);
-    expect_code(run("closed.yaml", "closed", NULL, &story), CANNOT_RUN, &story);
-    assert_non_null(strstr(text_get(&story), "n1 has not opened all of its ports"));
+    expect_code(run("closed.yaml", "closed", NULL, &event_log), CANNOT_RUN, &event_log);
+    assert_non_null(strstr(text_get(&event_log), "n1 has not opened all of its ports"));
     text_free(&text);
-    text_free(&story);
+    text_free(&event_log);
 }
 
 /* Every other time nobody answers. */
@@ -403,11 +405,11 @@ static void a_role_that_is_not_told_is_no_other(void **state)
                "    read: 'true'\n"
                "    role: 'if rm {dir}/told; then exit 1; fi; touch {dir}/told; echo leader 3'\n"
                "workload: {kind: register, clients: 1, rate: 20}\n";
-    struct text story = {0};
+    struct text event_log = {0};
     write_experiment("role.yaml", idle, rest);
-    expect_code(run("role.yaml", "role", NULL, &story), PASS, &story);
-    assert_int_equal(count_of(text_get(&story), "n1 is the leader in term 3"), 1);
-    text_free(&story);
+    expect_code(run("role.yaml", "role", NULL, &event_log), PASS, &event_log);
+    assert_int_equal(count_of(text_get(&event_log), "n1 is the leader in term 3"), 1);
+    text_free(&event_log);
 }
 
 static void what_runs_once_does_not_wait_for_a_node_that_is_gone(void **state)
@@ -417,11 +419,11 @@ static void what_runs_once_does_not_wait_for_a_node_that_is_gone(void **state)
                                "  once: ['false']\n"
                                "  client: {read: 'true'}\n"
                                "workload: {kind: register, clients: 1, rate: 20}\n";
-    struct text story = {0};
+    struct text event_log = {0};
     write_experiment("gone.yaml", idle, rest);
-    expect_code(run("gone.yaml", "gone", NULL, &story), CANNOT_RUN, &story);
-    assert_non_null(strstr(text_get(&story), "ended by itself, exit status 4: no licence"));
-    text_free(&story);
+    expect_code(run("gone.yaml", "gone", NULL, &event_log), CANNOT_RUN, &event_log);
+    assert_non_null(strstr(text_get(&event_log), "ended by itself, exit status 4: no licence"));
+    text_free(&event_log);
 }
 
 int main(void)

@@ -62,14 +62,14 @@ static void without_faults_nothing_is_shown(void **state)
         "  leader: 'role:master'\n  ready: {within: 30s}\n"
         "workload: {kind: set, clients: 2}\n"
         "expect: [no acknowledged write lost, new leader within 3s, writes wait within 1s]\n";
-    struct text story = {0};
+    struct text event_log = {0};
     become_ordinary();
     write_experiment("calm.yaml", calm, "");
-    expect_code(run("calm.yaml", "calm", NULL, &story), UNKNOWN, &story);
+    expect_code(run("calm.yaml", "calm", NULL, &event_log), UNKNOWN, &event_log);
     expect_verdict("calm", "no acknowledged write lost", "unknown");
     expect_verdict("calm", "new leader", "unknown");
     expect_verdict("calm", "writes wait", "unknown");
-    text_free(&story);
+    text_free(&event_log);
 }
 
 int main(void)

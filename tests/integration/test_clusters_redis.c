@@ -44,13 +44,13 @@ static void redis_is_read_though_its_master_stays_dead(void **state)
         "  leader: 'role:master'\n  ready: {within: 60s}\n"
         "workload: {kind: set, clients: 3, sentinel: sentinel}\n"
         "timeline: [{at: 1s, kill: leader}]\n";
-    struct text story = {0};
+    struct text event_log = {0};
     become_ordinary();
     write_experiment("sentinel.conf", sentinel, "");
     write_experiment("dead.yaml", top, "expect: [new leader within 10s]\n");
-    expect_code(run("dead.yaml", "dead", NULL, &story), PASS, &story);
-    assert_non_null(strstr(text_get(&story), " elements read on n"));
-    text_free(&story);
+    expect_code(run("dead.yaml", "dead", NULL, &event_log), PASS, &event_log);
+    assert_non_null(strstr(text_get(&event_log), " elements read on n"));
+    text_free(&event_log);
 }
 
 /* Its third of the keys is served by the replica, once the master has stopped by itself. */

@@ -355,8 +355,8 @@ static json_int_t count_of(struct severd *severd, const char *link, const char *
     {
         if (strcmp(json_string_value(json_object_get(entry, "link")), link) != 0)
             continue;
-        json_t *holder = group ? json_object_get(entry, group) : entry;
-        value = json_integer_value(json_object_get(holder, counter));
+        json_t *node_init = group ? json_object_get(entry, group) : entry;
+        value = json_integer_value(json_object_get(node_init, counter));
     }
     json_decref(answer);
     return value;

@@ -17,7 +17,7 @@ struct traces {
     pid_t pids[PROCESSES_MAX];
     ino_t namespaces[PROCESSES_MAX];
     size_t count;
-    pid_t keeper;
+    pid_t supervisor;
 };
 
 static ino_t namespace_of(const char *process)
@@ -41,8 +41,8 @@ static struct traces find_traces(struct fixture *fixture)
     struct traces traces = {0};
     json_t *lab = severd_ask(&fixture->severd, "GET", "/v1/lab", NULL), *node;
     size_t index;
-    traces.keeper = (pid_t)json_integer_value(json_object_get(lab, "keeper"));
-    note(&traces, traces.keeper);
+    traces.supervisor = (pid_t)json_integer_value(json_object_get(lab, "keeper"));
+    note(&traces, traces.supervisor);
     json_array_foreach(json_object_get(lab, "nodes"), index, node)
         note(&traces, (pid_t)json_integer_value(json_object_get(node, "pid")));
     json_decref(lab);
@@ -85,7 +85,7 @@ static bool nothing_left(const struct traces *traces)
         found |= entry->d_name[0] >= '0' && entry->d_name[0] <= '9' &&
                  has_namespace(traces, namespace_of(entry->d_name));
     closedir(processes);
-    snprintf(device, sizeof(device), "sever%d", (int)traces->keeper); /* this host's */
+    snprintf(device, sizeof(device), "sever%d", (int)traces->supervisor); /* this host's */
     return !found && if_nametoindex(device) == 0;
 }
 
@@ -152,7 +152,7 @@ static void a_killed_keeper_is_told_and_leaves_nothing(void **state)
     struct traces traces;
     struct text output = {0};
     start_busy_lab(fixture, &server, &client, &traces);
-    assert_int_equal(kill(traces.keeper, SIGKILL), 0);
+    assert_int_equal(kill(traces.supervisor, SIGKILL), 0);
     severd_await_log(&fixture->severd, "the lab's supervisor has exited");
     net_await(ctl(fixture, &output, "lab status") == 0 && strstr(text_get(&output), "ended") &&
               !strstr(text_get(&output), "running"));
@@ -213,7 +213,7 @@ static void a_stopped_keeper_stops_nothing_else(void **state)
     char words[] = "lab add n9", told[256];
     uint64_t longest_ns = 0;
     start_busy_lab(fixture, &server, &client, &traces);
-    assert_int_equal(kill(traces.keeper, SIGSTOP), 0);
+    assert_int_equal(kill(traces.supervisor, SIGSTOP), 0);
     begin_line(&line, fixture);
     add_words(&line, words);
     child_start(&adding, line.words, fixture->environment);
@@ -235,7 +235,7 @@ static void a_stopped_keeper_stops_nothing_else(void **state)
 }
 
 /* The process that serves host ports: the younger one of that name; the other is its node's. */
-static pid_t find_gateway(pid_t keeper)
+static pid_t find_gateway(pid_t supervisor)
 {
     char path[64], name[32] = "";
     struct dirent *entry;
@@ -245,8 +245,8 @@ static pid_t find_gateway(pid_t keeper)
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10), parent = 0;
         snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
         FILE *file = pid > 0 ? fopen(path, "re") : NULL;
-        if (file && fscanf(file, "%*d (%31[^)]) %*c %d", name, &parent) == 2 && parent == keeper &&
-            strcmp(name, "lab-gateway") == 0 && pid > found)
+        if (file && fscanf(file, "%*d (%31[^)]) %*c %d", name, &parent) == 2 &&
+            parent == supervisor && strcmp(name, "lab-gateway") == 0 && pid > found)
             found = pid;
         if (file)
             fclose(file);
@@ -264,9 +264,9 @@ static void a_killed_gateway_is_told_and_the_next_port_makes_one(void **state)
     start_server(fixture, &server, "n1");
     must(fixture, "lab port n1 2379");
     assert_int_equal(ctl(fixture, &output, "lab status --json"), 0);
-    const char *keeper = strstr(text_get(&output), "\"keeper\":");
-    assert_non_null(keeper);
-    pid_t gateway = find_gateway((pid_t)strtol(keeper + 9, NULL, 10));
+    const char *supervisor = strstr(text_get(&output), "\"keeper\":");
+    assert_non_null(supervisor);
+    pid_t gateway = find_gateway((pid_t)strtol(supervisor + 9, NULL, 10));
     assert_compare(gateway, >, 0);
     assert_int_equal(kill(gateway, SIGKILL), 0);
     severd_await_log(&fixture->severd, "lab node gateway has exited");

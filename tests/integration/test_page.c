@@ -11,12 +11,12 @@ static void a_lesson_is_played(void **state)
     text_append(&command, "cd %s && exec %s lesson half", folder, sever);
     const char *argv[] = {"sh", "-c", text_get(&command), NULL};
     expect_code(child_run(argv, NULL, "", &told), PASS, &told);
-    const char *story =
+    const char *event_log =
         strstr(text_get(&told), "A partition isolates the leader of three servers.\n");
     const char *question = strstr(text_get(&told), "\nOne server is isolated, and all three");
     const char *answer = strstr(text_get(&told), "\nEach side had a leader");
     assert_true(strstr(text_get(&told), "\nThe lesson") > strstr(text_get(&told), "\nverdict: "));
-    assert_true(story && question && answer && story < question && question < answer);
+    assert_true(event_log && question && answer && event_log < question && question < answer);
     text_free(&command);
     text_free(&told);
 }

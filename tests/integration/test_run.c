@@ -114,20 +114,20 @@ static void split_brain_passes_twice_at_the_same_time(void **state)
     (void)state;
     static const char *const other_seed[] = {"--seed", "77", "--json", NULL};
     struct child one, two;
-    struct text story = {0}, verdict = {0};
+    struct text event_log = {0}, verdict = {0};
     write_experiment("split.yaml", head, split_brain);
     start(&one, "split.yaml", "pass-one", NULL);
     start(&two, "split.yaml", "pass-two", other_seed);
-    int first = child_finish(&one, &story), second = child_finish(&two, &verdict);
-    expect_code(first, PASS, &story);
+    int first = child_finish(&one, &event_log), second = child_finish(&two, &verdict);
+    expect_code(first, PASS, &event_log);
     expect_code(second, PASS, &verdict);
     expect_no_process("pass-one");
     expect_no_process("pass-two");
 
-    assert_non_null(strstr(text_get(&story), "is the leader in term"));
-    assert_non_null(strstr(text_get(&story), "minority n"));
-    assert_non_null(strstr(text_get(&story), "verdict: pass (seed 1)"));
-    assert_null(strstr(text_get(&story), "\033["));
+    assert_non_null(strstr(text_get(&event_log), "is the leader in term"));
+    assert_non_null(strstr(text_get(&event_log), "minority n"));
+    assert_non_null(strstr(text_get(&event_log), "verdict: pass (seed 1)"));
+    assert_null(strstr(text_get(&event_log), "\033["));
     json_t *json = json_loads(text_get(&verdict), 0, NULL);
     assert_non_null(json);
     assert_string_equal(json_string_value(json_object_get(json, "verdict")), "pass");
@@ -143,7 +143,7 @@ static void split_brain_passes_twice_at_the_same_time(void **state)
     assert_non_null(strstr(report, "PASS     linearizable"));
     free(report);
     free(read_file("pass-one", "n3/log"));
-    text_free(&story);
+    text_free(&event_log);
     text_free(&verdict);
 }
 

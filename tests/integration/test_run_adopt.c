@@ -15,7 +15,7 @@
     "not'}"
 
 static bool inside; /* of those namespaces */
-static char engine[128], paths[512];
+static char runtime[128], paths[512];
 static struct text output;
 
 static void shell(const char *script)
@@ -42,9 +42,9 @@ static void start_cluster(const char *options)
     shell(count ? "for n in 1 2 3; do podman container kill -- $n; done"
                 : "ip link add br0 address 02:00:00:00:00:09 up type bridge; ip address add "
                   "10.78.0.9/24 dev br0; ip link set lo up");
-    snprintf(engine, sizeof(engine), "%s/engine-%u", folder, ++count);
-    snprintf(paths, sizeof(paths), "[%s/n1, %s/n2, %s/n3]", engine, engine, engine);
-    setenv("ENGINE", engine, 1);
+    snprintf(runtime, sizeof(runtime), "%s/engine-%u", folder, ++count);
+    snprintf(paths, sizeof(paths), "[%s/n1, %s/n2, %s/n3]", runtime, runtime, runtime);
+    setenv("ENGINE", runtime, 1);
     setenv("OPTIONS", options, 1);
     shell("mkdir $ENGINE; echo --election-timeout " SPLIT_ELECTION
           " $OPTIONS >$ENGINE/options; for n in 1 2 3; do podman container start -- $n; done");
@@ -216,7 +216,7 @@ static void a_server_that_a_script_starts_again_is_no_pass(void **state)
         "cd $ENGINE; podman container kill -- 2; echo 'under=\"sh again\"' >before-start; echo "
         "'ulimit -c 0; while :; do setpriv --pdeathsig KILL \"$@\" & echo $! >server; wait; done' "
         ">again; podman container start -- 2; rm before-start");
-    snprintf(mixed, sizeof(mixed), "[n1=shop-1, %s/n2, n3=shop-3]", engine);
+    snprintf(mixed, sizeof(mixed), "[n1=shop-1, %s/n2, n3=shop-3]", runtime);
     expect_no_pass(
         mixed, BRIEFLY "timeline: [" PAUSE "]\n", crash,
         "no step of the timeline caused this: n2 ended by itself: it has closed port 6379");

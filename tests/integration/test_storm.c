@@ -1,6 +1,6 @@
 /* examples/storm in a few seconds: more clients than a process has descriptors for by default ask
  * again and again, and a database that can do little more than it is usually asked stays down.
- * That backoff lets it come back is shown in virtual time (tests/unit/chaos/workload/test_retry.c),
+ * That backoff lets it come back is shown in virtual time (tests/unit/chaos/driver/test_retry.c),
  * where no busy machine can be in the way. */
 #include "tests/integration/sever.h"
 

@@ -32,12 +32,12 @@ static void check_story(struct severd *severd, const char *until, const char *co
     size_t told = 0;
     for (char *line = severd->log, *end; (end = strchr(line, '\n')); line = end + 1) {
         *end = '\0';
-        const char *story = strstr(line, "Z debug #1 ");
-        if (!story)
+        const char *event_log = strstr(line, "Z debug #1 ");
+        if (!event_log)
             continue;
-        story += strlen("Z debug #1 ");
-        if (!patterns[told] || fnmatch(patterns[told], story, 0) != 0)
-            fail_msg("line %zu is '%s', not '%s'", told + 1, story,
+        event_log += strlen("Z debug #1 ");
+        if (!patterns[told] || fnmatch(patterns[told], event_log, 0) != 0)
+            fail_msg("line %zu is '%s', not '%s'", told + 1, event_log,
                      patterns[told] ? patterns[told] : "(none)");
         told++;
     }

@@ -66,14 +66,14 @@ static void right_ones_pass_and_wrong_ones_fail(void **state)
 static void a_queue_may_be_busy_while_it_is_emptied(void **state)
 {
     (void)state;
-    struct text story = {0};
+    struct text event_log = {0};
     child_needs("python3");
     write_kind("queue", "busy", ", mix: {enqueue: 90, dequeue: 10}", "no acknowledged write lost",
                "busy.yaml");
-    expect_code(run("busy.yaml", "busy", NULL, &story), UNKNOWN, &story);
-    if (!strstr(text_get(&story), "no fault was ever active"))
-        fail_msg("%s", text_get(&story));
-    text_free(&story);
+    expect_code(run("busy.yaml", "busy", NULL, &event_log), UNKNOWN, &event_log);
+    if (!strstr(text_get(&event_log), "no fault was ever active"))
+        fail_msg("%s", text_get(&event_log));
+    text_free(&event_log);
 }
 
 /* It takes longer than one node is asked at a time. */
@@ -90,14 +90,14 @@ static void a_slow_queue_loses_nothing_while_it_is_emptied(void **state)
         "    enqueue: test $(wc -l <{dir}/q) -lt 11 && echo {value} >>{dir}/q || echo full\n"
         "    dequeue: m=$(head -n1 {dir}/q); sed -i 1d {dir}/q; test -z $m || sleep 1; echo $m\n"
         "    refused: full\n";
-    struct text story = {0};
+    struct text event_log = {0};
     write_experiment("slow.yaml", cluster,
                      "workload: {kind: queue, clients: 1, mix: {enqueue: 1}, timeout: 20s}\n"
                      "expect: [no acknowledged write lost]\n");
-    expect_code(run("slow.yaml", "slow", NULL, &story), UNKNOWN, &story);
-    if (!strstr(text_get(&story), "no fault was ever active"))
-        fail_msg("%s", text_get(&story));
-    text_free(&story);
+    expect_code(run("slow.yaml", "slow", NULL, &event_log), UNKNOWN, &event_log);
+    if (!strstr(text_get(&event_log), "no fault was ever active"))
+        fail_msg("%s", text_get(&event_log));
+    text_free(&event_log);
 }
 
 /* What the shell prints stands for the same. */
@@ -125,14 +125,14 @@ static void commands_speak_of_logs_and_banks(void **state)
         "    refused: declined\n"
         "workload: {kind: bank, keys: 3, clients: 3, rate: 60, timeout: 20s}\n"
         "expect: [balances add up]\n";
-    struct text story = {0};
+    struct text event_log = {0};
     child_needs("flock");
     write_experiment("log.yaml", cluster, log);
-    expect_code(run("log.yaml", "log", NULL, &story), PASS, &story);
-    text_clear(&story);
+    expect_code(run("log.yaml", "log", NULL, &event_log), PASS, &event_log);
+    text_clear(&event_log);
     write_experiment("bank.yaml", cluster, bank);
-    expect_code(run("bank.yaml", "bank", NULL, &story), PASS, &story);
-    text_free(&story);
+    expect_code(run("bank.yaml", "bank", NULL, &event_log), PASS, &event_log);
+    text_free(&event_log);
 }
 
 /* Writes an experiment that isolates the leader of raftkv. */
@@ -180,16 +180,16 @@ static void two_leaders_make_a_long_fork(void **state)
     (void)state;
     char file[256], out[256];
     struct child child;
-    struct text story = {0};
+    struct text event_log = {0};
     write_raftkv("raftkv.yaml", "long-fork", "transactions fit snapshot-isolation");
     start_program(&child,
                   (const char *[]){sever, "sim", path_of(file, sizeof(file), "raftkv.yaml", ""),
                                    "--out", path_of(out, sizeof(out), "fork", ""), half[0], half[1],
                                    half[2], NULL});
-    expect_code(child_finish(&child, &story), FAIL, &story);
-    if (!strstr(text_get(&story), "G-nonadjacent, a long fork: "))
-        fail_msg("%s", text_get(&story));
-    text_free(&story);
+    expect_code(child_finish(&child, &event_log), FAIL, &event_log);
+    if (!strstr(text_get(&event_log), "G-nonadjacent, a long fork: "))
+        fail_msg("%s", text_get(&event_log));
+    text_free(&event_log);
 }
 
 /* What the run said of its history, `sever check` says of the file, in the same words. */
@@ -205,8 +205,8 @@ static void strings_of_raftkv_are_judged_as_sever_check_does(void **state)
         const char *name = names[wrong];
         char path[256];
         struct child check;
-        struct text story = {0}, checked = {0};
-        expect_code(child_finish(&runs[wrong], &story), wrong ? FAIL : PASS, &story);
+        struct text event_log = {0}, checked = {0};
+        expect_code(child_finish(&runs[wrong], &event_log), wrong ? FAIL : PASS, &event_log);
         expect_no_process(name);
         start_program(
             &check, (const char *const[]){
@@ -214,9 +214,9 @@ static void strings_of_raftkv_are_judged_as_sever_check_does(void **state)
         expect_code(child_finish(&check, &checked), wrong ? FAIL : PASS, &checked);
         const char *core = strchr(text_get(&checked), '\n') + 1;
         assert_int_equal(*core != '\0', wrong);
-        if (!strstr(text_get(&story), core))
-            fail_msg("%s\nis not in\n%s", core, text_get(&story));
-        text_free(&story);
+        if (!strstr(text_get(&event_log), core))
+            fail_msg("%s\nis not in\n%s", core, text_get(&event_log));
+        text_free(&event_log);
         text_free(&checked);
     }
 }
@@ -238,21 +238,21 @@ static void commands_take_elements_out(void **state)
     static const char *const removals[] = {"    remove: 'rm {dir}/set/{value}'\n",
                                            "    remove: ': {value}'\n"};
     for (size_t i = 0; i < 2; i++) {
-        struct text more = {0}, story = {0};
+        struct text more = {0}, event_log = {0};
         text_append(&more, "%s%s", removals[i], load);
         write_experiment("removals.yaml", cluster, text_get(&more));
-        expect_code(run("removals.yaml", i ? "kept" : "removed", NULL, &story), i ? FAIL : PASS,
-                    &story);
-        assert_int_equal(!strstr(text_get(&story), "still returned a removed"), i == 0);
+        expect_code(run("removals.yaml", i ? "kept" : "removed", NULL, &event_log), i ? FAIL : PASS,
+                    &event_log);
+        assert_int_equal(!strstr(text_get(&event_log), "still returned a removed"), i == 0);
         text_free(&more);
-        text_free(&story);
+        text_free(&event_log);
     }
 }
 
 static void who_is_alone_leads(void **state)
 {
     (void)state;
-    struct text story = {0};
+    struct text event_log = {0};
     write_experiment("alone.yaml",
                      "name: alone\nduration: 2s\n"
                      "cluster:\n  nodes: 1\n  ports: {client: 6379}\n  ready: {within: 30s}\n"
@@ -261,8 +261,8 @@ static void who_is_alone_leads(void **state)
                      "workload: {kind: set, clients: 2, rate: 100}\n"
                      "timeline: [{at: 1s, pause: n1}, {at: 1300ms, resume: n1}]\n"
                      "expect: [no acknowledged write lost]\n");
-    expect_code(run("alone.yaml", "alone", NULL, &story), PASS, &story);
-    text_free(&story);
+    expect_code(run("alone.yaml", "alone", NULL, &event_log), PASS, &event_log);
+    text_free(&event_log);
 }
 
 int main(void)

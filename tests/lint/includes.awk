@@ -1,29 +1,27 @@
-# Holds the table of who may include whom. First file: the table; the others: sources.
-FNR == 1 { file_number++ }
-file_number == 1 {
-    if ($0 ~ /^#/ || NF == 0) next
-    folder = $1; known[folder] = 1
-    for (i = 2; i <= NF; i++)
-        if ($i == "pure") pure[folder] = 1
-        else if ($i != "-") allowed[folder] = allowed[folder] " " $i
+# Checks each include against what the file's module may use.
+# The arguments are all module.mk files, followed by the sources.
+function module_of(path) {
+    while (!(path in uses) && sub(/\/[^\/]*$/, "", path)) continue
+    return path in uses ? path : ""
+}
+FILENAME ~ /module\.mk$/ {
+    line = $0
+    while (sub(/\\$/, "", line) && (getline more) > 0) line = line more
+    if (line ~ /call module,/) { split(line, part, ","); uses[part[2]] = " " part[3] " " }
     next
 }
+FILENAME ~ /^tests\// { next }
 FNR == 1 {
-    folder = FILENAME; sub(/\/[^\/]*$/, "", folder)
-    is_test = FILENAME ~ /^tests\//
-    if (!is_test && !(folder in known)) print FILENAME ":1: folder " folder " is not in tests/lint/includes.txt"
+    module = module_of(FILENAME)
+    if (module == "") print FILENAME ":1: no module.mk defines a module for this file"
 }
-/^#include "/ && !is_test {
-    split($0, parts, "\""); target = parts[2]
-    inside = target; sub(/\/[^\/]*$/, "", inside)
-    if (index(target, "/") == 0) { print FILENAME ":" FNR ": include from the root: \"" folder "/" target "\""; next }
-    if (inside == folder) next
-    count = split(allowed[folder], list, " "); fine = 0
-    for (i = 1; i <= count; i++)
-        if (inside == list[i] || target == list[i] || index(inside "/", list[i] "/") == 1) fine = 1
-    if (!fine) print FILENAME ":" FNR ": " folder " may not include " target
+module == "" { next }
+/^#include "/ {
+    split($0, part, "\""); header = part[2]; owner = module_of(header)
+    if (owner == "") print FILENAME ":" FNR ": write the path of " header " from the top of the tree"
+    else if (owner != module && !index(uses[module], " " owner " ") && !index(uses[module], " " header " "))
+        print FILENAME ":" FNR ": " module "/module.mk does not allow " header
 }
-/^#include </ && (folder in pure) && !is_test {
-    if ($0 ~ /<(sys\/|netinet\/|arpa\/|net\/|linux\/|fcntl\.h|unistd\.h|time\.h|pthread\.h|poll\.h|signal\.h|dirent\.h)/)
-        print FILENAME ":" FNR ": a pure module may not use " $2
+/^#include <(sys\/|netinet\/|arpa\/|net\/|linux\/|(fcntl|unistd|time|pthread|poll|signal|dirent)\.h)/ {
+    if (index(uses[module], " pure ")) print FILENAME ":" FNR ": a pure module may not use " $2
 }

@@ -32,7 +32,7 @@ check() { # NAME COMMAND...: prints findings, counts them
 format() {
     printf '%s\n' "${chosen[@]}" | xargs -r -P "$(nproc)" -n 200 clang-format --dry-run -Werror 2>&1 | grep 'error:' | sed 's/error: code should be clang-formatted.*/run: clang-format -i on this file/' | sort -u -t: -k1,1
 }
-includes() { awk -f tests/lint/includes.awk tests/lint/includes.txt "${sources[@]}"; }
+includes() { awk -f tests/lint/includes.awk $(find proxy ctl chaos examples -name module.mk) "${sources[@]}"; }
 banned() { awk -f tests/lint/banned.awk "${sources[@]}"; }
 sizes() { LC_ALL=C awk -f tests/lint/sizes.awk tests/lint/exceptions.txt "${sources[@]}"; }
 messages() {

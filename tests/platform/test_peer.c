@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proxy/api/peer.h"
-#include "proxy/api/peer_files.h"
+#include "proxy/api/access/peer.h"
+#include "proxy/api/access/peer_files.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/io/socket.h"
 

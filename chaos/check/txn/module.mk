@@ -1,2 +1,2 @@
-$(eval $(call module,chaos/check/txn,proxy/base chaos/history chaos/check,))
+$(eval $(call module,chaos/check/txn,pure proxy/base chaos/check/check.h chaos/history,))
 $(eval $(call tests,unit,chaos/check/txn,chaos/check/txn,))

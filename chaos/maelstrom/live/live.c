@@ -16,11 +16,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cluster/process/log_file.h"
+#include "chaos/cluster/process/process.h"
 #include "chaos/maelstrom/live/node_clock.h"
-#include "chaos/process/log_file.h"
-#include "chaos/process/process.h"
-#include "proxy/base/guard.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/safe_path.h"
 
 #define LOOK_NS (50 * NS_PER_MS) /* how often processes and logs are looked at */
 #define TURN_NS (200 * NS_PER_MS)
@@ -161,7 +161,7 @@ static void follow_logs(struct live *self, uint64_t budget_ns)
     }
 }
 
-static void read_last_words(const struct node *node, struct text *out)
+static void read_log_tail(const struct node *node, struct text *out)
 {
     char bytes[LAST_BYTES];
     off_t size = lseek(node->log, 0, SEEK_END);
@@ -184,7 +184,7 @@ static bool shifts_clocks(const struct maelstrom_options *options)
     return false;
 }
 
-static const char *working_folder(void)
+static const char *working_directory(void)
 {
     const char *temporary = getenv("TMPDIR");
     return temporary && temporary[0] ? temporary : "/tmp";
@@ -208,7 +208,7 @@ static int start(struct live *self, struct node *node, struct error *error)
                                       .environment =
                                           node->clock.page ? node->clock.environment : environ,
                                       .clock = {.page = node->clock.path.data, .insist = true},
-                                      .directory = working_folder(),
+                                      .directory = working_directory(),
                                       .log_path = text_get(&log),
                                       .own_log_path = text_get(&own_log),
                                       .input = input[0],
@@ -220,8 +220,8 @@ static int start(struct live *self, struct node *node, struct error *error)
     node->input = input[1];
     node->output = output[0];
     if (node->log < 0)
-        node->log = guard_open_beneath(self->setup->logs_fd, self->setup->logs,
-                                       strrchr(text_get(&log), '/') + 1, NULL);
+        node->log = safe_path_open_beneath(self->setup->logs_fd, self->setup->logs,
+                                           strrchr(text_get(&log), '/') + 1, NULL);
     text_free(&own_log);
     text_free(&log);
     return code;
@@ -331,10 +331,10 @@ static void warn_of_paths(struct live *self)
     for (size_t i = 0; i < self->setup->options->argument_count; i++) {
         const char *word = self->setup->options->arguments[i];
         text_clear(&there);
-        text_append(&there, "%s/%s", working_folder(), word);
+        text_append(&there, "%s/%s", working_directory(), word);
         if (word[0] != '/' && access(word, F_OK) == 0 && access(text_get(&there), F_OK) < 0)
             maelstrom_warn(self->test, "nodes run in %s, which has no %s: write \"$PWD/%s\"",
-                           working_folder(), word, word);
+                           working_directory(), word, word);
     }
     text_free(&there);
 }
@@ -360,7 +360,7 @@ static void warn_of_long_log(struct live *self, const struct node *node)
 }
 
 struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
-                                     struct text *last_words)
+                                     struct text *log_tail)
 {
     const struct ruleset *ruleset = &setup->options->ruleset;
     struct live self = {.setup = setup, .count = ruleset->node_count};
@@ -386,7 +386,7 @@ struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
     for (size_t i = 0; i < self.count; i++) {
         struct node *node = &self.nodes[i];
         if (i == maelstrom_crashed_node(self.test))
-            read_last_words(node, last_words);
+            read_log_tail(node, log_tail);
         close_end(&node->log);
         node_clock_destroy(&node->clock);
         text_free(&node->unwritten);

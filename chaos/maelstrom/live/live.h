@@ -14,9 +14,9 @@ struct maelstrom_live_setup {
 };
 
 /* Returns a test that is over, for the caller to judge and destroy; no process is left. When a node
- * has crashed it, *last_words gets the end of its standard error. Call process_init first, and
+ * has crashed it, *log_tail gets the end of its standard error. Call process_init first, and
  * ignore SIGPIPE. */
 struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
-                                     struct text *last_words);
+                                     struct text *log_tail);
 
 #endif

@@ -1,1 +1,2 @@
-$(eval $(call module,chaos/maelstrom/live,proxy/base proxy/clock chaos/maelstrom chaos/process,))
+$(eval $(call module,chaos/maelstrom/live,proxy/base proxy/clock chaos/cluster/process \
+    chaos/maelstrom,))

@@ -43,13 +43,13 @@ static const char *file_name(const struct node_clock *self)
     return self->path.length ? strrchr(text_get(&self->path), '/') + 1 : "";
 }
 
-int node_clock_create(struct node_clock *self, int folder_fd, const char *folder, const char *name,
-                      struct error *error)
+int node_clock_create(struct node_clock *self, int directory_fd, const char *folder,
+                      const char *name, struct error *error)
 {
     text_append(&self->path, "%s/%s.clock", folder, name);
     make_environment(self);
-    self->folder = folder_fd;
-    return clock_page_create(folder_fd, file_name(self), &self->page, error);
+    self->folder = directory_fd;
+    return clock_page_create(directory_fd, file_name(self), &self->page, error);
 }
 
 /* One that is in the middle of an exec has its clock a moment later. */

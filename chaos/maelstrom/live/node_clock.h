@@ -2,7 +2,7 @@
 #ifndef SEVER_CHAOS_MAELSTROM_LIVE_NODE_CLOCK_H
 #define SEVER_CHAOS_MAELSTROM_LIVE_NODE_CLOCK_H
 
-#include "chaos/process/process.h"
+#include "chaos/cluster/process/process.h"
 #include "proxy/base/text.h"
 #include "proxy/clock/clock_control.h"
 
@@ -15,10 +15,10 @@ struct node_clock { /* all zero: it has none */
     char **environment; /* ours, with those variables */
 };
 
-/* Makes the page FOLDER/NAME.clock, with true time. `folder_fd` is FOLDER, and must stay open until
- * the clock is destroyed. Destroy the clock also after a failure. */
-int node_clock_create(struct node_clock *self, int folder_fd, const char *folder, const char *name,
-                      struct error *error);
+/* Makes the page FOLDER/NAME.clock, with true time. `directory_fd` is FOLDER, and must stay open
+ * until the clock is destroyed. Destroy the clock also after a failure. */
+int node_clock_create(struct node_clock *self, int directory_fd, const char *folder,
+                      const char *name, struct error *error);
 /* -ENOTSUP, with the reason, when a process of the node would not read it. */
 int node_clock_set(struct node_clock *self, const struct process *process,
                    const struct clock_rule *rule, struct error *error);

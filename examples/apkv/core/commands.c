@@ -20,7 +20,7 @@ struct call {
     struct replica_output *output;
 };
 
-enum { NUMBER_TEXT_MAX = 24, ITEM_OF_ANSWER = 32 /* bytes around each */ };
+enum { NUMBER_TEXT_MAX = 24, ITEM_OF_RESPONSE = 32 /* bytes around each */ };
 
 static const struct resp_argument no_name;
 
@@ -389,11 +389,11 @@ static bool members_fit(const struct call *call, const struct cell *key, enum it
     size_t bytes = 0;
     const struct cell *member = key ? next_member(key->members, kind) : NULL;
     for (; member; member = next_member(member->sibling, kind))
-        bytes += member->name_length + member->value_length + ITEM_OF_ANSWER;
-    if (bytes <= REPLICA_ANSWER_MAX)
+        bytes += member->name_length + member->value_length + ITEM_OF_RESPONSE;
+    if (bytes <= REPLICA_RESPONSE_MAX)
         return true;
     resp_write_error(call->reply, "ERR the reply would have %zu bytes, but the limit is %d", bytes,
-                     REPLICA_ANSWER_MAX);
+                     REPLICA_RESPONSE_MAX);
     return false;
 }
 

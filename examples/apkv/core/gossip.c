@@ -28,7 +28,7 @@ enum message_type {
     MESSAGE_DIGEST = 1,
     MESSAGE_NEWS,
     MESSAGE_ASK,
-    MESSAGE_TELL,
+    MESSAGE_REPORT,
     MESSAGE_FETCH,
     MESSAGE_GIVE
 };
@@ -198,11 +198,11 @@ static const char *take_news(struct arrival *arrival)
     return take_items(arrival, &changed);
 }
 
-static const char *answer_ask(struct arrival *arrival)
+static const char *respond_ask(struct arrival *arrival)
 {
     if (arrival->left < 4 || arrival->left % 4 || arrival->left > 4 + 4 * WALK_NODES)
         return "a request has an invalid length";
-    struct bytes *out = begin_message(arrival->output, arrival->number, MESSAGE_TELL);
+    struct bytes *out = begin_message(arrival->output, arrival->number, MESSAGE_REPORT);
     bytes_append_number(out, take_number(arrival, 4), 4);
     while (arrival->left) {
         uint32_t node = (uint32_t)take_number(arrival, 4);
@@ -219,7 +219,7 @@ static const char *answer_ask(struct arrival *arrival)
 }
 
 /* True when this is the answer to the question that is out. */
-static bool take_question(struct arrival *arrival)
+static bool take_request(struct arrival *arrival)
 {
     struct walk *walk = &arrival->peer->walk;
     if (take_number(arrival, 4) != walk->question || walk->asked == 0)
@@ -244,13 +244,13 @@ static void compare_child(struct arrival *arrival, uint32_t node, uint32_t child
 
 /* With every other peer the walk begins at the other end: what one of them has given by then, the
  * next need not give again. */
-static const char *take_tell(struct arrival *arrival)
+static const char *take_report(struct arrival *arrival)
 {
     struct walk *walk = &arrival->peer->walk;
     uint32_t asked[WALK_NODES], count = walk->asked;
     if (arrival->left < 4)
         return "a response has an invalid length";
-    if (!take_question(arrival))
+    if (!take_request(arrival))
         return NULL; /* late, or twice */
     if (level_of(walk->nodes[walk->count - 1]) == LEAF_LEVEL ||
         arrival->left != count * TABLE_FAN * 8)
@@ -296,7 +296,7 @@ static bool give_leaf(struct arrival *arrival, uint32_t leaf, uint64_t count, st
     return true;
 }
 
-static const char *answer_fetch(struct arrival *arrival)
+static const char *respond_fetch(struct arrival *arrival)
 {
     if (arrival->left < 4)
         return "a request has an invalid length";
@@ -325,7 +325,7 @@ static const char *take_give(struct arrival *arrival)
     struct walk *walk = &arrival->peer->walk;
     if (arrival->left < 5)
         return "a response has an invalid length";
-    bool answers = take_question(arrival);
+    bool answers = take_request(arrival);
     bool complete = take_number(arrival, 1);
     uint64_t repaired = 0;
     const char *problem = take_items(arrival, &repaired);
@@ -347,8 +347,9 @@ const char *replica_receive(struct replica *replica, uint8_t peer, const uint8_t
                             size_t length, uint64_t now_ns, struct replica_output *output)
 {
     static const char *(*const take[])(struct arrival *) = {
-        [MESSAGE_DIGEST] = take_digest, [MESSAGE_NEWS] = take_news,     [MESSAGE_ASK] = answer_ask,
-        [MESSAGE_TELL] = take_tell,     [MESSAGE_FETCH] = answer_fetch, [MESSAGE_GIVE] = take_give,
+        [MESSAGE_DIGEST] = take_digest,  [MESSAGE_NEWS] = take_news,
+        [MESSAGE_ASK] = respond_ask,     [MESSAGE_REPORT] = take_report,
+        [MESSAGE_FETCH] = respond_fetch, [MESSAGE_GIVE] = take_give,
     };
     assert(peer < replica->config.peer_count);
     if (length == 0 || message[0] == 0 || message[0] >= sizeof(take) / sizeof(take[0]))
@@ -372,7 +373,7 @@ const char *replica_receive(struct replica *replica, uint8_t peer, const uint8_t
 
 /* ------------------------------------------------------------------------------- the turn --- */
 
-static void tell_news(struct replica *replica, struct replica_output *output)
+static void report_news(struct replica *replica, struct replica_output *output)
 {
     size_t length = bytes_length(&replica->news);
     const uint8_t *news = bytes_get(&replica->news);
@@ -423,7 +424,7 @@ static void note_agreement(struct replica *replica, uint64_t now_ns)
 void gossip_tick(struct replica *replica, uint64_t now_ns, struct replica_output *output)
 {
     bool due = now_ns >= replica->next_gossip_ns;
-    tell_news(replica, output);
+    report_news(replica, output);
     for (uint8_t i = 0; i < replica->config.peer_count; i++) {
         struct peer *peer = &replica->peers[i];
         give_up_late_answers(replica, &peer->walk, now_ns);

@@ -28,10 +28,10 @@
 
 enum {
     REPLICA_PEERS_MAX = 8,
-    REPLICA_RANGES = 16,           /* of keys by their hashes, whose agreement is told */
-    REPLICA_MESSAGE_MAX = 8 << 20, /* bytes of one message */
-    REPLICA_CELLS_MAX = 1 << 24,   /* keys, members and fields, deleted ones included ... */
-    REPLICA_ANSWER_MAX = 64 << 20  /* bytes of the answer to one command */
+    REPLICA_RANGES = 16,            /* of keys by their hashes, whose agreement is told */
+    REPLICA_MESSAGE_MAX = 8 << 20,  /* bytes of one message */
+    REPLICA_CELLS_MAX = 1 << 24,    /* keys, members and fields, deleted ones included ... */
+    REPLICA_RESPONSE_MAX = 64 << 20 /* bytes of the answer to one command */
 };
 #define REPLICA_BYTES_MAX (UINT64_C(2) << 30) /* ... and what they take: then writes are refused */
 

@@ -73,8 +73,8 @@ struct apkv_session {
 };
 
 /* Answers a command that is not about data: false when it is none. */
-bool apkv_answer(struct apkv *apkv, struct apkv_session *session,
-                 const struct resp_command *command, struct bytes *reply);
+bool apkv_response(struct apkv *apkv, struct apkv_session *session,
+                   const struct resp_command *command, struct bytes *reply);
 
 /* ---------------------------------------------------------------------------------- peers --- */
 

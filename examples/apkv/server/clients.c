@@ -41,7 +41,7 @@ static void run_command(struct client *client, const struct resp_command *comman
     apkv->commands_processed++;
     if (!replica_execute(apkv->replica, command, client->session.protocol, time, &client->out,
                          &apkv->output) &&
-        !apkv_answer(apkv, &client->session, command, &client->out))
+        !apkv_response(apkv, &client->session, command, &client->out))
         resp_write_error(&client->out, "ERR unknown command '%.*s'",
                          (int)(name->length < 64 ? name->length : 64), (const char *)name->bytes);
     client->closing = client->closing || client->session.quits;

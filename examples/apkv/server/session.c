@@ -21,7 +21,7 @@ static void write_text(struct bytes *reply, const char *text)
     resp_write_bulk(reply, text, strlen(text));
 }
 
-static void answer_ping(const struct asking *asking)
+static void respond_ping(const struct asking *asking)
 {
     if (asking->count)
         resp_write_bulk(asking->reply, asking->arguments[0].bytes, asking->arguments[0].length);
@@ -29,13 +29,13 @@ static void answer_ping(const struct asking *asking)
         resp_write_simple(asking->reply, "PONG");
 }
 
-static void answer_command(const struct asking *asking)
+static void respond_command(const struct asking *asking)
 {
     resp_write_array(asking->reply, 0);
 }
 
 /* redis-benchmark asks for two settings and warns when it gets no answer. Everything else: none. */
-static void answer_config(const struct asking *asking)
+static void respond_config(const struct asking *asking)
 {
     static const char *const settings[][2] = {{"save", ""}, {"appendonly", "yes"}};
     if (!resp_is_word(&asking->arguments[0], "GET")) {
@@ -53,7 +53,7 @@ static void answer_config(const struct asking *asking)
     resp_write_map(asking->reply, 0, asking->session->protocol);
 }
 
-static void answer_time(const struct asking *asking)
+static void respond_time(const struct asking *asking)
 {
     uint64_t now_us = (uint64_t)wall_now_ns() / 1000;
     const uint64_t numbers[] = {now_us / 1000000, now_us % 1000000};
@@ -66,7 +66,7 @@ static void answer_time(const struct asking *asking)
     }
 }
 
-static void answer_select(const struct asking *asking)
+static void respond_select(const struct asking *asking)
 {
     const struct resp_argument *database = &asking->arguments[0];
     if (database->length == 1 && database->bytes[0] == '0')
@@ -113,7 +113,7 @@ static void describe_ranges(const struct apkv *apkv, const struct replica_status
     }
 }
 
-static void answer_info(const struct asking *asking)
+static void respond_info(const struct asking *asking)
 {
     const struct apkv *apkv = asking->apkv;
     uint64_t now = loop_now_ns(apkv->loop);
@@ -169,7 +169,7 @@ static bool log_in(const struct asking *asking, const struct resp_argument *user
     return false;
 }
 
-static void answer_auth(const struct asking *asking)
+static void respond_auth(const struct asking *asking)
 {
     if (asking->count == 1)
         resp_write_error(asking->reply,
@@ -199,7 +199,7 @@ static bool take_options(const struct asking *asking)
     return true;
 }
 
-static void answer_hello(const struct asking *asking)
+static void respond_hello(const struct asking *asking)
 {
     struct apkv_session *session = asking->session;
     struct bytes *reply = asking->reply;
@@ -231,21 +231,21 @@ static void answer_hello(const struct asking *asking)
     resp_write_array(reply, 0);
 }
 
-static void answer_reset(const struct asking *asking)
+static void respond_reset(const struct asking *asking)
 {
     asking->session->protocol = 2;
     asking->session->name[0] = '\0';
     resp_write_simple(asking->reply, "RESET");
 }
 
-static void answer_quit(const struct asking *asking)
+static void respond_quit(const struct asking *asking)
 {
     asking->session->quits = true;
     resp_write_simple(asking->reply, "OK");
 }
 
 /* What is not here is refused: a client that is told OK would rely on it. */
-static void answer_client(const struct asking *asking)
+static void respond_client(const struct asking *asking)
 {
     static const struct {
         const char *name;
@@ -271,8 +271,8 @@ static void answer_client(const struct asking *asking)
         resp_write_simple(asking->reply, "OK");
 }
 
-bool apkv_answer(struct apkv *apkv, struct apkv_session *session,
-                 const struct resp_command *command, struct bytes *reply)
+bool apkv_response(struct apkv *apkv, struct apkv_session *session,
+                   const struct resp_command *command, struct bytes *reply)
 {
     enum { ANY = RESP_ARGUMENTS_MAX };
     static const struct {
@@ -280,12 +280,12 @@ bool apkv_answer(struct apkv *apkv, struct apkv_session *session,
         size_t minimum, maximum; /* arguments, without the name */
         void (*answer)(const struct asking *asking);
     } known[] = {
-        {"PING", 0, 1, answer_ping},       {"ECHO", 1, 1, answer_ping},
-        {"INFO", 0, ANY, answer_info},     {"TIME", 0, 0, answer_time},
-        {"CONFIG", 1, ANY, answer_config}, {"COMMAND", 0, ANY, answer_command},
-        {"SELECT", 1, 1, answer_select},   {"HELLO", 0, ANY, answer_hello},
-        {"AUTH", 1, 2, answer_auth},       {"CLIENT", 1, ANY, answer_client},
-        {"RESET", 0, 0, answer_reset},     {"QUIT", 0, 0, answer_quit},
+        {"PING", 0, 1, respond_ping},       {"ECHO", 1, 1, respond_ping},
+        {"INFO", 0, ANY, respond_info},     {"TIME", 0, 0, respond_time},
+        {"CONFIG", 1, ANY, respond_config}, {"COMMAND", 0, ANY, respond_command},
+        {"SELECT", 1, 1, respond_select},   {"HELLO", 0, ANY, respond_hello},
+        {"AUTH", 1, 2, respond_auth},       {"CLIENT", 1, ANY, respond_client},
+        {"RESET", 0, 0, respond_reset},     {"QUIT", 0, 0, respond_quit},
     };
     struct asking asking = {.apkv = apkv,
                             .session = session,

@@ -16,7 +16,7 @@
 
 #include <assert.h>
 
-void client_note_answer(struct client *client)
+void client_note_response(struct client *client)
 {
     client->dirty = true;
 }
@@ -45,9 +45,9 @@ static struct request *dequeue(struct client *client)
 }
 
 /* An answer that is ready now, in its place. */
-static void answer_now(struct client *client, const struct bytes *reply)
+static void respond_now(struct client *client, const struct bytes *reply)
 {
-    client_note_answer(client);
+    client_note_response(client);
     if (!client->first) {
         bytes_append(&client->out, bytes_get(reply), bytes_length(reply));
         return;
@@ -55,11 +55,11 @@ static void answer_now(struct client *client, const struct bytes *reply)
     enqueue(client, request_create_done(client, reply));
 }
 
-static void answer_error(struct client *client, const char *text)
+static void respond_error(struct client *client, const char *text)
 {
     struct bytes reply = {0};
     resp_write_error(&reply, "%s", text);
-    answer_now(client, &reply);
+    respond_now(client, &reply);
     bytes_free(&reply);
 }
 
@@ -69,18 +69,18 @@ static bool may_submit(const struct client *client, enum request_kind kind)
     return !client->first || client->queued_kind == kind;
 }
 
-/* answer_size: what the answer will have, of one that is not made when there is room for it. */
+/* response_size: what the answer will have, of one that is not made when there is room for it. */
 static void submit(struct client *client, enum request_kind kind, enum kv_operation operation,
-                   const struct resp_argument *arguments, size_t count, size_t answer_size)
+                   const struct resp_argument *arguments, size_t count, size_t response_size)
 {
     struct request *request =
         request_create(client->node, client, kind, operation, arguments, count);
     if (!request) {
-        answer_error(client, "NOTDONE too many requests are waiting, try again");
+        respond_error(client, "NOTDONE too many requests are waiting, try again");
         return;
     }
     request->protocol = client->session.protocol;
-    request->size += answer_size;
+    request->size += response_size;
     client->queued_kind = kind;
     enqueue(client, request);
 }
@@ -91,7 +91,7 @@ static bool run_data_command(struct client *client, const struct data_command *k
 {
     const char *problem = data_command_check(known, command);
     if (problem) {
-        answer_error(client, problem);
+        respond_error(client, problem);
         return true;
     }
     if (!may_submit(client, known->kind))
@@ -130,11 +130,11 @@ static bool run_command(struct client *client, const struct resp_command *comman
         return false; /* it is to see what the writes before it did */
     if (session->transaction.open && !transaction_has_command(name))
         transaction_queue(&session->transaction, known, command, &reply);
-    else if (!node_answer_local(client->node, session, command, &reply))
+    else if (!node_respond_local(client->node, session, command, &reply))
         resp_write_error(&reply, "ERR unknown command '%.*s'",
                          (int)(name->length < 64 ? name->length : 64), (const char *)name->bytes);
     client->closing = client->closing || session->quits;
-    answer_now(client, &reply);
+    respond_now(client, &reply);
     bytes_free(&reply);
     return true;
 }
@@ -159,7 +159,7 @@ void client_take(struct client *client)
         if (got < 0) {
             struct bytes reply = {0};
             resp_write_error(&reply, "ERR Protocol error: %s", problem);
-            answer_now(client, &reply);
+            respond_now(client, &reply);
             bytes_free(&reply);
             client->closing = true;
             return;
@@ -204,7 +204,7 @@ void client_advance(struct client *client)
 {
     while (first_is_answered(client) && bytes_length(&client->out) < CLIENT_OUTPUT_MAX) {
         struct request *request = dequeue(client);
-        request_append_answer(client->node, request, &client->out);
+        request_append_response(client->node, request, &client->out);
         request_destroy(request);
     }
     if (client->blocked)

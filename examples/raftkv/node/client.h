@@ -33,6 +33,6 @@ void client_advance(struct client *client);
 /* When all of out has been sent: there is more to do at once. was_full: client_may_take_more was
  * false before. */
 bool client_can_go_on(const struct client *client, bool was_full);
-void client_note_answer(struct client *client); /* one of its requests is answered */
+void client_note_response(struct client *client); /* one of its requests is answered */
 
 #endif

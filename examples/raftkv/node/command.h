@@ -62,7 +62,7 @@ struct local_command {
 extern const struct local_command session_commands[]; /* up to one without a name */
 extern const struct local_command transaction_commands[];
 /* Answers a command that needs no log: true when it was one. */
-bool node_answer_local(struct node *node, struct session *session,
-                       const struct resp_command *command, struct bytes *reply);
+bool node_respond_local(struct node *node, struct session *session,
+                        const struct resp_command *command, struct bytes *reply);
 
 #endif

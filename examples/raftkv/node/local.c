@@ -6,8 +6,8 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/version.h"
 
-static void answer_ping(struct node *node, struct session *session,
-                        const struct resp_command *command, struct bytes *reply)
+static void respond_ping(struct node *node, struct session *session,
+                         const struct resp_command *command, struct bytes *reply)
 {
     (void)session;
     (void)node;
@@ -17,8 +17,8 @@ static void answer_ping(struct node *node, struct session *session,
         resp_write_simple(reply, "PONG");
 }
 
-static void answer_empty(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
+static void respond_empty(struct node *node, struct session *session,
+                          const struct resp_command *command, struct bytes *reply)
 {
     (void)session;
     (void)node;
@@ -27,8 +27,8 @@ static void answer_empty(struct node *node, struct session *session,
 }
 
 /* redis-benchmark asks for two settings and warns when it gets no answer. Everything else: none. */
-static void answer_config(struct node *node, struct session *session,
-                          const struct resp_command *command, struct bytes *reply)
+static void respond_config(struct node *node, struct session *session,
+                           const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     static const char *const settings[][2] = {{"save", ""}, {"appendonly", "yes"}};
@@ -47,8 +47,8 @@ static void answer_config(struct node *node, struct session *session,
     resp_write_map(reply, 0, session->protocol);
 }
 
-static void answer_time(struct node *node, struct session *session,
-                        const struct resp_command *command, struct bytes *reply)
+static void respond_time(struct node *node, struct session *session,
+                         const struct resp_command *command, struct bytes *reply)
 {
     (void)session;
     (void)command;
@@ -63,8 +63,8 @@ static void answer_time(struct node *node, struct session *session,
     bytes_free(&number);
 }
 
-static void answer_select(struct node *node, struct session *session,
-                          const struct resp_command *command, struct bytes *reply)
+static void respond_select(struct node *node, struct session *session,
+                           const struct resp_command *command, struct bytes *reply)
 {
     (void)session;
     (void)node;
@@ -115,8 +115,8 @@ void node_describe(const struct node *node, struct bytes *text)
     bytes_append_format(text, "\r\n# Keyspace\r\nkeys:%zu\r\n", kv_count(node->kv));
 }
 
-static void answer_info(struct node *node, struct session *session,
-                        const struct resp_command *command, struct bytes *reply)
+static void respond_info(struct node *node, struct session *session,
+                         const struct resp_command *command, struct bytes *reply)
 {
     (void)command;
     struct bytes text = {0};
@@ -126,13 +126,13 @@ static void answer_info(struct node *node, struct session *session,
 }
 
 static const struct local_command local_commands[] = {
-    {"PING", 0, 1, answer_ping},
-    {"ECHO", 1, 1, answer_ping},
-    {"INFO", 0, RESP_ARGUMENTS_MAX, answer_info},
-    {"TIME", 0, 0, answer_time},
-    {"CONFIG", 1, RESP_ARGUMENTS_MAX, answer_config},
-    {"COMMAND", 0, RESP_ARGUMENTS_MAX, answer_empty},
-    {"SELECT", 1, 1, answer_select},
+    {"PING", 0, 1, respond_ping},
+    {"ECHO", 1, 1, respond_ping},
+    {"INFO", 0, RESP_ARGUMENTS_MAX, respond_info},
+    {"TIME", 0, 0, respond_time},
+    {"CONFIG", 1, RESP_ARGUMENTS_MAX, respond_config},
+    {"COMMAND", 0, RESP_ARGUMENTS_MAX, respond_empty},
+    {"SELECT", 1, 1, respond_select},
     {NULL, 0, 0, NULL},
 };
 
@@ -144,8 +144,8 @@ static const struct local_command *find_command(const struct local_command *comm
     return command->name ? command : NULL;
 }
 
-bool node_answer_local(struct node *node, struct session *session,
-                       const struct resp_command *command, struct bytes *reply)
+bool node_respond_local(struct node *node, struct session *session,
+                        const struct resp_command *command, struct bytes *reply)
 {
     const struct resp_argument *name = &command->arguments[0];
     const struct local_command *known = find_command(local_commands, name);

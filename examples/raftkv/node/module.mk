@@ -1,2 +1,2 @@
-$(eval $(call module,examples/raftkv/node,examples/raftkv/core proxy/base,))
+$(eval $(call module,examples/raftkv/node,pure proxy/base examples/raftkv/core,))
 $(eval $(call tests,unit,examples/raftkv/node,examples/raftkv/node,))

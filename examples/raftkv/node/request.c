@@ -204,7 +204,7 @@ bool request_is_answered(const struct request *request)
     return request->state == REQUEST_READY || request->state == REQUEST_DONE;
 }
 
-void request_append_answer(struct node *node, struct request *request, struct bytes *out)
+void request_append_response(struct node *node, struct request *request, struct bytes *out)
 {
     assert(request_is_answered(request));
     if (request->state == REQUEST_DONE) {
@@ -238,7 +238,7 @@ static void finish(struct node *node, struct request *request)
     request->payload = NULL;
     node->commands_processed++;
     if (request->client)
-        client_note_answer(request->client);
+        client_note_response(request->client);
     else
         request_destroy(request);
 }
@@ -271,7 +271,7 @@ static void refuse_early(struct node *node, struct request *request)
     finish(node, request);
 }
 
-static void answer_unknown(struct node *node, struct request *request, const char *why)
+static void respond_unknown(struct node *node, struct request *request, const char *why)
 {
     resp_write_error(&request->reply, "UNKNOWN the write may or may not have happened: %s", why);
     finish(node, request);
@@ -445,7 +445,7 @@ void requests_note_transition(struct node *node, const struct raft_transition *t
         if (request->kind == REQUEST_READ)
             set_state(node, request, REQUEST_WAITING);
         else if (lost)
-            answer_unknown(node, request, why);
+            respond_unknown(node, request, why);
         else
             node->check_overwritten = true;
     }
@@ -481,7 +481,7 @@ static void release_read(struct node *node, struct request *request)
     set_state(node, request, REQUEST_READY);
     detach(node, request);
     if (request->client)
-        client_note_answer(request->client);
+        client_note_response(request->client);
     else
         request_destroy(request);
 }
@@ -523,7 +523,7 @@ void requests_settle(struct node *node)
          request = next) {
         next = request->next;
         if (request->kind == REQUEST_WRITE && request->state == REQUEST_ASKED)
-            answer_unknown(node, request, "the request timed out");
+            respond_unknown(node, request, "the request timed out");
         else if (request->state == REQUEST_GRANTED)
             refuse_early(node, request);
         else

@@ -56,7 +56,7 @@ struct request *request_create_done(struct client *client, const struct bytes *r
 bool request_is_answered(const struct request *request);
 /* Appends the answer of a request that has one: a read's is made here, from the state as it is, so
  * that no more than one client's room is ever filled with values. */
-void request_append_answer(struct node *node, struct request *request, struct bytes *out);
+void request_append_response(struct node *node, struct request *request, struct bytes *out);
 void request_destroy(struct request *request); /* an answered one */
 
 void requests_open(struct node *node);

@@ -46,8 +46,8 @@ static bool log_in(const struct resp_argument *user, struct bytes *reply)
     return false;
 }
 
-static void answer_auth(struct node *node, struct session *session,
-                        const struct resp_command *command, struct bytes *reply)
+static void respond_auth(struct node *node, struct session *session,
+                         const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     (void)session;
@@ -83,8 +83,8 @@ static bool take_options(struct session *session, const struct resp_command *com
     return true;
 }
 
-static void answer_hello(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
+static void respond_hello(struct node *node, struct session *session,
+                          const struct resp_command *command, struct bytes *reply)
 {
     if (command->count > 1) {
         const struct resp_argument *version = &command->arguments[1];
@@ -114,8 +114,8 @@ static void answer_hello(struct node *node, struct session *session,
     resp_write_array(reply, 0);
 }
 
-static void answer_reset(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
+static void respond_reset(struct node *node, struct session *session,
+                          const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     (void)command;
@@ -125,8 +125,8 @@ static void answer_reset(struct node *node, struct session *session,
     resp_write_simple(reply, "RESET");
 }
 
-static void answer_quit(struct node *node, struct session *session,
-                        const struct resp_command *command, struct bytes *reply)
+static void respond_quit(struct node *node, struct session *session,
+                         const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     (void)command;
@@ -135,8 +135,8 @@ static void answer_quit(struct node *node, struct session *session,
 }
 
 /* What is not here is refused: a client that is told OK would rely on it. */
-static void answer_client(struct node *node, struct session *session,
-                          const struct resp_command *command, struct bytes *reply)
+static void respond_client(struct node *node, struct session *session,
+                           const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     static const struct {
@@ -170,10 +170,10 @@ static void answer_client(struct node *node, struct session *session,
 }
 
 const struct local_command session_commands[] = {
-    {"HELLO", 0, RESP_ARGUMENTS_MAX, answer_hello},
-    {"AUTH", 1, 2, answer_auth},
-    {"CLIENT", 1, RESP_ARGUMENTS_MAX, answer_client},
-    {"RESET", 0, 0, answer_reset},
-    {"QUIT", 0, 0, answer_quit},
+    {"HELLO", 0, RESP_ARGUMENTS_MAX, respond_hello},
+    {"AUTH", 1, 2, respond_auth},
+    {"CLIENT", 1, RESP_ARGUMENTS_MAX, respond_client},
+    {"RESET", 0, 0, respond_reset},
+    {"QUIT", 0, 0, respond_quit},
     {NULL, 0, 0, NULL},
 };

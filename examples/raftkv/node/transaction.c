@@ -113,8 +113,8 @@ void transaction_queue(struct transaction *transaction, const struct data_comman
         resp_write_simple(reply, "QUEUED");
 }
 
-static void answer_multi(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
+static void respond_multi(struct node *node, struct session *session,
+                          const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     (void)command;
@@ -127,8 +127,8 @@ static void answer_multi(struct node *node, struct session *session,
 }
 
 /* One that has nothing to ask the log. */
-static void answer_exec(struct node *node, struct session *session,
-                        const struct resp_command *command, struct bytes *reply)
+static void respond_exec(struct node *node, struct session *session,
+                         const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     if (!session->transaction.open) {
@@ -145,8 +145,8 @@ static void answer_exec(struct node *node, struct session *session,
     transaction_end(&session->transaction);
 }
 
-static void answer_discard(struct node *node, struct session *session,
-                           const struct resp_command *command, struct bytes *reply)
+static void respond_discard(struct node *node, struct session *session,
+                            const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     (void)command;
@@ -173,8 +173,8 @@ static bool is_watched(const struct transaction *transaction, const struct resp_
     return false;
 }
 
-static void answer_watch(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
+static void respond_watch(struct node *node, struct session *session,
+                          const struct resp_command *command, struct bytes *reply)
 {
     static const struct data_command keys = {.minimum = 1, .maximum = RESP_ARGUMENTS_MAX};
     struct transaction *transaction = &session->transaction;
@@ -198,8 +198,8 @@ static void answer_watch(struct node *node, struct session *session,
 }
 
 /* Not after MULTI, where it is refused as what can't be queued. */
-static void answer_unwatch(struct node *node, struct session *session,
-                           const struct resp_command *command, struct bytes *reply)
+static void respond_unwatch(struct node *node, struct session *session,
+                            const struct resp_command *command, struct bytes *reply)
 {
     (void)node;
     (void)command;
@@ -208,7 +208,7 @@ static void answer_unwatch(struct node *node, struct session *session,
 }
 
 const struct local_command transaction_commands[] = {
-    {"MULTI", 0, 0, answer_multi},     {"EXEC", 0, RESP_ARGUMENTS_MAX, answer_exec},
-    {"DISCARD", 0, 0, answer_discard}, {"WATCH", 1, RESP_ARGUMENTS_MAX, answer_watch},
-    {"UNWATCH", 0, 0, answer_unwatch}, {NULL, 0, 0, NULL},
+    {"MULTI", 0, 0, respond_multi},     {"EXEC", 0, RESP_ARGUMENTS_MAX, respond_exec},
+    {"DISCARD", 0, 0, respond_discard}, {"WATCH", 1, RESP_ARGUMENTS_MAX, respond_watch},
+    {"UNWATCH", 0, 0, respond_unwatch}, {NULL, 0, 0, NULL},
 };

@@ -1,2 +1,2 @@
-$(eval $(call module,examples/raftkv/store,examples/raftkv/core proxy/base,))
+$(eval $(call module,examples/raftkv/store,proxy/base examples/raftkv/core,))
 $(eval $(call tests,unit,examples/raftkv/store,examples/raftkv/store,))

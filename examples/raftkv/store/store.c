@@ -29,7 +29,7 @@
 #include <unistd.h>
 
 #include "examples/raftkv/store/batch.h"
-#include "examples/raftkv/store/folder.h"
+#include "examples/raftkv/store/directory.h"
 #include "examples/raftkv/store/search.h"
 #include "proxy/base/crc32c.h"
 #include "proxy/base/text.h"
@@ -82,7 +82,7 @@ static int create_log(const struct store *store)
         return -errno;
     uint32_t crc = crc32c(0, header, SALTED_BYTES);
     memcpy(header + SALTED_BYTES, &crc, sizeof(crc));
-    return folder_create_file(&store->folder, "log", header, sizeof(header));
+    return directory_create_file(&store->folder, "log", header, sizeof(header));
 }
 
 static int open_log(struct store *store, struct error *error)
@@ -198,7 +198,7 @@ static int identify(struct store *store, struct error *error)
 {
     struct folder *folder = &store->folder;
     if (store->sequence == 0)
-        return folder_identify(folder, error);
+        return directory_identify(folder, error);
     return error_set(error, -EPERM,
                      "%s/identity is missing, so the log's owner is unknown: restore it (three "
                      "lines: 'raftkv 1', 'node %s', 'cluster %s')",
@@ -218,7 +218,7 @@ int store_open(const char *directory, const char *node, const char *cluster,
     opened->path = path.data;
     opened->folder = (struct folder){.path = directory, .fd = -1, .node = node, .cluster = cluster};
     opened->log_fd = -1;
-    int code = folder_open(&opened->folder, error);
+    int code = directory_open(&opened->folder, error);
     if (!code)
         code = open_log(opened, error);
     if (!code)

@@ -12,7 +12,7 @@
 #if KERNEL_CALLS_OURSELVES
 
 /* Those that tell the time. The kernel answers first, and refuses what has to be refused. */
-static long tell_time(long number, long a, long b)
+static long report_time(long number, long a, long b)
 {
     long result = kernel_call(number, a, b, 0, 0, 0, 0);
     if (result < 0)
@@ -63,7 +63,7 @@ long preload_syscall(long number, long a, long b, long c, long d, long e, long f
 #ifdef SYS_time
     case SYS_time:
 #endif
-        return answer(tell_time(number, a, b));
+        return answer(report_time(number, a, b));
     case SYS_execve:
     case SYS_execveat:
         return answer(execute(number, a, b, c, d, e));

@@ -37,7 +37,7 @@ int preload_shifted_time(clockid_t clock, struct timespec *time)
     return preload_read(real_clock, preload_page(), clock, time);
 }
 
-static int tell_day(struct timeval *time, void *zone)
+static int report_day(struct timeval *time, void *zone)
 {
     struct timespec now;
     int code = zone ? (int)real_day(0, (long)zone, 0, 0, 0) : 0;
@@ -47,7 +47,7 @@ static int tell_day(struct timeval *time, void *zone)
     return 0;
 }
 
-static time_t tell_seconds(time_t *seconds)
+static time_t report_seconds(time_t *seconds)
 {
     struct timespec now = {0};
     preload_shifted_time(CLOCK_REALTIME_COARSE, &now);
@@ -56,12 +56,12 @@ static time_t tell_seconds(time_t *seconds)
     return now.tv_sec;
 }
 
-static long tell_resolution(long clock, long resolution)
+static long report_resolution(long clock, long resolution)
 {
     return real_resolution(clock, resolution, 0, 0, 0);
 }
 
-static long tell_cpu(long cpu, long node, long unused)
+static long report_cpu(long cpu, long node, long unused)
 {
     return real_cpu(cpu, node, unused, 0, 0);
 }
@@ -80,10 +80,10 @@ static long draw_random(long buffer, long size, long flags, long state, long sta
     EXPORT(function, plain_##name, #name)
 
 STAND_IN(preload_shifted_time, clock_gettime);
-STAND_IN(tell_day, gettimeofday);
-STAND_IN(tell_seconds, time);
-STAND_IN(tell_resolution, clock_getres);
-STAND_IN(tell_cpu, getcpu);
+STAND_IN(report_day, gettimeofday);
+STAND_IN(report_seconds, time);
+STAND_IN(report_resolution, clock_getres);
+STAND_IN(report_cpu, getcpu);
 STAND_IN(draw_random, getrandom);
 EXPORT(preload_real_time, exported_real_time, PRELOAD_REAL_TIME_SYMBOL);
 EXPORT(preload_page, exported_page, PRELOAD_PAGE_SYMBOL);

@@ -61,7 +61,7 @@ static size_t move_mappings(const struct range *parts, size_t count, uintptr_t f
 /* A debugger finds the program in a core file by the kernel's copy of the auxiliary vector. Without
  * privileges that can be set only together with all these. The file's name lies behind the
  * environment. */
-static void tell_kernel(const struct start *start, struct range whole)
+static void report_kernel(const struct start *start, struct range whole)
 {
     uintptr_t heap = (uintptr_t)kernel_call(SYS_brk, 0, 0, 0, 0, 0, 0);
     uintptr_t end = start_find(start, AT_EXECFN)->a_un.a_val;
@@ -106,6 +106,6 @@ uintptr_t start_move_down(const struct start *start)
     }
     start_find(start, AT_PHDR)->a_un.a_val += distance;
     start_find(start, AT_ENTRY)->a_un.a_val += distance;
-    tell_kernel(start, (struct range){whole.begin + distance, whole.end + distance});
+    report_kernel(start, (struct range){whole.begin + distance, whole.end + distance});
     return distance;
 }

@@ -12,7 +12,7 @@ export default typescript.config(
       'max-len': ['error', 100],
       'max-lines-per-function': ['error', 70],
       'no-restricted-properties': ['error', ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map(
-        (property) => ({property, message: 'Text stays text: use chaos/page/shared/dom.'}))],
+        (property) => ({property, message: 'Text stays text: use chaos/web/shared/dom.'}))],
     },
   },
 );

@@ -276,7 +276,7 @@ static inline void sim_on_client(void *object)
 {
     struct sim *sim = object;
     sim_timer_set(&sim->client, sim_now(&sim->core) + 1 + sim_below(sim, sim->client_gap_ns));
-    sim_node_take(&sim->core.nodes[sim_below(sim, sim->count)], SIM_QUESTION, 0, NULL, 0);
+    sim_node_take(&sim->core.nodes[sim_below(sim, sim->count)], SIM_REQUEST, 0, NULL, 0);
 }
 
 /* command: the words of each node, as in an experiment's file. */

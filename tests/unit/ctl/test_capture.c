@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/packet_line.h"
-#include "ctl/pcapng_reader.h"
+#include "ctl/format/packet_line.h"
+#include "ctl/input/pcapng_reader.h"
 
 /* --- blocks --- */
 
@@ -201,5 +201,5 @@ int main(void)
         cmocka_unit_test(broken_blocks),
         cmocka_unit_test(packets_in_brief),
     };
-    return cmocka_run_group_tests_name("ctl/capture", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("ctl/commands/capture", tests, NULL, NULL);
 }

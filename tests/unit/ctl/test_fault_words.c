@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/fault_words.h"
-#include "ctl/format.h"
-#include "ctl/parameters.h"
+#include "ctl/format/format.h"
+#include "ctl/input/fault_words.h"
+#include "ctl/input/parameters.h"
 #include "proxy/base/text.h"
 #include "proxy/wire/codec.h"
 #include "tests/unit/proxy/fault/random_fault.h"
@@ -340,5 +340,5 @@ int main(void)
         TEST(changes_are_names_only),
         TEST(each_type_has_a_verb),
     };
-    return cmocka_run_group_tests_name("ctl/fault_words", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("ctl/input/fault_words", tests, NULL, NULL);
 }

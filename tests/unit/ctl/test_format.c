@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "ctl/format.h"
-#include "ctl/table.h"
+#include "ctl/format/format.h"
+#include "ctl/format/table.h"
 
 typedef void (*table_format)(struct text *text, json_t *answer, bool colour);
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/live.h"
+#include "ctl/format/live.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
 
@@ -249,5 +249,5 @@ int main(void)
         TEST(everything_fits_into_the_window),  TEST(clipping_counts_characters),
         TEST(painting_goes_over_what_is_there), TEST(rates_have_three_digits),
     };
-    return cmocka_run_group_tests_name("ctl/live", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("ctl/format/live", tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/regions_text.h"
+#include "ctl/input/regions_text.h"
 #include "proxy/base/text.h"
 #include "proxy/wire/codec.h"
 
@@ -167,5 +167,5 @@ int main(void)
         cmocka_unit_test(what_is_wrong_has_its_line),
         cmocka_unit_test(there_are_limits),
     };
-    return cmocka_run_group_tests_name("ctl/regions_text", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("ctl/input/regions_text", tests, NULL, NULL);
 }

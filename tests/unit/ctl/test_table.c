@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "ctl/table.h"
+#include "ctl/format/table.h"
 
 static void a_name_is_no_colour(void **state)
 {

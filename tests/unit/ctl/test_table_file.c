@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "ctl/table_file.h"
+#include "ctl/input/table_file.h"
 #include "proxy/fault/ruleset.h"
 
 static char folder[] = "/tmp/sever-table-XXXXXX";
@@ -125,5 +125,5 @@ int main(void)
         cmocka_unit_test(a_file_whose_name_is_none_needs_another),
         cmocka_unit_test(a_table_has_its_bound),
     };
-    return cmocka_run_group_tests_name("ctl/table_file", tests, set_up, tear_down);
+    return cmocka_run_group_tests_name("ctl/input/table_file", tests, set_up, tear_down);
 }

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "ctl/target.h"
+#include "ctl/input/target.h"
 
 static struct error error;
 

@@ -561,7 +561,7 @@ static const char *program;
 static void all_seeds_hold(unsigned count)
 {
     uint64_t seeds = sim_seeds(SEEDS);
-    uint64_t writes = 0, crashes = 0, folders = 0, pauses = 0;
+    uint64_t writes = 0, crashes = 0, directories = 0, pauses = 0;
     for (uint64_t seed = 1; seed <= seeds; seed++) {
         struct world *world;
         if (!play(count, seed, BROKEN_NOT, &world))
@@ -570,15 +570,15 @@ static void all_seeds_hold(unsigned count)
         writes += world->writes;
         crashes += world->sim.crashes;
         pauses += world->sim.pauses_with_mail;
-        folders += world->folders_lost;
+        directories += world->folders_lost;
         free_world(world);
     }
     print_message("%u nodes: %llu seeds, %llu writes, %llu crashes, %llu folders lost\n", count,
                   (unsigned long long)seeds, (unsigned long long)writes,
-                  (unsigned long long)crashes, (unsigned long long)folders);
+                  (unsigned long long)crashes, (unsigned long long)directories);
     assert_compare(writes, >, 50 * seeds); /* there was something to agree on, and to survive */
     assert_compare(crashes, >, seeds);
-    assert_compare(folders, >, seeds / 20);
+    assert_compare(directories, >, seeds / 20);
     assert_compare(pauses, >, seeds / 2);
 }
 

@@ -100,7 +100,7 @@ static inline size_t store_answers(struct trial *trial, unsigned answers[][VALUE
             continue;
         const unsigned *now = answers[read->process - 1];
         const unsigned *base = chance(trial, 2) ? previous[read->client] : NULL;
-        struct reads_answer answer = {
+        struct reads_response answer = {
             .whole = !base, .size = list_of(now, NULL, added), .added = added, .removed = removed};
         answer.added_count = list_of(now, base, added);
         answer.removed_count = base ? list_of(base, now, removed) : 0;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/kv.h"
+#include "chaos/check/kv/kv.h"
 #include "proxy/base/text_file.h"
 
 /* ---- told --------------------------------------------------------------------------------------

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/kv.h"
-#include "chaos/check/kv_length.h"
-#include "chaos/check/kv_search.h"
+#include "chaos/check/kv/kv.h"
+#include "chaos/check/kv/length.h"
+#include "chaos/check/kv/search.h"
 #include "proxy/base/random.h"
 
 enum { CLIENTS = 4, OPERATIONS_MAX = 9, STRING_SIZE = 64 };

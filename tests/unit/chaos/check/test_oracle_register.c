@@ -2,7 +2,7 @@
  * verifies that its counterexamples are minimal. */
 #include "tests/unit/chaos/check/lib_oracle.h"
 
-#include "chaos/check/register.h"
+#include "chaos/check/register/register.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
 /* A few operations without rhyme or reason: mostly wrong. Times collide often. */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/check.h"
-#include "chaos/check/register.h"
+#include "chaos/check/register/register.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "tests/unit/chaos/check/lib_history.h"

@@ -45,9 +45,9 @@ static void a_program_speaks_for_a_system(void **state)
     assert_int_equal(experiment.cluster.system, EXPERIMENT_CLIENT);
     assert_int_equal(client->command.count, 2);
     assert_true(client->shared);
-    assert_true(client->answers[EXPERIMENT_QUESTION_CAS]);
-    assert_true(client->answers[EXPERIMENT_QUESTION_READY]);
-    assert_false(client->answers[EXPERIMENT_QUESTION_SETUP]);
+    assert_true(client->answers[EXPERIMENT_REQUEST_CAS]);
+    assert_true(client->answers[EXPERIMENT_REQUEST_READY]);
+    assert_false(client->answers[EXPERIMENT_REQUEST_SETUP]);
     assert_string_equal(client->environment[0].value, "{id}");
     /* Who tells roles has a leader. */
     assert_string_equal(experiment.cluster.leader_line, "role:leader");
@@ -62,9 +62,9 @@ static void questions_are_commands_and_requests(void **state)
     assert_int_equal(parse(questions, &experiment, &error), 0);
     const struct experiment_cluster *cluster = &experiment.cluster;
     const struct experiment_request *requests = cluster->client.requests;
-    assert_non_null(strstr(requests[EXPERIMENT_QUESTION_ADD].command, "({value})"));
-    assert_string_equal(requests[EXPERIMENT_QUESTION_FINAL].method, "get");
-    assert_string_equal(requests[EXPERIMENT_QUESTION_FINAL].headers[0].key, "Accept");
+    assert_non_null(strstr(requests[EXPERIMENT_REQUEST_ADD].command, "({value})"));
+    assert_string_equal(requests[EXPERIMENT_REQUEST_FINAL].method, "get");
+    assert_string_equal(requests[EXPERIMENT_REQUEST_FINAL].headers[0].key, "Accept");
     assert_string_equal(cluster->client.patterns[EXPERIMENT_PATTERN_REFUSED], "ERROR (1047|1213)");
     assert_null(cluster->leader_line);
     assert_true(cluster->one_by_one);

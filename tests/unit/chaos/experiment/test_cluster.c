@@ -78,8 +78,8 @@ static void folders_and_privilege(void **state)
         parse_cluster("cluster: {nodes: 2, command: [true], network: lab, private: "
                       "[/run, /var/lib/mysql], privileged: true, subnet: 10.1.0.0/24}"),
         0);
-    assert_int_equal(experiment.cluster.private_folders.count, 2);
-    assert_string_equal(experiment.cluster.private_folders.items[1], "/var/lib/mysql");
+    assert_int_equal(experiment.cluster.private_directories.count, 2);
+    assert_string_equal(experiment.cluster.private_directories.items[1], "/var/lib/mysql");
     assert_true(experiment.cluster.privileged);
     assert_string_equal(experiment.cluster.subnet, "10.1.0.0/24");
     experiment_free(&experiment);

@@ -84,7 +84,7 @@ static void every_answer_survives_the_file(void **state)
         sizes[i] = change(&random, answers[i], i >= 2 ? sizes[i - 2] : 0);
         record(&history, i % 2 ? "n2" : "n1", answers[i], sizes[i]);
         history_copy(&copy, &history, i);
-        bool whole = reads_answer_of(&history, &history.operations[i]).whole;
+        bool whole = reads_response_of(&history, &history.operations[i]).whole;
         assert_int_equal(whole, sizes[i] <= READS_WHOLE_MAX);
         differences += !whole;
     }
@@ -164,7 +164,7 @@ static void a_large_whole_answer_is_still_read(void **state)
         text_append(&text, "]}\n");
     }
     assert_int_equal(history_parse(text_get(&text), text.length, "file", &history, NULL), 0);
-    struct reads_answer answer = reads_answer_of(&history, &history.operations[1]);
+    struct reads_response answer = reads_response_of(&history, &history.operations[1]);
     assert_true(answer.whole);
     assert_int_equal(answer.size, VALUES);
     assert_int_equal(answer.added[VALUES - 1], VALUES - 1);

@@ -423,7 +423,7 @@ static inline enum maelstrom_verdict rig_finish(void)
         maelstrom_advance(rig.test, next_ns);
         sim_events_step(&rig.events, next_ns);
     }
-    enum maelstrom_verdict verdict = maelstrom_judge(rig.test);
+    enum maelstrom_verdict verdict = maelstrom_check(rig.test);
     maelstrom_write_screen(rig.test, &rig.screen);
     maelstrom_write_json(rig.test, &rig.json);
     assert_true(raw_is_object(raw_parse(rig.json.data, rig.json.length)));

@@ -28,7 +28,8 @@ static void faults_that_delay_messages_lose_none(void **state)
     for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
         expect(MAELSTROM_VALID, "", GOSSIP " --rate 30 --bin wrong --nemesis %s", faults[i]);
         assert_compare(rig.test->nemeses[0].touched, >, 0u);
-        assert_compare(rig.test->results.stale + rig.test->results.answer_ns[4] / NS_PER_S, >, 0u);
+        assert_compare(rig.test->results.stale + rig.test->results.response_ns[4] / NS_PER_S, >,
+                       0u);
     }
     expect(MAELSTROM_VALID, "",
            GOSSIP " --bin right --latency 20 --nemesis-interval 1 --nemesis "
@@ -116,7 +117,7 @@ static void latency_has_its_distribution_and_spares_clients(void **state)
         assert_in_range(sum_ns / rig.test->of_servers.sent / NS_PER_MS, 96, 104);
         assert_in_range(100 * late / rig.test->of_servers.sent, rows[row].least, rows[row].most);
         assert_int_equal(longest_ns > 200 * NS_PER_MS, row == 2);
-        assert_int_equal(rig.test->results.answer_ns[4], STEP_NS);
+        assert_int_equal(rig.test->results.response_ns[4], STEP_NS);
     }
 }
 

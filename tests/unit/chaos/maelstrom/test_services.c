@@ -28,7 +28,7 @@ static int64_t ask(enum maelstrom_service service, const char *sender, const cha
     for (char *quote; (quote = strchr(request.data, '\''));)
         *quote = '"';
     assert_true(
-        maelstrom_services_answer(services, service, sender, raw_of(request.data), &answer));
+        maelstrom_services_response(services, service, sender, raw_of(request.data), &answer));
     struct raw body = raw_parse(answer.data, answer.length);
     assert_int_equal(raw_integer(raw_member(body, "in_reply_to"), 0), 7);
     int64_t result = raw_integer(raw_member(body, service == MAELSTROM_LIN_TSO ? "ts" : "value"),

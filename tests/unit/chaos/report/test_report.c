@@ -49,11 +49,11 @@ static void fill(struct fixture *fixture, enum check_verdict first, enum check_v
 }
 
 static enum report_outcome decide(enum check_verdict first, enum check_verdict second,
-                                  enum nemesis_proof proof, const char *obstacle)
+                                  enum nemesis_proof proof, const char *run_error)
 {
     struct fixture fixture;
     fill(&fixture, first, second, proof);
-    strncpy(fixture.report.obstacle, obstacle, sizeof(fixture.report.obstacle) - 1);
+    strncpy(fixture.report.run_error, run_error, sizeof(fixture.report.run_error) - 1);
     return report_decide(&fixture.report);
 }
 
@@ -118,7 +118,7 @@ static void junit_tells_faults_without_effect_and_obstacles(void **state)
     assert_null(strstr(text_get(&xml), "the run got through"));
     text_clear(&xml);
     fixture.record.proof = NEMESIS_PROVED; /* a dead node is no fault without effect */
-    strncpy(fixture.report.obstacle, "n1 ended", sizeof(fixture.report.obstacle) - 1);
+    strncpy(fixture.report.run_error, "n1 ended", sizeof(fixture.report.run_error) - 1);
     report_append_junit(&fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"3\" failures=\"0\" errors=\"1\""));
     assert_non_null(strstr(text_get(&xml), "name=\"the run got through\""));
@@ -127,7 +127,7 @@ static void junit_tells_faults_without_effect_and_obstacles(void **state)
     text_clear(&xml);
     fixture.report.results = NULL;
     fixture.record.proof = NEMESIS_PENDING;
-    strncpy(fixture.report.obstacle, "no severd", sizeof(fixture.report.obstacle) - 1);
+    strncpy(fixture.report.run_error, "no severd", sizeof(fixture.report.run_error) - 1);
     report_append_junit(&fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"2\" failures=\"0\" errors=\"2\""));
     assert_non_null(strstr(text_get(&xml), "<error message=\"no severd\">no severd\nagain: "));
@@ -271,7 +271,7 @@ static void what_others_say_stays_in_its_line(void **state)
     struct fixture fixture;
     struct text out = {0};
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
-    strncpy(fixture.report.obstacle, said, sizeof(fixture.report.obstacle) - 1);
+    strncpy(fixture.report.run_error, said, sizeof(fixture.report.run_error) - 1);
     text_append(&fixture.report.explanation, "n1 read \033[31m5\n");
     report_append_verdict(&fixture.report, &out);
     assert_null(strchr(text_get(&out), '\033'));

@@ -30,7 +30,7 @@
 struct played {
     struct experiment experiment;
     struct sim_result result;
-    struct text story, history;
+    struct text event_log, history;
     struct error error;
     int code;
 };
@@ -40,7 +40,7 @@ static inline void tell_records(struct played *played)
 {
     for (size_t i = 0; i < played->result.record_count; i++) {
         const struct nemesis_record *record = &played->result.records[i];
-        text_append(&played->story, "%.6f %s (%s): %s\n",
+        text_append(&played->event_log, "%.6f %s (%s): %s\n",
                     (double)record->began_ns / (double)NS_PER_S, record->became, record->step->name,
                     record->evidence ? record->evidence : "");
     }
@@ -68,14 +68,14 @@ static inline void play(const char *text, uint64_t seed, struct played *played)
     play_with(text, seed, NULL, 0, played);
     if (played->code < 0)
         fail_msg("%s: %s\n%s", played->error.place, played->error.message,
-                 text_get(&played->story));
+                 text_get(&played->event_log));
 }
 
 static inline void forget(struct played *played)
 {
     sim_result_free(&played->result);
     experiment_free(&played->experiment);
-    text_free(&played->story);
+    text_free(&played->event_log);
     text_free(&played->history);
 }
 

@@ -2,9 +2,9 @@
  * cannot produce a gap by itself, the test removes or changes operations of the history. */
 #include "tests/unit/chaos/sim/sim_fixture.h"
 
+#include "chaos/check/checker.h"
 #include "chaos/check/coverage.h"
-#include "chaos/check/judge.h"
-#include "chaos/timeline/verdict.h"
+#include "chaos/nemesis/verdict.h"
 
 #define SPLIT "timeline: [{at: 1s, isolate: n1}, {at: 4s, heal: all}]\n"
 #define SPLIT_LEADER "timeline: [{at: 1s, isolate: leader}, {at: 4s, heal: all}]\n"
@@ -340,7 +340,7 @@ static void one_prober_waits_as_long_as_the_clients(void **state)
             const struct history_operation *operation = &played.result.history.operations[i];
             if (operation->client < 6)
                 continue;
-            assert_true(judge_reads(&judge, operation));
+            assert_true(checker_reads(&judge, operation));
             patient += operation->settled_ns - operation->invoke_ns > 2 * NS_PER_S;
         }
         assert_compare(patient, >=, 1);
@@ -393,7 +393,7 @@ static void readers_only_read_and_nobody_probes_a_healthy_cluster(void **state)
             const struct history_operation *operation = &played.result.history.operations[i];
             assert_compare(operation->client, <, 5);
             operations[operation->client]++;
-            writes[operation->client] += !judge_reads(&judge, operation);
+            writes[operation->client] += !checker_reads(&judge, operation);
         }
         assert_compare(writes[0] + writes[1] + writes[2], >, 0);
         assert_int_equal(writes[3] + writes[4], 0);

@@ -31,8 +31,8 @@ static struct cluster {
     uint64_t seed, starts;
     struct sim_time time;
     struct letter *first, **last;
-    struct text answer; /* to the one client that waits */
-    struct text story;  /* all bytes that went anywhere */
+    struct text answer;    /* to the one client that waits */
+    struct text event_log; /* all bytes that went anywhere */
 } cluster;
 
 static const char names[NODES][RULESET_NAME_MAX] = {"b", "c", "a"}; /* not as raftkv sorts them */
@@ -52,7 +52,7 @@ static void send_letter(void *context, size_t to, const char *label, const void 
     memcpy(letter->bytes, bytes, length);
     *all->last = letter;
     all->last = &letter->next;
-    text_append_bytes(&all->story, bytes, length);
+    text_append_bytes(&all->event_log, bytes, length);
 }
 
 static void note_answer(void *context, unsigned client, const void *bytes, size_t length)
@@ -60,12 +60,12 @@ static void note_answer(void *context, unsigned client, const void *bytes, size_
     struct cluster *all = ((struct place *)context)->cluster;
     assert_int_equal(client, 7);
     text_append_bytes(&all->answer, bytes, length);
-    text_append_bytes(&all->story, bytes, length);
+    text_append_bytes(&all->event_log, bytes, length);
 }
 
 static void note_line(void *context, const char *line)
 {
-    text_append(&((struct place *)context)->cluster->story, "%s\n", line);
+    text_append(&((struct place *)context)->cluster->event_log, "%s\n", line);
 }
 
 static bool reaches(void *context, size_t to)
@@ -133,7 +133,7 @@ static void end(void)
         free(letter);
     }
     text_free(&cluster.answer);
-    text_free(&cluster.story);
+    text_free(&cluster.event_log);
 }
 
 static void set_time(uint64_t now_ns)
@@ -287,16 +287,16 @@ static void one_seed_tells_one_story(void **state)
 {
     (void)state;
     tell_story(3);
-    struct text first = cluster.story;
-    cluster.story = (struct text){0};
+    struct text first = cluster.event_log;
+    cluster.event_log = (struct text){0};
     end();
     tell_story(3);
-    assert_int_equal(cluster.story.length, first.length);
-    assert_memory_equal(text_get(&cluster.story), text_get(&first), first.length);
+    assert_int_equal(cluster.event_log.length, first.length);
+    assert_memory_equal(text_get(&cluster.event_log), text_get(&first), first.length);
     end();
     tell_story(4);
-    assert_false(cluster.story.length == first.length &&
-                 memcmp(text_get(&cluster.story), text_get(&first), first.length) == 0);
+    assert_false(cluster.event_log.length == first.length &&
+                 memcmp(text_get(&cluster.event_log), text_get(&first), first.length) == 0);
     end();
     text_free(&first);
 }

@@ -40,7 +40,7 @@ static uint64_t at(uint64_t ms)
     return recording.result.start_ns + ms * NS_PER_MS;
 }
 
-static json_t *take_answer(void)
+static json_t *take_response(void)
 {
     json_t *answer = json_loads(text_get(&told), 0, NULL);
     assert_non_null(answer);
@@ -51,14 +51,14 @@ static json_t *take_answer(void)
 
 static json_t *part_at(uint64_t ms, const char *list, size_t index)
 {
-    recording_tell_state(&recording, at(ms), &told);
-    return json_array_get(json_object_get(take_answer(), list), index);
+    recording_write_state(&recording, at(ms), &told);
+    return json_array_get(json_object_get(take_response(), list), index);
 }
 
 static json_t *finding_at(uint64_t ms, size_t index)
 {
-    recording_tell_verdict(&recording, at(ms), &told);
-    return json_array_get(take_answer(), index);
+    recording_write_verdict(&recording, at(ms), &told);
+    return json_array_get(take_response(), index);
 }
 
 static const char *word(const json_t *object, const char *name)
@@ -105,8 +105,8 @@ static void messages_have_their_fates(void **state)
            "timeline: [{at: 1s, cut: n1->n2}, {at: 1s, loss: {link: n1->n3, by: 100%}},\n"
            "  {at: 1s, delay: {link: n2->n3, by: 80ms}}]\n",
            NULL);
-    recording_tell_messages(&recording, at(1010), at(1500), &told);
-    json_t *messages = take_answer(), *message;
+    recording_write_messages(&recording, at(1010), at(1500), &told);
+    json_t *messages = take_response(), *message;
     size_t i, counts[3] = {0};
     json_array_foreach(messages, i, message)
     {
@@ -149,13 +149,13 @@ static void a_sound_run_fails_at_no_moment(void **state)
         record(texts[i], NULL);
         const struct history *history = &recording.result.history;
         for (size_t k = 0; k < history->count; k += 17) { /* with this one unanswered */
-            recording_tell_verdict(&recording, history->operations[k].settled_ns - 1, &told);
+            recording_write_verdict(&recording, history->operations[k].settled_ns - 1, &told);
             assert_null(strstr(text_get(&told), "\"verdict\":\"fail\""));
-            take_answer();
+            take_response();
         }
         assert_string_equal(word(finding_at(60000, 0), "verdict"), "pass");
-        recording_tell_operations(&recording, 0, recording.end_ns, &told);
-        assert_int_equal(json_array_size(take_answer()), history->count);
+        recording_write_operations(&recording, 0, recording.end_ns, &told);
+        assert_int_equal(json_array_size(take_response()), history->count);
         tear_down(state);
     }
 }

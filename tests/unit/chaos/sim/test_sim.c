@@ -7,8 +7,8 @@
 
 static void assert_says(const struct played *played, const char *part)
 {
-    if (!strstr(text_get(&played->story), part))
-        fail_msg("no '%s' in\n%s", part, text_get(&played->story));
+    if (!strstr(text_get(&played->event_log), part))
+        fail_msg("no '%s' in\n%s", part, text_get(&played->event_log));
 }
 
 static void assert_proved(const struct played *played)
@@ -51,7 +51,8 @@ static void assert_verdict(const struct played *played, enum check_verdict expec
         }
         if (found.verdict != expected)
             fail_msg("%s: %s: %s\n%s", experiment->expectations[i].text,
-                     check_verdict_name(found.verdict), found.summary, text_get(&played->story));
+                     check_verdict_name(found.verdict), found.summary,
+                     text_get(&played->event_log));
     }
     free(roles);
 }
@@ -66,7 +67,7 @@ static void play_example(const char *path, char *const *arguments, size_t count,
     play_with(text, 1, arguments, count, &played);
     if (played.code < 0)
         fail_msg("%s: %s: %s\n%s", path, played.error.place, played.error.message,
-                 text_get(&played.story));
+                 text_get(&played.event_log));
     assert_proved(&played);
     assert_verdict(&played, expected);
     forget(&played);
@@ -114,7 +115,7 @@ static void a_seed_decides_everything(void **state)
         play(texts[i], 8, &other);
         assert_compare(first.result.history.count, >, 900);
         assert_string_equal(text_get(&first.history), text_get(&again.history));
-        assert_string_equal(text_get(&first.story), text_get(&again.story));
+        assert_string_equal(text_get(&first.event_log), text_get(&again.event_log));
         assert_string_not_equal(text_get(&first.history), text_get(&other.history));
         forget(&first);
         forget(&again);

@@ -7,12 +7,12 @@
 static void renewals_that_keep_failing_are_lapse_after_lapse(void **state)
 {
     (void)state;
-    struct gate gate = {0};
-    struct cable cable = {.gate = &gate, .senders = {-1, -1}};
+    struct hook hook = {0};
+    struct cable cable = {.hook = &hook, .senders = {-1, -1}};
     assert_true(cable_renew(&cable));
     for (int i = 0; i < 3; i++) {
-        assert_compare(cable.renewed_ns, >, GATE_LEASE_NS);
-        cable.renewed_ns -= GATE_LEASE_NS;
+        assert_compare(cable.renewed_ns, >, HOOK_LEASE_NS);
+        cable.renewed_ns -= HOOK_LEASE_NS;
         assert_false(cable_renew(&cable));
     }
 }

@@ -82,7 +82,7 @@ static void a_container_goes_by_its_name_or_id(void **state)
     (void)state;
     assert_string_equal(choose("", "of_podman"), "of_podman=of_podman");
     assert_int_equal(targets.list[0].kind, TARGET_CONTAINER);
-    assert_string_equal(targets.list[0].engine, "podman");
+    assert_string_equal(targets.list[0].runtime, "podman");
     assert_string_equal(choose("n1", ID), "n1=of_podman");
     assert_string_equal(choose("", "db197395e654"), "of_podman=of_podman");
     assert_string_equal(choose("", "db197395e65"), "");
@@ -208,7 +208,7 @@ int main(void)
         TEST(a_state_is_of_the_container_that_was_asked_for),
     };
     if (setenv("DOCKER_HOST", "none", 1) || setenv("CONTAINER_HOST", "none", 1) ||
-        engines_find().count > 0)
+        runtimes_find().count > 0)
         return 1; /* those of this machine are left alone */
     return cmocka_run_group_tests_name("proxy/adopt/target", tests, NULL, NULL);
 }

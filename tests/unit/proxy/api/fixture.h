@@ -234,7 +234,7 @@ static inline int fixture_lab_up(void *context, const struct wire_lab_wanted *wa
         return error_set(error, code, "the lab was told to fail");
     if (fixture->lab.up)
         return error_set(error, -EEXIST, "it is up");
-    fixture->lab = (struct wire_lab){.up = true, .keeper = 41, .mtu = wanted->mtu};
+    fixture->lab = (struct wire_lab){.up = true, .supervisor = 41, .mtu = wanted->mtu};
     memcpy(fixture->lab.subnet, wanted->subnet, sizeof(wanted->subnet));
     memcpy(fixture->lab.subnet6, wanted->subnet6, sizeof(wanted->subnet6));
     for (size_t i = 0; i < wanted->node_count && code == 0; i++)

@@ -296,5 +296,5 @@ int main(void)
         TEST(the_end_is_clean),
         TEST(the_client_reads_a_stream),
     };
-    return cmocka_run_group_tests_name("proxy/api/capture", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("proxy/api/v1/capture", tests, NULL, NULL);
 }

@@ -8,7 +8,7 @@ static int set_up(void **state)
     return 0;
 }
 
-static int send_question(void)
+static int send_request(void)
 {
     static const char request[] =
         "GET /v1/doctor HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
@@ -30,7 +30,7 @@ static void let_go(void)
     assert_int_equal(eventfd_write(fixture->doctor_fd, 1), 0);
 }
 
-static void take_answer(int fd)
+static void take_response(int fd)
 {
     fixture_receive(fd, &text);
     close(fd);
@@ -44,15 +44,15 @@ static void take_answer(int fd)
 static void others_are_answered_meanwhile(void **state)
 {
     (void)state;
-    int first = send_question();
+    int first = send_request();
     await_examinations(1);
-    int second = send_question();
+    int second = send_request();
     assert_int_equal(ask("GET", "/v1/status", NULL), 0);
     assert_int_equal(ask("POST", "/v1/partitions", "{\"name\":\"p\",\"links\":[\"n1->n2\"]}"), 0);
     assert_int_equal(atomic_load(&fixture->examinations), 1);
     let_go();
-    take_answer(first);
-    take_answer(second);
+    take_response(first);
+    take_response(second);
     assert_in_range(atomic_load(&fixture->examinations), 1, 2); /* the second may have come late */
     assert_int_equal(ask("GET", "/v1/doctor", NULL), 0); /* another one, which sees what is now */
     assert_in_range(atomic_load(&fixture->examinations), 2, 3);
@@ -61,20 +61,20 @@ static void others_are_answered_meanwhile(void **state)
 static void who_leaves_is_no_trouble(void **state)
 {
     (void)state;
-    int gone = send_question();
+    int gone = send_request();
     await_examinations(1);
     close(gone);
-    int stays = send_question();
+    int stays = send_request();
     assert_int_equal(ask("GET", "/v1/status", NULL), 0);
     let_go();
-    take_answer(stays);
+    take_response(stays);
     assert_int_equal(ask("GET", "/v1/status", NULL), 0);
 }
 
 static void the_end_waits_for_an_examination(void **state)
 {
     (void)state;
-    int asked = send_question();
+    int asked = send_request();
     await_examinations(1);
     let_go();
     close(asked); /* the rest is the teardown's */
@@ -88,5 +88,5 @@ int main(void)
         TEST(who_leaves_is_no_trouble),
         TEST(the_end_waits_for_an_examination),
     };
-    return cmocka_run_group_tests_name("proxy/api/doctor", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("proxy/api/v1/doctor", tests, NULL, NULL);
 }

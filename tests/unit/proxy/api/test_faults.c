@@ -201,5 +201,5 @@ int main(void)
         TEST(tables_come_and_go),
         TEST(tables_are_refused_with_their_place),
     };
-    return cmocka_run_group_tests_name("proxy/api/faults", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("proxy/api/v1/faults", tests, NULL, NULL);
 }

@@ -287,5 +287,5 @@ int main(void)
         TEST(a_change_is_seen_through_when_its_client_has_gone),
         TEST(severd_may_end_while_changes_wait),
     };
-    return cmocka_run_group_tests_name("proxy/api/lab", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("proxy/api/v1/lab", tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proxy/api/access/protected.h"
 #include "proxy/api/internal.h"
-#include "proxy/api/protected.h"
 #include "proxy/wire/codec.h"
 
 /* n1 and n2 are guarded, x and y are not. Single quotes stand for double quotes. */

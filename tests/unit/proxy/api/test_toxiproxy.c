@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proxy/api/toxiproxy.h"
+#include "proxy/api/toxiproxy/toxiproxy.h"
 #include "proxy/base/text.h"
 #include "proxy/wire/codec.h"
 

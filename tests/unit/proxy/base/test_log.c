@@ -74,7 +74,7 @@ static void what_is_not_shown_is_not_even_evaluated(void **state)
     (void)state;
     int evaluated = 0;
     log_debug("%d", ++evaluated);
-    log_tell(1, "%d", ++evaluated);
+    log_report(1, "%d", ++evaluated);
     assert_int_equal(evaluated, 0);
     assert_int_equal(log_number(), 0);
     assert_string_equal(read_all(), "");
@@ -85,8 +85,8 @@ static void lines_of_one_thing_have_its_number(void **state)
     (void)state;
     log_set_level(LOG_LEVEL_DEBUG);
     uint64_t first = log_number(), second = log_number();
-    log_tell(first, "begins");
-    log_tell(second, "ends");
+    log_report(first, "begins");
+    log_report(second, "ends");
     log_set_level(LOG_LEVEL_INFO);
     const char *text = read_all();
     assert_int_equal(first, 1);

@@ -268,8 +268,8 @@ static void each_fate_has_its_words(void **state)
         {NULL, 0, CAPTURE_DROPPED, FAULT_CAUSE_DISCARD, UINT16_MAX,
          "n1->? dropped: no node has its address"},
         {"n2", 400, CAPTURE_ANSWERED, 0, UINT16_MAX, "n1->n2 answered by severd"},
-        {"n2", 0, CAPTURE_ANSWER, 0, UINT16_MAX, "n1->n2 severd's answer"},
-        {"n2", 0, CAPTURE_ANSWER, 0, loss, "n1->n2 severd's answer, by fault wan-loss"},
+        {"n2", 0, CAPTURE_RESPONSE, 0, UINT16_MAX, "n1->n2 severd's answer"},
+        {"n2", 0, CAPTURE_RESPONSE, 0, loss, "n1->n2 severd's answer, by fault wan-loss"},
     };
     read_all(capture, &text);
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -355,7 +355,7 @@ static void a_keeper_that_is_killed_ends_every_node(void **state)
     struct error error = {0};
     (void)state;
     UP("n1", "n2");
-    assert_int_equal(kill(look()->keeper, SIGKILL), 0);
+    assert_int_equal(kill(look()->supervisor, SIGKILL), 0);
     do
         await_news(text);
     while (!strstr(text, "supervisor"));
@@ -376,8 +376,8 @@ static void a_keeper_that_is_stopped_is_given_up(void **state)
     struct error error = {0};
     (void)state;
     UP("n1");
-    pid_t keeper = look()->keeper;
-    assert_int_equal(kill(keeper, SIGSTOP), 0);
+    pid_t supervisor = look()->supervisor;
+    assert_int_equal(kill(supervisor, SIGSTOP), 0);
     uint64_t begin_ns = monotonic_now_ns();
     assert_int_equal(rig.api.lab.begin(rig.backend, &change, &error), 0);
     add_node("other", "127.0.9.1");
@@ -391,7 +391,7 @@ static void a_keeper_that_is_stopped_is_given_up(void **state)
     await_news(text);
     assert_non_null(strstr(text, "supervisor has exited"));
     down();
-    assert_int_equal(kill(keeper, 0), -1);
+    assert_int_equal(kill(supervisor, 0), -1);
     UP("n1");
 }
 
@@ -528,7 +528,7 @@ static bool can_have_labs(void)
 
 int main(int argc, char **argv)
 {
-    lab_keeper_main(argc, argv);
+    lab_supervisor_main(argc, argv);
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_rig, close_rig)
     const struct CMUnitTest tests[] = {
         TEST(nodes_of_the_lab_are_nodes_of_the_ruleset),

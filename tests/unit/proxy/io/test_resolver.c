@@ -52,8 +52,8 @@ struct wait {
     struct resolver *resolver;
 };
 
-static void on_answer(struct resolver_waiter *waiter, const struct address *addresses, size_t count,
-                      int code)
+static void on_response(struct resolver_waiter *waiter, const struct address *addresses,
+                        size_t count, int code)
 {
     struct wait *wait = loop_container(waiter, struct wait, waiter);
     wait->answers++;
@@ -70,7 +70,7 @@ static void on_answer(struct resolver_waiter *waiter, const struct address *addr
     if (wait->again) {
         const char *name = wait->again;
         wait->again = NULL;
-        resolver_wait(wait->resolver, waiter, name, on_answer);
+        resolver_wait(wait->resolver, waiter, name, on_response);
     }
 }
 
@@ -133,7 +133,7 @@ static void a_name_becomes_its_address(void **state)
     struct bench *bench = *state;
     struct wait wait = {0};
     char text[ADDRESS_TEXT_MAX];
-    resolver_wait(bench->resolver, &wait.waiter, "db", on_answer);
+    resolver_wait(bench->resolver, &wait.waiter, "db", on_response);
     assert_int_equal(wait.answers, 0); /* never before resolver_wait has returned */
     await(bench, wait.answers == 1);
     assert_int_equal(wait.code, 0);
@@ -146,8 +146,8 @@ static void a_failure_says_why(void **state)
 {
     struct bench *bench = *state;
     struct wait unknown = {0}, later = {0};
-    resolver_wait(bench->resolver, &unknown.waiter, "unknown.host", on_answer);
-    resolver_wait(bench->resolver, &later.waiter, "later.host", on_answer);
+    resolver_wait(bench->resolver, &unknown.waiter, "unknown.host", on_response);
+    resolver_wait(bench->resolver, &later.waiter, "later.host", on_response);
     await(bench, unknown.answers && later.answers);
     assert_int_equal(unknown.count, 0);
     assert_int_equal(unknown.code, -ENOENT);
@@ -159,7 +159,7 @@ static void a_name_is_looked_up_once_for_all(void **state)
     struct bench *bench = *state;
     struct wait waits[5] = {0};
     for (int i = 0; i < 5; i++)
-        resolver_wait(bench->resolver, &waits[i].waiter, "many.slow", on_answer);
+        resolver_wait(bench->resolver, &waits[i].waiter, "many.slow", on_response);
     await_hanging(1);
     let_go();
     for (int i = 0; i < 5; i++)
@@ -175,10 +175,10 @@ static void names_that_hang_delay_no_other(void **state)
     char name[16];
     for (int i = 0; i < NAMES; i++) {
         snprintf(name, sizeof(name), "n%d.slow", i);
-        resolver_wait(bench->resolver, &slow[i].waiter, name, on_answer);
+        resolver_wait(bench->resolver, &slow[i].waiter, name, on_response);
     }
     await_hanging(NAMES);
-    resolver_wait(bench->resolver, &quick.waiter, "quick", on_answer);
+    resolver_wait(bench->resolver, &quick.waiter, "quick", on_response);
     await(bench, quick.answers == 1);
     for (int i = 0; i < NAMES; i++)
         assert_int_equal(slow[i].answers, 0);
@@ -194,12 +194,12 @@ static void localhost_needs_no_lookup(void **state)
     static const char *const names[] = {"localhost", "LocalHost.", "db.localhost"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         struct wait wait = {0};
-        resolver_wait(bench->resolver, &wait.waiter, names[i], on_answer);
+        resolver_wait(bench->resolver, &wait.waiter, names[i], on_response);
         assert_string_equal(wait.hosts, "127.0.0.1 ::1 ");
     }
     assert_int_equal(lookups, 0);
     struct wait other = {0};
-    resolver_wait(bench->resolver, &other.waiter, "notlocalhost", on_answer);
+    resolver_wait(bench->resolver, &other.waiter, "notlocalhost", on_response);
     await(bench, other.answers == 1);
     assert_string_equal(other.hosts, "127.0.0.9 ");
 }
@@ -208,8 +208,9 @@ static void families_alternate_and_duplicates_are_omitted(void **state)
 {
     struct bench *bench = *state;
     struct wait six = {0}, four = {0};
-    resolver_wait(bench->resolver, &six.waiter, "=::2 ::3 ::2 ::4 127.0.0.2 127.0.0.3", on_answer);
-    resolver_wait(bench->resolver, &four.waiter, "=127.0.0.2 127.0.0.3 ::2", on_answer);
+    resolver_wait(bench->resolver, &six.waiter, "=::2 ::3 ::2 ::4 127.0.0.2 127.0.0.3",
+                  on_response);
+    resolver_wait(bench->resolver, &four.waiter, "=127.0.0.2 127.0.0.3 ::2", on_response);
     await(bench, six.answers && four.answers);
     assert_string_equal(six.hosts, "::2 127.0.0.2 ::3 127.0.0.3 ::4 ");
     assert_string_equal(four.hosts, "127.0.0.2 ::2 127.0.0.3 ");
@@ -219,12 +220,12 @@ static void who_cancels_is_not_answered(void **state)
 {
     struct bench *bench = *state;
     struct wait gone = {0}, other = {0};
-    resolver_wait(bench->resolver, &gone.waiter, "x.slow", on_answer);
+    resolver_wait(bench->resolver, &gone.waiter, "x.slow", on_response);
     await_hanging(1);
     resolver_cancel(&gone.waiter);
     resolver_cancel(&gone.waiter); /* fine when not waiting */
     let_go();
-    resolver_wait(bench->resolver, &other.waiter, "y", on_answer);
+    resolver_wait(bench->resolver, &other.waiter, "y", on_response);
     await(bench, other.answers == 1);
     assert_int_equal(gone.answers, 0);
 }
@@ -234,9 +235,9 @@ static void a_callback_may_cancel_others_and_wait_anew(void **state)
     struct bench *bench = *state;
     struct wait a = {.resolver = bench->resolver, .again = "z"}, b = {0}, c = {0};
     a.cancels = &b.waiter;
-    resolver_wait(bench->resolver, &a.waiter, "z", on_answer);
-    resolver_wait(bench->resolver, &b.waiter, "z", on_answer);
-    resolver_wait(bench->resolver, &c.waiter, "z", on_answer);
+    resolver_wait(bench->resolver, &a.waiter, "z", on_response);
+    resolver_wait(bench->resolver, &b.waiter, "z", on_response);
+    resolver_wait(bench->resolver, &c.waiter, "z", on_response);
     await(bench, a.answers >= 1);
     a.cancels = NULL;
     await(bench, a.answers == 2 && c.answers == 1);
@@ -247,7 +248,7 @@ static void destroying_leaves_a_hanging_lookup_behind(void **state)
 {
     struct bench *bench = *state;
     struct wait wait = {0};
-    resolver_wait(bench->resolver, &wait.waiter, "d.slow", on_answer);
+    resolver_wait(bench->resolver, &wait.waiter, "d.slow", on_response);
     await_hanging(1);
     resolver_destroy(bench->resolver); /* returns at once, or the test times out */
     assert_null(wait.waiter.lookup);

@@ -1,5 +1,5 @@
 /* A lab of this process's own, which is its severd, and ways to run code in a node. The test's
- * program is its keeper, too: main must begin with lab_keeper_main.
+ * program is its keeper, too: main must begin with lab_supervisor_main.
  *
  * Each test runs as whoever runs the program, and when that is root as an ordinary user, too. */
 #ifndef SEVER_TESTS_LAB_RIG_H

@@ -150,7 +150,7 @@ static void become_daemon(const void *argument)
 
 /* Pids of a lab with two nodes and the gateway's, as another process's lab. */
 struct cast {
-    pid_t severd, keeper, holders[2];
+    pid_t severd, supervisor, holders[2];
     struct spaces spaces;
 };
 
@@ -175,8 +175,8 @@ static void start_cast(struct lab *lab, struct cast *cast)
     }
     note_namespaces(&cast->spaces, gateway.pid);
     rig_close(&gateway);
-    cast->keeper = lab_keeper(lab);
-    note_namespaces(&cast->spaces, cast->keeper);
+    cast->supervisor = lab_supervisor(lab);
+    note_namespaces(&cast->spaces, cast->supervisor);
 }
 
 /* The process that stands for severd goes on until it is killed. */
@@ -209,7 +209,7 @@ enum { SEVERD, KEEPER, HOLDER };
 /* Not who has ended already: its pid may be another's. */
 static void kill_actor(const struct cast *cast, const struct crowd *crowd, int actor)
 {
-    const pid_t pids[] = {cast->severd, cast->keeper, cast->holders[0]};
+    const pid_t pids[] = {cast->severd, cast->supervisor, cast->holders[0]};
     bool there = actor == SEVERD;
     for (size_t i = 0; i < crowd->count; i++)
         there = there || (crowd->members[i].pid == pids[actor] &&
@@ -286,10 +286,10 @@ static void signals_of_the_terminal_end_no_lab(void **state)
     rig_add(lab, "n1", &node);
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP};
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
-        kill(lab_keeper(lab), signals[i]);
+        kill(lab_supervisor(lab), signals[i]);
         kill(node.pid, signals[i]);
     }
-    assert_int_not_equal(getsid(lab_keeper(lab)), getsid(0));
+    assert_int_not_equal(getsid(lab_supervisor(lab)), getsid(0));
     assert_string_equal(rig_shell(&node, "echo alive"), "alive\n");
     rig_close(&node);
     rig_add(lab, "n2", &node);
@@ -375,7 +375,7 @@ static void a_keeper_that_dies_is_told(void **state)
     struct lab_node n1, n2;
     struct error error = {0};
     rig_add(lab, "n1", &n1);
-    kill(lab_keeper(lab), SIGKILL);
+    kill(lab_supervisor(lab), SIGKILL);
     await_readable(lab_poll_fd(lab));
     assert_string_equal(lab_check(lab), "");
     assert_null(lab_check(lab));
@@ -474,7 +474,7 @@ static void sixty_four_nodes(void **state)
 
 int main(int argc, char **argv)
 {
-    lab_keeper_main(argc, argv);
+    lab_supervisor_main(argc, argv);
     prctl(PR_SET_CHILD_SUBREAPER, 1UL); /* or an init would have to reap, when it likes */
     const struct CMUnitTest tests[] = {
         rig_test_both(nothing_is_left_of_a_lab_that_ends),

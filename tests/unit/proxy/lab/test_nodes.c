@@ -492,9 +492,9 @@ static void any_number_of_folders_is_the_machines(void **state)
     assert_int_equal(symlink(folder, link), 0);
     snprintf(path, sizeof(path), "ls %s | wc -l", folder);
     snprintf(told, sizeof(told), "%d\n", COUNT);
-    options.private_folders = folder;
+    options.private_directories = folder;
     for (int all = 0; all < 2; all++) {
-        options.shared_folders = all ? text_get(&shared) : NULL;
+        options.shared_directories = all ? text_get(&shared) : NULL;
         if (lab_create(&options, &lab, &error))
             fail_msg("%s: %s", error.place, error.message);
         rig_add(lab, "n1", &node);
@@ -606,7 +606,7 @@ static void without_descriptors_there_is_an_error(void **state)
 
 int main(int argc, char **argv)
 {
-    lab_keeper_main(argc, argv);
+    lab_supervisor_main(argc, argv);
     const struct CMUnitTest tests[] = {
         rig_test_both(nodes_are_what_they_were_asked_to_be),
         rig_test_both(a_device_that_comes_up_again_is_restored),

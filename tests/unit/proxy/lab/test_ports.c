@@ -299,7 +299,7 @@ static void an_old_container_has_labs_too(void **state)
 
 int main(int argc, char **argv)
 {
-    lab_keeper_main(argc, argv);
+    lab_supervisor_main(argc, argv);
     const struct CMUnitTest tests[] = {
         rig_test_both(a_port_reaches_its_node_as_the_gateway),
         rig_test_both(ports_come_and_go),

@@ -7,16 +7,16 @@
 #include "proxy/packet/answer.h"
 
 static struct packet packet;
-static unsigned char answer[ANSWER_BYTES_MAX];
+static unsigned char answer[RESPONSE_BYTES_MAX];
 
 typedef uint32_t answer_function(const unsigned char *bytes, const struct frame *frame,
-                                 unsigned char answer[ANSWER_BYTES_MAX]);
+                                 unsigned char answer[RESPONSE_BYTES_MAX]);
 
 /* From and into memory of exactly this size. */
 static uint32_t ask(answer_function *function)
 {
     struct frame frame;
-    unsigned char *copy = malloc(packet.length), *room = malloc(ANSWER_BYTES_MAX);
+    unsigned char *copy = malloc(packet.length), *room = malloc(RESPONSE_BYTES_MAX);
     assert_true(copy && room);
     memcpy(copy, packet.bytes, packet.length);
     frame_parse(copy, packet.length, &frame);
@@ -29,7 +29,7 @@ static uint32_t ask(answer_function *function)
 
 static uint32_t reject(void)
 {
-    return ask(answer_reject);
+    return ask(respond_reject);
 }
 
 static void start(int version, int protocol)
@@ -126,16 +126,16 @@ static void outside_is_a_network_that_is_prohibited(void **state)
     start(4, IPPROTO_TCP);
     packet_tcp(&packet, 0x02, 8);
     packet_lengths(&packet);
-    assert_compare(ask(answer_outside), >, 42);
+    assert_compare(ask(respond_outside), >, 42);
     assert_memory_equal(answer + 34, "\x03\x09", 2);
     start(4, IPPROTO_ICMP);
     packet_append(&packet, "\3\3\0\0\0\0\0\0", 8); /* an error itself */
     packet_lengths(&packet);
-    assert_int_equal(ask(answer_outside), 0);
+    assert_int_equal(ask(respond_outside), 0);
     start(6, IPPROTO_TCP);
     packet_tcp(&packet, 0x02, 8);
     packet_lengths(&packet);
-    assert_int_equal(ask(answer_outside), 0);
+    assert_int_equal(ask(respond_outside), 0);
 }
 
 static void tags_stay(void **state)
@@ -148,7 +148,7 @@ static void tags_stay(void **state)
     packet_udp(&packet);
     packet_payload(&packet, 2000, 1);
     packet_lengths(&packet);
-    assert_int_equal(reject(), ANSWER_BYTES_MAX);
+    assert_int_equal(reject(), RESPONSE_BYTES_MAX);
     assert_memory_equal(answer + 12, packet.bytes + 12, 10);
 }
 

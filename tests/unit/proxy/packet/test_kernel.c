@@ -192,10 +192,10 @@ static void forward(struct rig *rig, unsigned from, const struct packet_frame *f
     static struct message answer;
     struct frame parsed;
     answer.header = (struct virtio_net_hdr){0};
-    answer.length = neighbour_answer(frame->bytes, frame->length, look_up, rig, answer.bytes);
+    answer.length = neighbour_response(frame->bytes, frame->length, look_up, rig, answer.bytes);
     if (!answer.length && rig->reject) {
         frame_parse(frame->bytes, frame->length, &parsed);
-        answer.length = answer_reject(frame->bytes, &parsed, answer.bytes);
+        answer.length = respond_reject(frame->bytes, &parsed, answer.bytes);
     }
     if (answer.length)
         send_to(rig, from, &answer.header, answer.length);
@@ -471,7 +471,7 @@ static void neighbours_are_told_what_the_kernel_tells(void **state)
 {
     (void)state;
     static struct message question, reply;
-    unsigned char answer[NEIGHBOUR_ANSWER_MAX];
+    unsigned char answer[NEIGHBOUR_RESPONSE_MAX];
     struct rig rig;
     rig_open(&rig);
     for (size_t i = 0; i < 2; i++) {
@@ -480,7 +480,7 @@ static void neighbours_are_told_what_the_kernel_tells(void **state)
         take_from(&rig, 0, i ? is_solicitation : is_arp_request, &question);
         send_to(&rig, 1, &question.header, question.length);
         take_from(&rig, 1, i ? is_advertisement : is_arp_reply, &reply);
-        assert_int_equal(neighbour_answer(question.bytes, question.length, look_up, &rig, answer),
+        assert_int_equal(neighbour_response(question.bytes, question.length, look_up, &rig, answer),
                          reply.length);
         assert_memory_equal(answer, reply.bytes, reply.length);
         close(client);
@@ -502,7 +502,7 @@ static bool is_tcp_or_icmp(const struct packet_frame *frame)
 static void compare_answers(struct rig *rig, struct packet *packet)
 {
     static struct message message, kernel;
-    unsigned char answer[ANSWER_BYTES_MAX];
+    unsigned char answer[RESPONSE_BYTES_MAX];
     struct frame frame, theirs;
     memcpy(packet->bytes, rig->network.macs[1], FRAME_MAC);
     memcpy(packet->bytes + FRAME_MAC, rig->network.macs[0], FRAME_MAC);
@@ -513,7 +513,7 @@ static void compare_answers(struct rig *rig, struct packet *packet)
     send_to(rig, 1, &message.header, packet->length);
     take_from(rig, 1, is_tcp_or_icmp, &kernel);
     assert_true(checksum_complete(&kernel.header, kernel.bytes, kernel.length));
-    assert_int_equal(answer_reject(packet->bytes, &frame, answer), kernel.length);
+    assert_int_equal(respond_reject(packet->bytes, &frame, answer), kernel.length);
     frame_parse(kernel.bytes, kernel.length, &theirs);
     assert_memory_equal(answer, kernel.bytes, FRAME_HEADER);
     assert_memory_equal(answer + theirs.transport, kernel.bytes + theirs.transport,

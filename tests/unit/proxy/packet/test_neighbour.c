@@ -12,7 +12,7 @@
 
 static const unsigned char mac_one[6] = {2, 0, 0, 0, 0, 1}, mac_two[6] = {2, 0, 0, 0, 0, 2};
 static struct packet packet;
-static unsigned char answer[NEIGHBOUR_ANSWER_MAX];
+static unsigned char answer[NEIGHBOUR_RESPONSE_MAX];
 
 /* Knows node 1 and node 2. */
 static const unsigned char *look_up(const void *context, const unsigned char *address,
@@ -33,7 +33,7 @@ static uint32_t ask_length(uint32_t length)
     assert_non_null(copy);
     memcpy(copy, packet.bytes, length);
     memset(answer, 0xee, sizeof(answer));
-    uint32_t size = neighbour_answer(copy, length, look_up, &packet, answer);
+    uint32_t size = neighbour_response(copy, length, look_up, &packet, answer);
     free(copy);
     return size;
 }

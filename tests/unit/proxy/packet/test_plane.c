@@ -245,11 +245,11 @@ void capture_note(struct capture_set *set, unsigned worker, const struct capture
     noted.delivered += packet->fate == CAPTURE_DELIVERED;
     noted.dropped += packet->fate == CAPTURE_DROPPED;
     noted.answered += packet->fate == CAPTURE_ANSWERED;
-    noted.answers += packet->fate == CAPTURE_ANSWER;
-    noted.refusals += packet->fate == CAPTURE_ANSWER && packet->fault_slot != UINT16_MAX;
+    noted.answers += packet->fate == CAPTURE_RESPONSE;
+    noted.refusals += packet->fate == CAPTURE_RESPONSE && packet->fault_slot != UINT16_MAX;
     noted.last = *packet;
     noted.last.bytes = NULL;
-    if (packet->fate == CAPTURE_ANSWER)
+    if (packet->fate == CAPTURE_RESPONSE)
         noted.answer = *packet;
     noted.answer.bytes = NULL;
 }

@@ -361,7 +361,7 @@ static void all_arrives_after_a_heal(void **state)
     seeds_run(run_seed);
 }
 
-static int make_folder(void **state)
+static int make_directory(void **state)
 {
     (void)state;
     snprintf(folder, sizeof(folder), "/tmp/sever-liveness-XXXXXX");
@@ -378,7 +378,7 @@ static int remove_folder(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(all_arrives_after_a_heal, make_folder, remove_folder)};
+        cmocka_unit_test_setup_teardown(all_arrives_after_a_heal, make_directory, remove_folder)};
     seeds_read(argc, argv, SEEDS);
     return cmocka_run_group_tests_name("proxy/stream liveness", tests, NULL, NULL);
 }

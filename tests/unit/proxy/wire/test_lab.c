@@ -65,8 +65,8 @@ static void a_lab_is_asked_for_by_names(void **state)
         decode_wanted("{\"nodes\":[\"a\"],\"private\":[\"/run\",\"/tmp\"],\"shared\":"
                       "[\"/tmp/x\"]}"),
         "");
-    assert_string_equal(wanted.private_folders, "/run\n/tmp");
-    assert_string_equal(wanted.shared_folders, "/tmp/x");
+    assert_string_equal(wanted.private_directories, "/run\n/tmp");
+    assert_string_equal(wanted.shared_directories, "/tmp/x");
 }
 
 static void what_is_no_lab_is_refused_with_its_place(void **state)

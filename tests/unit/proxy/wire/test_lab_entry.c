@@ -85,7 +85,7 @@ static void make_user_namespace(void)
 }
 
 struct node {
-    pid_t keeper; /* 0: none; the parent of pid */
+    pid_t supervisor; /* 0: none; the parent of pid */
     pid_t pid;
 };
 
@@ -107,8 +107,8 @@ static struct node start_node(void)
     char byte;
     assert_int_equal(pipe2(ready, O_CLOEXEC), 0);
     assert_int_equal(pipe2(told, O_CLOEXEC), 0);
-    node.keeper = fork();
-    if (node.keeper == 0) {
+    node.supervisor = fork();
+    if (node.supervisor == 0) {
         give_up_root();
         if (geteuid() != 0)
             make_user_namespace();
@@ -133,8 +133,8 @@ static struct node start_node(void)
 
 static void end_node(const struct node *node)
 {
-    kill(node->keeper, SIGKILL);
-    assert_int_equal(waitpid(node->keeper, NULL, 0), node->keeper);
+    kill(node->supervisor, SIGKILL);
+    assert_int_equal(waitpid(node->supervisor, NULL, 0), node->supervisor);
 }
 
 typedef int (*child_code)(pid_t node);

@@ -186,7 +186,7 @@ static void an_answer_has_a_limit(void **state)
     struct bytes reply = {0};
     uint8_t *value = memory_allocate_zeroed(1, ITEM_VALUE_MAX);
     cluster_start(&cluster, 1, REPLICA_CLOCK_HYBRID);
-    for (size_t length = 0; length < REPLICA_ANSWER_MAX / ITEM_VALUE_MAX; length++) {
+    for (size_t length = 0; length < REPLICA_RESPONSE_MAX / ITEM_VALUE_MAX; length++) {
         run_with_value(words, value, length, &reply);
         assert_memory_equal(bytes_get(&reply), ":1", 2);
     }

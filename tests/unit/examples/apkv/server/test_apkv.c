@@ -21,7 +21,7 @@
 #include "proxy/base/text.h"
 #include "tests/lib/files.h"
 
-enum { NODES = 3, PATIENCE_S = 30, ANSWER_MAX = 4096 };
+enum { NODES = 3, PATIENCE_S = 30, RESPONSE_MAX = 4096 };
 
 static struct {
     char directory[64];
@@ -135,13 +135,13 @@ static int dial(const char *host, unsigned port)
 /* The answer to a line: one of RESP's lines, or a text without its length. */
 static const char *ask(unsigned i, const char *line)
 {
-    static char answer[ANSWER_MAX];
+    static char answer[RESPONSE_MAX];
     size_t length = 0;
     if (cluster.client[i] < 0)
         cluster.client[i] = dial(cluster.host[i], 6379);
     assert_compare(dprintf(cluster.client[i], "%s\r\n", line), >, 0);
     for (;;) {
-        ssize_t got = recv(cluster.client[i], answer + length, ANSWER_MAX - 1 - length, 0);
+        ssize_t got = recv(cluster.client[i], answer + length, RESPONSE_MAX - 1 - length, 0);
         assert_compare(got, >, 0);
         length += (size_t)got;
         answer[length] = '\0';

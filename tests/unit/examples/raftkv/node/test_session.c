@@ -21,7 +21,7 @@ static void expect(const char *line, const char *wanted)
     int length = snprintf(text, sizeof(text), "%s\n", line);
     assert_int_equal(resp_parse((const uint8_t *)text, (size_t)length, &command, &used, &problem),
                      1);
-    assert_true(node_answer_local(&node, &session, &command, &reply));
+    assert_true(node_respond_local(&node, &session, &command, &reply));
     bytes_append(&reply, "", 1);
     assert_string_equal((const char *)bytes_get(&reply), wanted);
     bytes_free(&reply);

@@ -121,7 +121,7 @@ static inline void read_some(struct fixture *fixture)
 }
 
 /* What the next whole answer begins with, taken off; false: none is there. Its size in *length. */
-static inline bool take_answer(struct fixture *fixture, char start[16], size_t *length)
+static inline bool take_response(struct fixture *fixture, char start[16], size_t *length)
 {
     const char *bytes = (const char *)bytes_get(&fixture->got);
     size_t there = bytes_length(&fixture->got);
@@ -174,7 +174,7 @@ static inline size_t await_answer(struct fixture *fixture, char start[16])
 {
     size_t length = 0;
     uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
-    while (!take_answer(fixture, start, &length)) {
+    while (!take_response(fixture, start, &length)) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
         read_some(fixture);

@@ -47,7 +47,7 @@ static void expect_line(struct fixture *fixture, const char *wanted)
     char start[16];
     size_t length;
     uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
-    while (!take_answer(fixture, start, &length)) {
+    while (!take_response(fixture, start, &length)) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
         serve(&fixture->server);

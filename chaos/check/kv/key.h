@@ -1,0 +1,27 @@
+/* Represents one key of a store of strings as a register whose values are the strings that were
+ * seen (see kv_key.c). This header is internal to chaos/check. */
+#ifndef SEVER_CHAOS_CHECK_KV_KEY_H
+#define SEVER_CHAOS_CHECK_KV_KEY_H
+
+#include "chaos/check/kv/kv.h"
+#include "chaos/check/kv/parts.h"
+
+/* members: `count` operations of one key, in invocation order; not copied. False: more than
+ * memory_bytes would be needed. */
+bool kv_key_create(struct kv_key *key, const struct kv_history *history, const uint32_t *members,
+                   uint32_t count, uint64_t memory_bytes);
+void kv_key_free(struct kv_key *key);
+/* Where appends are alike: the operations become such that they can be ordered if the key can be,
+ * whoever made which place. */
+void kv_key_loosen(struct kv_key *key);
+/* The operations can't be ordered: fills in the core, for which there is room, and the roles. */
+void kv_key_blame(struct kv_key *key, const struct check_linearizable_limits *limits,
+                  struct kv_registers *registers, struct check_linearizable *result);
+
+/* Is it certain who made each place? */
+static inline bool kv_key_is_exact(const struct kv_key *key)
+{
+    return key->apart && !key->alike && !key->guessed;
+}
+
+#endif

@@ -1,0 +1,443 @@
+/* Explains why a register is not linearizable. It prints a line with a time bar for each operation
+ * of the counterexample, and gives the reason in one sentence.
+ *
+ * The reasons are tried from the simplest on: a value that nobody wrote, a value that had been
+ * overwritten (a stale read or a lost write), more successful cas operations from a value than
+ * writes of it, and a cas that failed although its expected value was present. Each of them proves
+ * the failure by itself. If none applies, the sentence only states that no order exists. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/check/register/register.h"
+#include "proxy/base/units.h"
+
+enum {
+    REPORTED_MAX = 200,
+    LABEL_MAX = 128,
+    BAR_MIN = 16,
+    NAME_SIZE = HISTORY_NODE_MAX + 16,
+    VALUE_SIZE = 32
+};
+
+struct event_log {
+    const struct history *history;
+    const struct check_linearizable *result;
+    struct register_operation *core; /* as the search saw them, in invocation order */
+    size_t count;
+    struct text *out;
+};
+
+static const struct history_operation *told(const struct event_log *event_log, size_t at)
+{
+    return &event_log->history->operations[event_log->core[at].index];
+}
+
+static const char *actor_of(const struct history_operation *operation, char *buffer)
+{
+    if (operation->node[0])
+        snprintf(buffer, NAME_SIZE, "%s", operation->node);
+    else
+        snprintf(buffer, NAME_SIZE, "c%" PRIu32, operation->client);
+    return buffer;
+}
+
+static const char *actor(const struct event_log *event_log, size_t at, char *buffer)
+{
+    return actor_of(told(event_log, at), buffer);
+}
+
+static const char *value_text(const struct event_log *event_log, int64_t value, char *buffer)
+{
+    value = history_reported(event_log->history, value);
+    if (value == HISTORY_NIL)
+        snprintf(buffer, VALUE_SIZE, "nil");
+    else
+        snprintf(buffer, VALUE_SIZE, "%" PRId64, value);
+    return buffer;
+}
+
+/* ---- bars --------------------------------------------------------------------------------------
+ */
+
+static void label(const struct event_log *event_log, size_t at, char *buffer)
+{
+    static const char *const outcomes[] = {"ok", "fail", "mismatch", "unknown"};
+    const struct history_operation *operation = told(event_log, at);
+    char value[VALUE_SIZE], expected[VALUE_SIZE + 2] = "";
+    if (operation->function == HISTORY_CAS) {
+        value_text(event_log, operation->expected, expected);
+        snprintf(expected + strlen(expected), 3, "->");
+    }
+    snprintf(buffer, LABEL_MAX, "c%" PRIu32 "%s%.20s %s %.20s%s%s%s %s", operation->client,
+             operation->node[0] ? " " : "", operation->node,
+             history_function_name(operation->function), operation->key,
+             operation->key[0] ? "=" : "", expected, value_text(event_log, operation->value, value),
+             outcomes[operation->outcome]);
+}
+
+/* The times that the axis spans: from the first call to the last return that is known. */
+static void find_span(const struct event_log *event_log, uint64_t *begin_ns, uint64_t *end_ns)
+{
+    *begin_ns = told(event_log, 0)->invoke_ns;
+    *end_ns = *begin_ns;
+    for (size_t i = 0; i < event_log->count; i++) {
+        const struct history_operation *operation = told(event_log, i);
+        uint64_t last =
+            operation->return_ns != HISTORY_NEVER ? operation->return_ns : operation->invoke_ns;
+        *end_ns = last > *end_ns ? last : *end_ns;
+    }
+}
+
+static void append_bar(const struct history_operation *operation, uint64_t begin_ns,
+                       uint64_t end_ns, size_t columns, struct text *out)
+{
+    unsigned __int128 span = end_ns > begin_ns ? end_ns - begin_ns : 1;
+    bool open = operation->return_ns == HISTORY_NEVER;
+    size_t first = (size_t)((operation->invoke_ns - begin_ns) * (columns - 1) / span);
+    size_t last =
+        open ? columns - 1 : (size_t)((operation->return_ns - begin_ns) * (columns - 1) / span);
+    text_append_bytes(out, "|", 1);
+    for (size_t i = 0; i < columns; i++)
+        text_append_bytes(out, i < first || i > last ? " " : open && i == last ? ">" : "=", 1);
+    text_append_bytes(out, "|\n", 2);
+}
+
+/* The time as the axis shows it: no more digits than a column can tell. */
+static const char *axis_time(const struct event_log *event_log, uint64_t at_ns, uint64_t origin_ns,
+                             uint64_t span_ns, char *buffer)
+{
+    if (event_log->history->counted) {
+        snprintf(buffer, UNITS_TEXT_MAX, "%s %" PRIu64, event_log->history->counted, at_ns);
+        return buffer;
+    }
+    int64_t digit = span_ns >= UINT64_C(20000000) ? 1000000 : span_ns >= 20000 ? 1000 : 1;
+    return units_format_offset((int64_t)(at_ns - origin_ns) / digit * digit, buffer);
+}
+
+static void explain_bars(const struct event_log *event_log, uint64_t origin_ns, unsigned width)
+{
+    char text[LABEL_MAX], begin[UNITS_TEXT_MAX], end[UNITS_TEXT_MAX];
+    size_t widest = 0;
+    uint64_t begin_ns, end_ns;
+    for (size_t i = 0; i < event_log->count; i++) {
+        label(event_log, i, text);
+        widest = strlen(text) > widest ? strlen(text) : widest;
+    }
+    find_span(event_log, &begin_ns, &end_ns);
+    size_t columns = width > widest + 5 + BAR_MIN ? width - widest - 5 : BAR_MIN;
+    for (size_t i = 0; i < event_log->count; i++) {
+        label(event_log, i, text);
+        text_append(event_log->out, "  %-*s ", (int)widest, text);
+        append_bar(told(event_log, i), begin_ns, end_ns, columns, event_log->out);
+    }
+    axis_time(event_log, begin_ns, origin_ns, end_ns - begin_ns, begin);
+    axis_time(event_log, end_ns, origin_ns, end_ns - begin_ns, end);
+    int gap = (int)columns + 2 - (int)strlen(begin) - (int)strlen(end);
+    text_append(event_log->out, "  %-*s %s%*s%s\n", (int)widest, "", begin, gap > 1 ? gap : 1, "",
+                end);
+}
+
+/* ---- why ---------------------------------------------------------------------------------------
+ */
+
+static bool is_change(const struct register_operation *operation)
+{
+    return operation->kind == REGISTER_WRITE || operation->kind == REGISTER_CAS;
+}
+
+/* True when the operation surely saw a value: a read, or a cas that swapped. */
+static bool saw(const struct register_operation *operation, int64_t *value)
+{
+    *value = operation->kind == REGISTER_READ ? operation->value : operation->expected;
+    return !operation->optional &&
+           (operation->kind == REGISTER_READ || operation->kind == REGISTER_CAS);
+}
+
+/* "n4 read 12", "n4's cas found 12", "n4 read -1 (unexpected reply 'x')" */
+static void append_saw(const struct event_log *event_log, size_t at)
+{
+    char name[NAME_SIZE], value[VALUE_SIZE];
+    int64_t seen;
+    saw(&event_log->core[at], &seen);
+    bool read = told(event_log, at)->function == HISTORY_READ;
+    text_append(event_log->out, "%s%s %s", actor(event_log, at, name),
+                read ? " read" : "'s cas found", value_text(event_log, seen, value));
+    if (told(event_log, at)->reason[0])
+        text_append(event_log->out, " (%s)", told(event_log, at)->reason);
+}
+
+/* "n2's write of 17", "n2's cas to 17" */
+static void append_change(const struct event_log *event_log, size_t at)
+{
+    char name[NAME_SIZE], value[VALUE_SIZE];
+    text_append(event_log->out, "%s's %s %s", actor(event_log, at, name),
+                told(event_log, at)->function == HISTORY_CAS ? "cas to" : "write of",
+                value_text(event_log, told(event_log, at)->value, value));
+}
+
+static bool same_key(const struct event_log *event_log, const struct history_operation *operation)
+{
+    return strcmp(operation->key, event_log->result->key) == 0;
+}
+
+/* A write that failed, as its client was told, and yet may be why the value was there between the
+ * two times. A cas fails too often to mean anything. */
+static const struct history_operation *find_failed(const struct event_log *event_log, int64_t value,
+                                                   uint64_t from_ns, uint64_t until_ns)
+{
+    for (size_t i = 0; i < event_log->history->count; i++) {
+        const struct history_operation *operation = &event_log->history->operations[i];
+        if (same_key(event_log, operation) && operation->function == HISTORY_WRITE &&
+            operation->outcome == HISTORY_FAIL && operation->value == value &&
+            operation->return_ns >= from_ns && operation->invoke_ns <= until_ns)
+            return operation;
+    }
+    return NULL;
+}
+
+/* A value that nobody had begun to write when it was seen. */
+static bool explain_never_written(const struct event_log *event_log)
+{
+    for (size_t i = 0; i < event_log->count; i++) {
+        int64_t value;
+        bool later = false, before = false;
+        char text[VALUE_SIZE], name[NAME_SIZE];
+        if (!saw(&event_log->core[i], &value) || value == HISTORY_NIL)
+            continue;
+        for (size_t j = 0; j < event_log->history->count && !before; j++) {
+            const struct history_operation *operation = &event_log->history->operations[j];
+            struct register_operation change;
+            if (!same_key(event_log, operation) || j == event_log->core[i].index ||
+                !register_operation_of(operation, j, &change) || !is_change(&change) ||
+                change.value != value)
+                continue;
+            before = change.invoke_ns <= event_log->core[i].return_ns;
+            later = true;
+        }
+        if (before)
+            continue;
+        append_saw(event_log, i);
+        value_text(event_log, value, text);
+        const struct history_operation *failed =
+            find_failed(event_log, value, 0, event_log->core[i].return_ns);
+        if (failed)
+            text_append(event_log->out, ", but the only write of that value, on %s, had failed.\n",
+                        actor_of(failed, name));
+        else if (later)
+            text_append(event_log->out, " before anybody had begun to write %s.\n", text);
+        else
+            text_append(event_log->out, ", and nobody ever wrote %s.\n", text);
+        return true;
+    }
+    return false;
+}
+
+/* Is every change to `value` over before `time_ns`, or not begun before `until_ns`? Then the value
+ * is not made anew between. */
+static bool none_between(const struct event_log *event_log, int64_t value, uint64_t time_ns,
+                         uint64_t until_ns)
+{
+    for (size_t i = 0; i < event_log->count; i++) {
+        const struct register_operation *operation = &event_log->core[i];
+        if (is_change(operation) && operation->value == value && operation->return_ns >= time_ns &&
+            operation->invoke_ns <= until_ns)
+            return false;
+    }
+    return true;
+}
+
+/* By an operation that began after from_ns; 0: ever. */
+static bool is_seen(const struct event_log *event_log, int64_t value, uint64_t from_ns)
+{
+    for (size_t i = 0; i < event_log->history->count; i++) {
+        const struct history_operation *operation = &event_log->history->operations[i];
+        struct register_operation here;
+        int64_t seen;
+        if (same_key(event_log, operation) && register_operation_of(operation, i, &here) &&
+            saw(&here, &seen) && seen == value && here.invoke_ns >= from_ns)
+            return true;
+    }
+    return false;
+}
+
+/* What it means that `at` saw an old value though `newer` had been written. A cas that swapped
+ * acted on the value itself; a read may have been answered by somebody who was behind. */
+static void append_meaning(const struct event_log *event_log, size_t at, int64_t newer)
+{
+    char value[VALUE_SIZE];
+    bool read = told(event_log, at)->function == HISTORY_READ;
+    value_text(event_log, newer, value);
+    if (read && is_seen(event_log, newer, event_log->core[at].return_ns))
+        text_append(event_log->out, "; %s was seen later, so this is a stale read", value);
+    else if (!is_seen(event_log, newer, 0))
+        text_append(event_log->out, "; nobody ever saw %s, so %s", value,
+                    read ? "this is a stale read or a lost write" : "the write is lost");
+}
+
+/* That `at` saw the value though nobody had written it again since `newer`. */
+static void append_between(const struct event_log *event_log, size_t at, int64_t value,
+                           const struct register_operation *newer)
+{
+    char text[VALUE_SIZE], name[NAME_SIZE];
+    const struct history_operation *failed =
+        find_failed(event_log, value, newer->invoke_ns, event_log->core[at].return_ns);
+    if (value == HISTORY_NIL)
+        text_append(event_log->out, ", as if nothing had been written");
+    else
+        text_append(event_log->out, ", and nobody wrote %s in between",
+                    value_text(event_log, value, text));
+    if (failed)
+        text_append(event_log->out, " except %s, whose write failed", actor_of(failed, name));
+    else
+        append_meaning(event_log, at, newer->value);
+}
+
+/* Who shows that `change` had taken effect before time_ns: itself, by having returned, or one that
+ * saw its value and had returned. SIZE_MAX: nobody. */
+static size_t witness(const struct event_log *event_log, size_t change, uint64_t time_ns)
+{
+    if (event_log->core[change].return_ns < time_ns)
+        return change;
+    for (size_t i = 0; i < event_log->count; i++) {
+        int64_t value;
+        if (saw(&event_log->core[i], &value) && value == event_log->core[change].value &&
+            event_log->core[i].return_ns < time_ns)
+            return i;
+    }
+    return SIZE_MAX;
+}
+
+/* An operation saw a value though another was there already and the old one didn't come back. */
+static bool explain_stale(const struct event_log *event_log)
+{
+    for (size_t i = 0; i < event_log->count; i++) {
+        int64_t value;
+        if (!saw(&event_log->core[i], &value))
+            continue;
+        for (size_t j = 0; j < event_log->count; j++) {
+            const struct register_operation *change = &event_log->core[j];
+            if (!is_change(change) || change->value == value || i == j ||
+                !none_between(event_log, value, change->invoke_ns, event_log->core[i].return_ns))
+                continue;
+            size_t by = witness(event_log, j, event_log->core[i].invoke_ns);
+            if (by == SIZE_MAX)
+                continue;
+            append_saw(event_log, i);
+            text_append(event_log->out, " after ");
+            if (by == j)
+                append_change(event_log, j);
+            else
+                append_saw(event_log, by);
+            text_append(event_log->out, by == j ? " had returned" : "");
+            append_between(event_log, i, value, change);
+            text_append(event_log->out, ".\n");
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Each successful cas from a value uses it up; there are more of them than writes of it. */
+static bool explain_double_cas(const struct event_log *event_log)
+{
+    for (size_t i = 0; i < event_log->count; i++) {
+        const struct register_operation *first = &event_log->core[i];
+        if (first->kind != REGISTER_CAS || first->optional)
+            continue;
+        size_t swaps = 0, writes = first->expected == HISTORY_NIL, second = i;
+        for (size_t j = 0; j < event_log->count; j++) {
+            const struct register_operation *other = &event_log->core[j];
+            bool swap = other->kind == REGISTER_CAS && !other->optional &&
+                        other->expected == first->expected;
+            swaps += swap;
+            writes += is_change(other) && other->value == first->expected;
+            second = swap && j != i ? j : second;
+        }
+        if (swaps <= writes)
+            continue;
+        char one[NAME_SIZE], two[NAME_SIZE], value[VALUE_SIZE];
+        text_append(event_log->out,
+                    "%s and %s both swapped from %s, but the register held %s %s, so one of them "
+                    "must have found a different value.\n",
+                    actor(event_log, i, one), actor(event_log, second, two),
+                    value_text(event_log, first->expected, value), value,
+                    writes == 1 ? "only once" : "fewer times than it was swapped");
+        return true;
+    }
+    return false;
+}
+
+/* A cas that failed while its expected value was there all the time. */
+static bool explain_false_mismatch(const struct event_log *event_log)
+{
+    for (size_t i = 0; i < event_log->count; i++) {
+        const struct register_operation *cas = &event_log->core[i];
+        if (cas->kind != REGISTER_MISMATCH)
+            continue;
+        size_t source = SIZE_MAX; /* the latest change to the expected value */
+        for (size_t j = 0; j < event_log->count; j++)
+            if (is_change(&event_log->core[j]) && event_log->core[j].value == cas->expected &&
+                event_log->core[j].return_ns < cas->invoke_ns)
+                source = j;
+        uint64_t since_ns = source == SIZE_MAX ? 0 : event_log->core[source].invoke_ns;
+        bool alone = source != SIZE_MAX || cas->expected == HISTORY_NIL;
+        for (size_t j = 0; j < event_log->count; j++)
+            if (is_change(&event_log->core[j]) && event_log->core[j].value != cas->expected &&
+                event_log->core[j].return_ns >= since_ns &&
+                event_log->core[j].invoke_ns <= cas->return_ns)
+                alone = false;
+        if (!alone)
+            continue;
+        char name[NAME_SIZE], value[VALUE_SIZE];
+        text_append(event_log->out, "%s's cas failed to find %s, but ", actor(event_log, i, name),
+                    value_text(event_log, cas->expected, value));
+        if (source == SIZE_MAX) {
+            text_append(event_log->out, "nothing had been written.\n");
+            return true;
+        }
+        append_change(event_log, source);
+        text_append(event_log->out, " had returned, and nothing else was written in between.\n");
+        return true;
+    }
+    return false;
+}
+
+static void explain_generic(const struct event_log *event_log)
+{
+    text_append(event_log->out,
+                "in every order of these %zu operations, one of them sees a value that the "
+                "register does not hold%s.\n",
+                event_log->count,
+                event_log->result->smallest ? "; removing any one of them leaves a valid order"
+                                            : "");
+}
+
+void check_linearizable_explain(const struct history *history,
+                                const struct check_linearizable *result, uint64_t origin_ns,
+                                unsigned width, struct text *out)
+{
+    if (result->verdict != CHECK_FAIL || result->core_count == 0) {
+        text_append(out, "%s%s%s\n", check_verdict_name(result->verdict),
+                    result->reason[0] ? ": " : "", result->reason);
+        return;
+    }
+    if (result->core_count > REPORTED_MAX) {
+        text_append(
+            out, "  %zu operations have no valid order%s\n", result->core_count,
+            result->smallest ? "" : "; the search for a smaller counterexample reached its limit");
+        return;
+    }
+    struct event_log event_log = {.history = history, .result = result, .out = out};
+    event_log.core = memory_allocate_zeroed(result->core_count, sizeof(*event_log.core));
+    for (size_t i = 0; i < result->core_count; i++)
+        event_log.count += register_operation_of(&history->operations[result->core[i]],
+                                                 result->core[i], &event_log.core[event_log.count]);
+    explain_bars(&event_log, origin_ns, width);
+    text_append(out, "  why: ");
+    if (!explain_never_written(&event_log) && !explain_stale(&event_log) &&
+        !explain_double_cas(&event_log) && !explain_false_mismatch(&event_log))
+        explain_generic(&event_log);
+    free(event_log.core);
+}

@@ -1,0 +1,264 @@
+/* `sever init` writes a first experiment into a new directory. For a known system it copies the
+ * example. For any other command it generates an experiment with a client to adapt. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/cli/init_files.h"
+#include "chaos/cli/wrap_options.h"
+#include "chaos/run/commands.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/options.h"
+#include "proxy/base/text.h"
+
+static void print_usage(FILE *out)
+{
+    fprintf(out, "usage: sever init SYSTEM [--out DIR]\n"
+                 "       sever init [--client TYPE] [OPTION...] [--out DIR] -- COMMAND...\n\n"
+                 "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n\n"
+                 "SYSTEM is one of these examples:\n");
+    for (size_t i = 0; i < init_system_count; i++)
+        fprintf(out, "  %-10s %s\n", init_systems[i].name, init_systems[i].what);
+    fprintf(out,
+            "\nFor any other system, COMMAND starts one node. It takes the same variables and\n"
+            "OPTIONs as in `sever wrap` (--nodes, --port, --peers, --file, --private, ...).\n"
+            "TYPE selects the client that you then adapt to your system (see CLIENTS.md):\n");
+    for (size_t i = 0; i < init_client_count; i++)
+        fprintf(out, "  %-10s %s\n", init_clients[i].name, init_clients[i].what);
+    fprintf(out, "\nThe exit status is 0, or 2 if the files could not be written.\n");
+}
+
+/* Writes the files and the schema. files[0] is the experiment, which gets a first line that refers
+ * editors to the schema. The directory is `out`, or `name` if `out` is NULL. */
+static int write_files(const char *out, const char *name, const struct init_file *files,
+                       struct error *error)
+{
+    struct text experiment = {0};
+    text_append(&experiment, "# yaml-language-server: $schema=%s\n%s", init_schema.name,
+                files[0].content);
+    struct init_file all[INIT_FILES_MAX + 1] = {{files[0].name, text_get(&experiment), false}};
+    size_t count = 1;
+    for (; count < INIT_FILES_MAX && files[count].name; count++)
+        all[count] = files[count];
+    all[count++] = init_schema;
+
+    char *told = NULL, *absolute = NULL;
+    int folder = directory_make(out ? out : name, name, &told, &absolute, error);
+    int code = folder < 0 ? folder : 0;
+    for (size_t i = 0; code == 0 && i < count; i++) {
+        code = init_write_file(folder, &all[i], error);
+        if (code == 0)
+            command_print_line(stdout, "%s/%s", told, all[i].name);
+    }
+    if (code == 0)
+        command_print_line(stdout, "Run it with: sever run %s/%s", told, files[0].name);
+    if (folder >= 0)
+        close(folder);
+    free(told);
+    free(absolute);
+    text_free(&experiment);
+    return code;
+}
+
+static const struct init_system *find_system(const char *name)
+{
+    for (size_t i = 0; i < init_system_count; i++)
+        if (strcmp(init_systems[i].name, name) == 0)
+            return &init_systems[i];
+    return NULL;
+}
+
+/* Returns whether YAML reads the word as this string without quotes. */
+static bool is_plain(const char *word)
+{
+    return !word[strspn(word, "abcdefghijklmnopqrstuvwxyz ")];
+}
+
+/* Writes each value on one line as JSON, which is valid YAML. */
+static void append_cluster(json_t *cluster, struct text *out)
+{
+    json_t *value;
+    const char *key;
+    json_object_foreach(cluster, key, value)
+    {
+        char *text = memory_must(json_dumps(value, JSON_ENCODE_ANY));
+        const char *word = json_string_value(value);
+        text_append(out, "  %s: %s\n", key, word && is_plain(word) ? word : text);
+        free(text);
+    }
+}
+
+/* Appends the client's lines, in which "@PORT@" stands for the cluster's first port. */
+static void append_client(const struct init_client *client, json_t *cluster, struct text *out)
+{
+    static const char mark[] = "@PORT@";
+    const char *port = json_object_iter_key(json_object_iter(json_object_get(cluster, "ports")));
+    const char *rest = client->lines;
+    text_append(out, "  ready: {within: 60s}\n  system: client\n  client:\n");
+    for (const char *at; (at = strstr(rest, mark)); rest = at + strlen(mark)) {
+        text_append_bytes(out, rest, (size_t)(at - rest));
+        if (port)
+            text_append(out, "{port.%s}", port);
+        else
+            text_append(out, "%u", client->usual_port);
+    }
+    text_append(out, "%s", rest);
+}
+
+static void append_experiment(const struct wrap_options *options, const struct init_client *client,
+                              const char *name, struct text *out)
+{
+    json_t *cluster = wrap_encode_cluster(options);
+    const char *first = json_string_value(json_array_get(json_object_get(cluster, "nodes"), 0));
+    text_append(out,
+                "# This experiment isolates one node for seven seconds. EXPERIMENTS.md describes\n"
+                "# the format, and CLIENTS.md describes the client.\n"
+                "name: %s\n"
+                "duration: 25s\n"
+                "cluster:\n",
+                name);
+    append_cluster(cluster, out);
+    append_client(client, cluster, out);
+    text_append(out,
+                "workload:\n"
+                "  kind: register\n"
+                "  mix: {read: 50, write: 50}   # Add cas if the client can compare and set.\n"
+                "  clients: 6\n"
+                "  rate: 50   # Lower this if the client is slow to start.\n"
+                "  # timeout: 5s   # A client waits 1s for a response by default.\n"
+                "timeline:\n"
+                "  - {at: 5s, isolate: \"%s\"}\n"
+                "  - {at: 12s, heal: all}\n"
+                "expect:\n"
+                "  - linearizable\n"
+                "  - minority stops within 2s\n"
+                "  - recovers within 10s\n",
+                first ? first : "n1");
+    json_decref(cluster);
+}
+
+/* Makes the paths absolute, because an experiment's paths are relative to its own directory. */
+static int find_files(struct wrap_options *options, char **found, struct error *error)
+{
+    for (size_t i = 0; i < options->file_count; i++) {
+        found[i] = realpath(options->files[i], NULL);
+        if (!found[i])
+            return error_set_at(error, -errno, options->files[i], "can't be read: %s",
+                                strerror(errno));
+        options->files[i] = found[i];
+    }
+    return 0;
+}
+
+static int write_for_command(const struct wrap_options *options, const struct init_client *client,
+                             struct error *error)
+{
+    struct text experiment = {0}, name = {0};
+    struct experiment parsed = {0};
+    struct error cause = {0};
+    const char *program = options->command[0], *slash = strrchr(program, '/');
+    run_append_slug(slash ? slash + 1 : program, &name);
+    append_experiment(options, client, text_get(&name), &experiment);
+    const struct init_file files[INIT_FILES_MAX] = {
+        {"experiment.yaml", text_get(&experiment), false}, client->program};
+    int code = experiment_parse(text_get(&experiment), experiment.length, "", &parsed, &cause);
+    if (code < 0) /* The mistake is on the command line, so a place in the file would mislead. */
+        error_set(error, code, "%s", cause.message);
+    if (code == 0)
+        code = write_files(options->out, text_get(&name), files, error);
+    experiment_free(&parsed);
+    text_free(&experiment);
+    text_free(&name);
+    return code;
+}
+
+static int refuse_system(const char *name, struct error *error)
+{
+    struct text list = {0};
+    for (size_t i = 0; i < init_system_count; i++)
+        text_append(&list, "%s%s", i ? ", " : "", init_systems[i].name);
+    error_set(
+        error, -EINVAL,
+        "there is no example for '%s'. Choose one of %s, or give the command that starts a node: "
+        "sever init -- COMMAND...",
+        name, text_get(&list));
+    text_free(&list);
+    return -EINVAL;
+}
+
+/* Removes "--client TYPE" from the arguments. All other options are those of `sever wrap`. */
+static int take_client(int *argc, char **argv, const struct init_client **client,
+                       struct error *error)
+{
+    for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
+        bool joined = strncmp(argv[i], "--client=", strlen("--client=")) == 0;
+        if (!joined && strcmp(argv[i], "--client") != 0)
+            continue;
+        const char *type = joined ? strchr(argv[i], '=') + 1 : i + 1 < *argc ? argv[i + 1] : "";
+        for (size_t k = 0; k < init_client_count; k++)
+            if (strcasecmp(init_clients[k].name, type) == 0)
+                *client = &init_clients[k];
+        if (!*client)
+            return error_set(error, -EINVAL, "--client takes program, shell or http, not '%s'",
+                             type);
+        int words = joined ? 1 : 2;
+        *argc -= words;
+        memmove(&argv[i], &argv[i + words], (size_t)(*argc - i + 1) * sizeof(*argv));
+        break;
+    }
+    return 0;
+}
+
+/* Refuses options that would have no effect on the files that are written. */
+static int check(const struct wrap_options *options, bool has_client, struct error *error)
+{
+    if (options->clients != 1 || options->subnet || options->page_port)
+        return error_set(error, -EINVAL,
+                         "--clients, --subnet and --page apply only to sever wrap. Leave them out, "
+                         "and edit the experiment instead");
+    if (options->file && (options->command_count || has_client))
+        return error_set(error, -EINVAL,
+                         "the example '%s' has its own command and client. Leave out %s",
+                         options->file, has_client ? "--client" : "everything after --");
+    return 0;
+}
+
+int init_command(int argc, char **argv)
+{
+    struct wrap_options options = {0};
+    char *files[EXPERIMENT_FILES_MAX] = {0};
+    struct error error = {0};
+    const struct init_client *client = NULL;
+    int code = take_client(&argc, argv, &client, &error);
+    if (code == 0 && argc < 2)
+        code = error_set(&error, -EINVAL,
+                         "name an example or give a command; `sever init --help` shows both forms");
+    if (code == 0)
+        code = wrap_parse_options(argc, argv, &options, &error);
+    if (code == 0 && options.help) {
+        print_usage(stdout);
+        return (int)command_end_output(REPORT_PASS);
+    }
+    if (code == 0)
+        code = check(&options, client != NULL, &error);
+    const struct init_system *system = code == 0 && options.file ? find_system(options.file) : NULL;
+    if (code == 0 && system)
+        code = write_files(options.out, system->name, system->files, &error);
+    else if (code == 0 && options.file)
+        code = refuse_system(options.file, &error);
+    else if (code == 0)
+        code = find_files(&options, files, &error);
+    if (code == 0 && !options.file)
+        code = write_for_command(&options, client ? client : &init_clients[0], &error);
+    for (size_t i = 0; i < EXPERIMENT_FILES_MAX; i++)
+        free(files[i]);
+    if (code < 0) {
+        command_print_error(&error);
+        return REPORT_CANNOT_RUN;
+    }
+    return (int)command_end_output(REPORT_PASS);
+}

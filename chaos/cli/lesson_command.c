@@ -1,0 +1,216 @@
+/* `sever lesson` runs an example as a lesson. It prints the scenario and a question, runs the
+ * experiment, and then prints the answer. */
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/cli/lessons.h"
+#include "chaos/run/commands.h"
+#include "chaos/run/directory.h"
+#include "proxy/base/safe_path.h"
+
+static void print_usage(FILE *out)
+{
+    fprintf(out, "usage: sever lesson [NAME | all]\n\n"
+                 "Runs one lesson, or all of them in order. Each takes 5 to 20 seconds.\n\n");
+    for (size_t i = 0; i < lesson_count; i++)
+        fprintf(out, "  %-10s %s\n", lessons[i].name, lessons[i].what);
+    fprintf(out, "\nIn a terminal, a lesson waits for your guess before it runs. It leaves its\n"
+                 "files in sever-results, so you can change them and run them again.\n"
+                 "exit status: 0 the expected result, 1 another result, 2 cannot run\n");
+}
+
+/* Prints text, wrapped to the width of the terminal. */
+static void print_paragraph(const char *text)
+{
+    size_t width = command_width();
+    while (*text) {
+        const char *gap = strlen(text) > width ? memrchr(text, ' ', width) : NULL;
+        size_t length = gap ? (size_t)(gap - text) : strlen(text);
+        command_print_line(stdout, "%.*s", (int)length, text);
+        text += length + (gap != NULL);
+    }
+}
+
+/* Prints the comment that begins at `at`, up to a paragraph that begins with `until` (may be
+ * NULL). Indented lines are commands, and stay whole. Returns where it has stopped. */
+static const char *print_comment(const char *at, const char *until)
+{
+    struct text paragraph = {0};
+    for (; *at == '#'; at += strcspn(at, "\n") + 1) {
+        const char *line = at + 1 + (at[1] == ' ');
+        int length = (int)strcspn(line, "\n");
+        if (until && strncmp(line, until, strlen(until)) == 0)
+            break;
+        if (length > 0 && *line != ' ') {
+            text_append(&paragraph, "%s%.*s", paragraph.length ? " " : "", length, line);
+            continue;
+        }
+        print_paragraph(text_get(&paragraph));
+        text_clear(&paragraph);
+        command_print_line(stdout, "%.*s", length, line);
+    }
+    print_paragraph(text_get(&paragraph));
+    text_free(&paragraph);
+    return at;
+}
+
+static void ask(const struct lesson *lesson)
+{
+    print_paragraph(lesson->question);
+    if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
+        return;
+    printf("Make a guess, then press Enter. ");
+    fflush(stdout);
+    for (int c = getchar(); c != '\n' && c != EOF; c = getchar())
+        ;
+}
+
+/* Runs `sever run FILE --out FOLDER/run -- ARGUMENT...`. */
+static enum report_outcome play(const struct lesson *lesson, const char *folder)
+{
+    struct text file = {0}, out = {0};
+    char run[] = "run", end[] = "--", *argv[8] = {run};
+    int argc = 1;
+    text_append(&file, "%s/%s", folder, lesson->files[0].name);
+    text_append(&out, "--out=%s/run", folder);
+    argv[argc++] = file.data;
+    argv[argc++] = out.data;
+    if (lesson->arguments[0])
+        argv[argc++] = end;
+    for (size_t i = 0; lesson->arguments[i]; i++)
+        argv[argc++] = (char *)(uintptr_t)lesson->arguments[i];
+    enum report_outcome outcome = (enum report_outcome)run_command(argc, argv);
+    text_free(&file);
+    text_free(&out);
+    return outcome;
+}
+
+/* A lesson's programs and templates are opened by path, so a user who could rename its directory
+ * could substitute other files. Where that is possible, the lesson moves to /tmp. */
+static int make_directory(const struct lesson *lesson, char **shown, char **absolute,
+                          struct error *error)
+{
+    char name[NAME_MAX];
+    if (safe_path_path_is_stable(".")) {
+        snprintf(name, sizeof(name), "lesson-%s", lesson->name);
+        return directory_make(NULL, name, shown, absolute, error);
+    }
+    if (!safe_path_path_is_stable("/tmp"))
+        return error_set(error, -EPERM,
+                         "another user could replace the lesson's files, both here and in /tmp: "
+                         "run the lesson in your home directory");
+    snprintf(name, sizeof(name), "/tmp/sever-lesson-%s-XXXXXX", lesson->name);
+    if (!mkdtemp(name) || chmod(name, 0755) < 0) /* the nodes may run as another user */
+        return error_set_at(error, -errno, name, "%s", strerror(errno));
+    command_print_line(stderr,
+                       "sever: another user could replace files in the current directory, so this "
+                       "lesson uses %s",
+                       name);
+    return directory_make(name, NULL, shown, absolute, error);
+}
+
+static int write_files(const struct lesson *lesson, char **shown, struct error *error)
+{
+    char *absolute = NULL;
+    int folder = make_directory(lesson, shown, &absolute, error);
+    int code = folder < 0 ? folder : 0;
+    for (size_t i = 0; code == 0 && i < INIT_FILES_MAX && lesson->files[i].name; i++)
+        code = init_write_file(folder, &lesson->files[i], error);
+    if (folder >= 0)
+        close(folder);
+    free(absolute);
+    return code;
+}
+
+/* Adds the question and the answer to the run's HTML report. */
+static enum report_outcome add_to_page(const struct lesson *lesson, const char *folder)
+{
+    struct text run = {0}, file = {0};
+    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    json_t *json = json_pack("{s:s, s:s}", "question", lesson->question, "answer", lesson->answer);
+    text_append(&run, "%s/run", folder);
+    text_append(&file, "%s/run/lesson.json", folder);
+    if (json_dump_file(json, text_get(&file), JSON_INDENT(1)) == 0) {
+        char name[] = "report", *argv[] = {name, run.data, NULL};
+        printf("\nOpen in a browser: ");
+        outcome = (enum report_outcome)report_command(2, argv);
+    } else {
+        command_print_line(stderr, "sever: cannot write %s: %s", text_get(&file), strerror(errno));
+    }
+    json_decref(json);
+    text_free(&run);
+    text_free(&file);
+    return outcome;
+}
+
+/* The header from "The lesson" on gives the answer away, so it is printed after the run. */
+static enum report_outcome teach(const struct lesson *lesson, const char *folder)
+{
+    const char *rest = print_comment(lesson->files[0].content, "The lesson");
+    ask(lesson);
+    printf("\n");
+    enum report_outcome outcome = play(lesson, folder);
+    if (outcome == REPORT_CANNOT_RUN)
+        return outcome;
+    printf("\n");
+    if (outcome != lesson->outcome) {
+        print_paragraph("The lesson expected a different verdict. See the run's report.html.");
+        return REPORT_FAIL;
+    }
+    print_comment(rest, NULL);
+    printf("\n");
+    print_paragraph(lesson->question);
+    print_paragraph(lesson->answer);
+    return add_to_page(lesson, folder);
+}
+
+static enum report_outcome give(const struct lesson *lesson)
+{
+    struct error error = {0};
+    char *folder = NULL;
+    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    if (write_files(lesson, &folder, &error) < 0)
+        command_print_error(&error);
+    else
+        outcome = teach(lesson, folder);
+    free(folder);
+    return outcome;
+}
+
+/* Continues after a lesson that cannot run, for example because its database is missing. */
+static enum report_outcome give_all(void)
+{
+    enum report_outcome worst = REPORT_PASS;
+    for (size_t i = 0; i < lesson_count; i++) {
+        printf("%sLesson %zu of %zu: %s\n\n", i ? "\n" : "", i + 1, lesson_count, lessons[i].name);
+        enum report_outcome outcome = give(&lessons[i]);
+        worst = outcome > worst ? outcome : worst;
+    }
+    return worst;
+}
+
+int lesson_command(int argc, char **argv)
+{
+    const struct lesson *lesson = NULL;
+    bool help = argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
+    if (argc < 2 || help) {
+        print_usage(stdout);
+        return (int)command_end_output(REPORT_PASS);
+    }
+    if (argc == 2 && strcmp(argv[1], "all") == 0)
+        return (int)give_all();
+    for (size_t i = 0; i < lesson_count; i++)
+        if (strcmp(argv[1], lessons[i].name) == 0)
+            lesson = &lessons[i];
+    if (!lesson || argc > 2) {
+        command_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list",
+                           argv[lesson ? 2 : 1]);
+        return REPORT_CANNOT_RUN;
+    }
+    return (int)give(lesson);
+}

@@ -1,0 +1,111 @@
+/* sever maelstrom serve: the runs of ./sever-results on one page, the newest first. Maelstrom
+ * starts a web server for that; a file needs none, and opens no port to other users. */
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "chaos/run/commands.h"
+#include "chaos/run/directory.h"
+#include "proxy/base/safe_path.h"
+#include "proxy/base/text_file.h"
+
+#define PAGE_NAME "maelstrom.html"
+
+enum { RESULTS_BYTES_MAX = 16 << 20 };
+
+struct past_run {
+    const char *results; /* the path of its results.txt */
+    struct timespec ended;
+};
+
+static int newest_first(const void *left, const void *right)
+{
+    const struct past_run *a = left, *b = right;
+    if (a->ended.tv_sec != b->ended.tv_sec)
+        return a->ended.tv_sec > b->ended.tv_sec ? -1 : 1;
+    return (a->ended.tv_nsec < b->ended.tv_nsec) - (a->ended.tv_nsec > b->ended.tv_nsec);
+}
+
+static int append_run(int above, const struct past_run *run, struct text *page, struct error *error)
+{
+    static const char *const files[] = {"node-logs/", "messages.txt", "operations.jsonl",
+                                        "results.json"};
+    struct text results = {0}, name = {0};
+    struct tm local;
+    char when[32];
+    const char *beneath = run->results + strlen(DIRECTORY_FRESH "/");
+    int code =
+        text_file_read_beneath(above, DIRECTORY_FRESH, beneath, RESULTS_BYTES_MAX, &results, error);
+    if (code < 0)
+        return code;
+    char *folder = memory_copy_text(beneath);
+    *strchr(folder, '/') = '\0';
+    report_append_xml(&name, folder);
+    strftime(when, sizeof(when), "%F %T", localtime_r(&run->ended.tv_sec, &local));
+    text_append(page, "<h2>%s, %s</h2>\n<p>", text_get(&name), when);
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
+        text_append(page, "%s<a href=\"./%s/%s\">%s</a>", i ? " · " : "", text_get(&name), files[i],
+                    files[i]);
+    text_append(page, "</p>\n<pre>");
+    report_append_xml(page, text_get(&results));
+    text_append(page, "</pre>\n");
+    free(folder);
+    text_free(&name);
+    text_free(&results);
+    return 0;
+}
+
+static int append_runs(int above, const glob_t *found, struct text *page, struct error *error)
+{
+    struct past_run *runs = memory_allocate_zeroed(found->gl_pathc, sizeof(*runs));
+    int code = 0;
+    for (size_t i = 0; i < found->gl_pathc; i++) {
+        struct stat file = {0};
+        lstat(found->gl_pathv[i], &file); /* reading it tells why not */
+        runs[i] = (struct past_run){found->gl_pathv[i], file.st_mtim};
+    }
+    qsort(runs, found->gl_pathc, sizeof(*runs), newest_first);
+    text_append(page, "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n"
+                      "<meta name=\"color-scheme\" content=\"light dark\">\n"
+                      "<title>sever maelstrom</title>\n<h1>Runs of sever maelstrom</h1>\n");
+    for (size_t i = 0; i < found->gl_pathc && code == 0; i++)
+        code = append_run(above, &runs[i], page, error);
+    free(runs);
+    return code;
+}
+
+static int write_page(const glob_t *found, struct error *error)
+{
+    struct text page = {0};
+    struct report place = {.folder = safe_path_open_directory(AT_FDCWD, DIRECTORY_FRESH, error),
+                           .directory = DIRECTORY_FRESH};
+    if (place.folder < 0)
+        return place.folder;
+    int code = append_runs(place.folder, found, &page, error);
+    if (code == 0)
+        code = report_write_file(&place, PAGE_NAME, &page, error);
+    close(place.folder);
+    text_free(&page);
+    return code;
+}
+
+int maelstrom_serve(struct error *error)
+{
+    char path[] = DIRECTORY_FRESH "/" PAGE_NAME;
+    glob_t found = {0};
+    int code = glob(DIRECTORY_FRESH "/maelstrom-*/results.txt", 0, NULL, &found)
+                   ? error_set_at(error, -ENOENT, DIRECTORY_FRESH,
+                                  "no results yet: run `sever maelstrom test` first")
+                   : write_page(&found, error);
+    globfree(&found);
+    if (code == 0) {
+        command_open_browser(path);
+        command_print_line(stdout, "%s", path);
+    }
+    return code;
+}

@@ -1,0 +1,85 @@
+/* sever: runs chaos experiments, checks histories, wraps clusters. */
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/driver/driver.h"
+#include "chaos/driver/external/answer.h"
+#include "chaos/report/report.h"
+#include "chaos/run/commands.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/version.h"
+#include "proxy/wire/token.h"
+
+static const struct subcommand {
+    const char *name;
+    int (*run)(int argc, char **argv);
+    const char *what;
+} subcommands[] = {
+    {"run", run_command, "run an experiment: start a cluster, inject faults, check the results"},
+    {"sim", sim_command, "run an experiment in a fast, deterministic simulation"},
+    {"page", page_command, "open the simulator in a browser"},
+    {"check", check_command, "check recorded histories against a consistency model"},
+    {"report", report_command, "rebuild the HTML report of a run"},
+    {"diff", diff_command, "compare two runs"},
+    {"lesson", lesson_command, "learn about network partitions from guided experiments"},
+    {"wrap", wrap_command, "start any cluster in a lab, where you inject faults by hand"},
+    {"init", init_command, "write a first experiment for your own cluster"},
+    {"maelstrom", maelstrom_command, "test nodes that were written for Maelstrom"},
+};
+enum { SUBCOMMANDS = sizeof(subcommands) / sizeof(subcommands[0]) };
+
+static void print_usage(FILE *out)
+{
+    fprintf(out, "usage: sever COMMAND ...\n\n");
+    for (size_t i = 0; i < SUBCOMMANDS; i++)
+        fprintf(out, "  %-9s %s\n", subcommands[i].name, subcommands[i].what);
+    fprintf(out,
+            "\n"
+            "`sever COMMAND --help` lists a command's options. SEVER.md describes the\n"
+            "commands and EXPERIMENTS.md the experiment format; sever(1) says where they are.\n"
+            "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
+}
+
+/* Returns what to write instead of an unknown command. */
+static const char *advice_for(const char *word)
+{
+    static const char *const of_severctl[] = {"doctor",    "status", "cut",   "split",   "isolate",
+                                              "partition", "heal",   "delay", "latency", "loss",
+                                              "clock",     "lab",    "adopt"};
+    const char *extension = strrchr(word, '.');
+    if (extension && (strcmp(extension, ".yaml") == 0 || strcmp(extension, ".yml") == 0))
+        return "to run an experiment, write sever run FILE";
+    for (size_t i = 0; i < sizeof(of_severctl) / sizeof(of_severctl[0]); i++) {
+        if (strcmp(word, of_severctl[i]) == 0)
+            return "it is a command of severctl";
+    }
+    return "write run, sim, page, check, report, diff, lesson, wrap, init or maelstrom";
+}
+
+int main(int argc, char **argv)
+{
+    wire_token_forget(); /* what runs under test is not to drive some severd of ours */
+    kernel_let_libc_fall_back();
+    if (argc < 2) {
+        print_usage(stderr);
+        return REPORT_CANNOT_RUN;
+    }
+    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
+        strcmp(argv[1], "help") == 0) {
+        print_usage(stdout);
+        return 0;
+    }
+    if (strcmp(argv[1], ANSWER_COMMAND) == 0)
+        return answer_main();
+    driver_take_login();
+    if (strcmp(argv[1], "--version") == 0) {
+        printf("sever %s\n", SEVER_VERSION);
+        return 0;
+    }
+    for (size_t i = 0; i < SUBCOMMANDS; i++) {
+        if (strcmp(argv[1], subcommands[i].name) == 0)
+            return subcommands[i].run(argc - 1, argv + 1);
+    }
+    command_print_line(stderr, "sever: unknown command %s: %s", argv[1], advice_for(argv[1]));
+    return REPORT_CANNOT_RUN;
+}

@@ -1,0 +1,120 @@
+/* `sever report` rebuilds a run's HTML report, and `sever diff` compares two runs. */
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/report/html/html.h"
+#include "chaos/report/report.h"
+#include "chaos/run/commands.h"
+#include "proxy/base/safe_path.h"
+#include "proxy/base/text_file.h"
+
+enum { FILE_MAX = 1 << 30 };
+
+static void print_usage(FILE *out)
+{
+    fprintf(out, "usage: sever report RUN-DIR...\n\n"
+                 "Rebuilds report.html in each run directory from its journal.json,\n"
+                 "history.jsonl and node logs.\n\n"
+                 "exit status: 0 success, 2 error\n");
+}
+
+struct run {
+    int folder;
+    json_t *journal;
+    struct text history; /* empty if the run has none */
+};
+
+/* The caller frees the run, also after a failure. */
+static int read_run(const char *path, struct run *run, struct error *error)
+{
+    struct text journal = {0};
+    json_error_t cause;
+    *run = (struct run){.folder = safe_path_find_directory(path, error)};
+    if (run->folder < 0)
+        return run->folder;
+    int code = text_file_read_beneath(run->folder, path, "journal.json", FILE_MAX, &journal, error);
+    if (code < 0)
+        return code;
+    run->journal = json_loadb(text_get(&journal), journal.length, 0, &cause);
+    text_free(&journal);
+    if (!run->journal)
+        return error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
+    code =
+        text_file_read_beneath(run->folder, path, "history.jsonl", FILE_MAX, &run->history, error);
+    return code == -ENOENT ? 0 : code;
+}
+
+static void free_run(struct run *run)
+{
+    if (run->folder >= 0)
+        close(run->folder);
+    json_decref(run->journal);
+    text_free(&run->history);
+}
+
+static int make_page(const char *path, struct error *error)
+{
+    struct run run;
+    int code = read_run(path, &run, error);
+    if (code == 0)
+        code = report_make_html(run.folder, path, run.journal, text_get(&run.history),
+                                run.history.length, error);
+    free_run(&run);
+    return code;
+}
+
+int report_command(int argc, char **argv)
+{
+    enum report_outcome outcome = REPORT_PASS;
+    bool help = argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
+    if (argc < 2 || help) {
+        print_usage(help ? stdout : stderr);
+        return help ? REPORT_PASS : REPORT_CANNOT_RUN;
+    }
+    for (int i = 1; i < argc; i++) {
+        struct error error = {0};
+        if (make_page(argv[i], &error) < 0) {
+            command_print_error(&error);
+            outcome = REPORT_CANNOT_RUN;
+        } else {
+            command_print_line(stdout, "%s/report.html", argv[i]);
+        }
+    }
+    return (int)command_end_output(outcome);
+}
+
+int diff_command(int argc, char **argv)
+{
+    struct run runs[2] = {{.folder = -1}, {.folder = -1}};
+    struct html_run compared[2] = {{0}};
+    struct text out = {0};
+    struct error error = {0};
+    if (argc != 3 || argv[1][0] == '-') {
+        bool help = argc == 2 && strcmp(argv[1], "--help") == 0;
+        fprintf(help ? stdout : stderr,
+                "usage: sever diff RUN-DIR RUN-DIR\n\n"
+                "Compares the verdicts, throughput and latency of two runs. A '*' marks each\n"
+                "row that differs.\n\n"
+                "exit status: 0 success, 2 error\n");
+        return help ? REPORT_PASS : REPORT_CANNOT_RUN;
+    }
+    int code = 0;
+    for (size_t i = 0; i < 2 && code == 0; i++) {
+        code = read_run(argv[i + 1], &runs[i], &error);
+        compared[i] =
+            (struct html_run){runs[i].journal, text_get(&runs[i].history), runs[i].history.length};
+    }
+    if (code == 0)
+        code = html_compare(compared, &out, &error);
+    if (code < 0)
+        command_print_error(&error);
+    for (const char *line = text_get(&out); *line; line += strcspn(line, "\n") + 1)
+        command_print_line(stdout, "%.*s", (int)strcspn(line, "\n"), line);
+    text_free(&out);
+    free_run(&runs[0]);
+    free_run(&runs[1]);
+    return (int)command_end_output(code < 0 ? REPORT_CANNOT_RUN : REPORT_PASS);
+}

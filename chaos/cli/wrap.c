@@ -1,0 +1,446 @@
+/* `sever wrap`: runs any cluster in a lab, without an experiment.
+ *
+ * Theory of operation. It starts what a run starts: severd, the lab and the nodes' commands. Then
+ * it stays in the foreground and supervises them (wrap_watch.h), because they all end with this
+ * process (chaos/cluster/process). The user injects faults with severctl, through severd's socket
+ * in the output directory. The first signal asks the nodes to exit, and a second one kills them. */
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cli/wrap_options.h"
+#include "chaos/cli/wrap_watch.h"
+#include "chaos/cluster/cluster.h"
+#include "chaos/cluster/process/postgres_path.h"
+#include "chaos/cluster/process/process.h"
+#include "chaos/run/commands.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/options.h"
+#include "chaos/run/signals.h"
+#include "proxy/base/address.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/wire/lab.h"
+
+struct wrap {
+    struct wrap_options options;
+    struct experiment experiment;
+    char *directory; /* as it is printed */
+    int folder;      /* the same, open */
+    bool kept;       /* it was there before */
+    char *absolute;
+    char *file_directory; /* NULL without a file */
+    int abort_fd;
+    struct real_cluster *lab;
+    bool begun; /* the first node, or what severd says of its own end: the folder has something */
+};
+
+static void print_usage(FILE *out)
+{
+    fprintf(
+        out,
+        "usage: sever wrap [--nodes N|NAMES] [--port [NAME=]PORT]... [--peers ENTRY]\n"
+        "                  [--file TEMPLATE]... [--user NAME] [--private PATH]... [--privileged]\n"
+        "                  [--one-by-one] [--once COMMAND] [--clients K] [--subnet NETWORK]\n"
+        "                  [--page PORT] [--out DIR] -- COMMAND...\n"
+        "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
+        "                  [-- ARGUMENT...]\n\n"
+        "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
+        "and all traffic between nodes passes through severd. From another terminal, use\n"
+        "severctl to inject partitions, latency and packet loss. Ctrl-C stops everything.\n"
+        "\n"
+        "Example:\n"
+        "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n"
+        "\n"
+        "Options:\n"
+        "  --nodes N|NAMES     The number of nodes (n1, n2, ...), or names such as a,b,c.\n"
+        "                      The default is 3.\n"
+        "  --port [NAME=]PORT  A port that every node listens on. It is published on this\n"
+        "                      host and is available as {port.NAME}. Can be repeated.\n"
+        "  --peers ENTRY       The format of each entry in {peers}, for example\n"
+        "                      '{name}=http://{address}:2380'.\n"
+        "  --file TEMPLATE     A configuration file with variables. Each node gets its own\n"
+        "                      expanded copy in {dir}. Can be repeated.\n"
+        "  --user NAME         Run the commands as this user. Requires root.\n"
+        "  --private PATH      Give each node its own empty copy of a directory, such as\n"
+        "                      /run. Can be repeated.\n"
+        "  --privileged        Let the commands keep capabilities that reach beyond their\n"
+        "                      node, such as mounting file systems.\n"
+        "  --one-by-one        Wait until a node's ports are open before starting the next.\n"
+        "  --once COMMAND      After all nodes have started, run this shell command on the\n"
+        "                      first node until it succeeds. Use it to form the cluster.\n"
+        "  --clients K         The number of extra nodes without a command, for use with\n"
+        "                      severctl lab exec. The default is 1.\n"
+        "  --subnet NETWORK    The lab's subnets. The default is 10.77.0.0/24,fd77::/64.\n"
+        "                      Write 10.77.0.0/24,none for IPv4 only.\n"
+        "  --page PORT         Serve a web UI for injecting faults on 127.0.0.1:PORT.\n"
+        "  --out DIR           A new or empty directory for logs and data. The default is\n"
+        "                      a new directory, ./sever-results/wrap-COMMAND.\n"
+        "  FILE                An experiment file. Only its cluster section is used. The\n"
+        "                      ARGUMENTs are appended to the cluster's command.\n"
+        "\n"
+        "Variables in COMMAND:\n"
+        "  {name}, {id}        The node's name and number.\n"
+        "  {address}           The node's address. {address.n1} is the address of n1.\n"
+        "  {dir}               The node's own data directory.\n"
+        "  {peers}             The list of all nodes.\n"
+        "\n"
+        "If a node exits, the others keep running. severctl lab status shows its exit\n"
+        "status, and severctl lab restart NODE starts it again. sever wrap ends when the\n"
+        "last node exits, unless a partition is active at that time.\n"
+        "\n"
+        "Exit status:\n"
+        "  0  It was stopped by a signal, or every command exited with status 0.\n"
+        "  1  All commands have ended, and at least one of them failed.\n"
+        "  2  The cluster could not be run.\n");
+}
+
+/* ---- output ---------------------------------------------------------------------------------- */
+
+/* Prints the node's own port number only if it differs from the published one. */
+static void print_ports(const struct wire_lab *made, const char *node)
+{
+    for (size_t i = 0; i < made->port_count; i++) {
+        const struct wire_lab_port *port = &made->ports[i];
+        const char *colon = strrchr(port->listen, ':');
+        if (strcmp(port->node, node) != 0)
+            continue;
+        printf("  %s", port->listen);
+        if (!colon || strtoul(colon + 1, NULL, 10) != port->port)
+            printf(" -> :%u", port->port);
+    }
+}
+
+static void print_nodes(const struct wrap *wrap, const struct wire_lab *made)
+{
+    printf("\n");
+    for (size_t i = 0; i < made->node_count; i++) {
+        const struct wire_lab_node *node = &made->nodes[i];
+        printf("  %-10s %-15s", node->name, node->address_count ? node->addresses[0] : "");
+        for (size_t k = 0; k < cluster_node_count(wrap->lab); k++) {
+            if (strcmp(cluster_node_name(wrap->lab, k), node->name) == 0)
+                printf(" pid %-8d", (int)cluster_node_pid(wrap->lab, k));
+        }
+        print_ports(made, node->name);
+        printf("\n");
+    }
+    printf("\nLogs are in %s/NODE/log.\n", wrap->directory);
+    const struct wire_lab_node *gateway = wire_lab_find_node(made, WIRE_LAB_GATEWAY);
+    if (made->port_count && gateway)
+        printf(
+            "The addresses on the right are published on this host. Nodes see those connections\n"
+            "coming from the node 'gateway'. The addresses on the left %s\n",
+            gateway->host ? "also work from this host."
+                          : "work only inside the lab.\n"
+                            "From this host they may lead to another lab or another machine.");
+}
+
+static void print_hint(const char *comment, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+static void print_hint(const char *comment, const char *format, ...)
+{
+    char words[3 * RULESET_NAME_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(words, sizeof(words), format, arguments);
+    va_end(arguments);
+    int width = 29 + (strstr(words, "±") != NULL); /* that sign takes two bytes */
+    printf("  severctl %-*s  # %s\n", width, words, comment);
+}
+
+static void print_hints(const struct wrap *wrap)
+{
+    const char *first = cluster_node_name(wrap->lab, 0);
+    if (wrap->options.page_port)
+        printf("\nOpen the web UI in a browser:\n  http://127.0.0.1:%u/#token=%s\n"
+               "To keep the token out of the browser's list of visited pages, leave out the part\n"
+               "from # on, and enter the token in the page.\n",
+               wrap->options.page_port, cluster_token(wrap->lab));
+    struct text directory = {0};
+    report_append_shell_word(&directory, wrap->absolute);
+    printf("\nTo inject faults, run these commands in another terminal:\n"
+           "  export SEVER_URL=unix:%s/severd.sock\n",
+           text_get(&directory));
+    text_free(&directory);
+    if (cluster_node_count(wrap->lab) > 1) {
+        const char *second = cluster_node_name(wrap->lab, 1);
+        print_hint("partition one node from the others", "isolate %s", first);
+        print_hint("cut one link in both directions", "cut %s %s", first, second);
+        print_hint("cut it in one direction", "cut '%s->%s'", first, second);
+        print_hint("add latency and jitter", "delay %s %s 80ms±20ms", first, second);
+        print_hint("add packet loss", "loss %s %s 5%%", first, second);
+    }
+    print_hint("remove all partitions", "heal");
+    print_hint("remove all other faults", "faults clear");
+    print_hint("show the active faults", "status");
+    print_hint("show which nodes are running", "lab status");
+    print_hint("start a node that has exited", "lab restart %s", first);
+    print_hint("list TCP connections", "lab connections");
+    print_hint("run a command inside the lab", "lab exec %s -- COMMAND",
+               wrap->options.clients ? "client-1" : first);
+}
+
+/* Returns the errno of an attempt to bind the address, or 0. */
+static int try_binding(const char *listen)
+{
+    struct address address;
+    int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return errno;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    int code = address_parse(listen, &address, NULL)                           ? EINVAL
+               : bind(fd, (struct sockaddr *)&address.storage, address.length) ? errno
+                                                                               : 0;
+    close(fd);
+    return code;
+}
+
+static void print_moved_port(const struct wire_lab_port *port, const char *usual)
+{
+    enum { REDIS_PORT = 6379 };
+    const char *colon = strrchr(port->listen, ':');
+    int code = try_binding(usual);
+    if (code == EADDRINUSE)
+        printf("WARNING: %s belongs to ANOTHER PROGRAM, not to %s.\n", usual, port->node);
+    else
+        printf("WARNING: %s does not lead to %s (%s).\n", usual, port->node,
+               code ? strerror(code) : "it was in use");
+    if (port->port == REDIS_PORT && colon)
+        printf("  To reach %s, use: redis-cli -h %.*s -p %s\n", port->node,
+               (int)(colon - port->listen), port->listen, colon + 1);
+    else
+        printf("  To reach %s, connect to %s.\n", port->node, port->listen);
+}
+
+/* The documents name the usual addresses, so a user who follows them would send commands to
+ * whatever listens there. This is printed last, where it cannot scroll out of sight. */
+static void print_moved_ports(const struct wire_lab *made)
+{
+    bool any = false;
+    for (size_t i = 0; i < made->port_count; i++) {
+        const struct wire_lab_port *port = &made->ports[i];
+        const struct wire_lab_node *node = wire_lab_find_node(made, port->node);
+        char usual[WIRE_LAB_LISTEN_MAX];
+        if (!node || !node->address_count ||
+            !wrap_listen_address(node->addresses[0], port->port, usual, sizeof(usual)) ||
+            strcmp(usual, port->listen) == 0)
+            continue;
+        if (!any)
+            printf("\n");
+        any = true;
+        print_moved_port(port, usual);
+    }
+}
+
+static int print_lab(struct wrap *wrap, struct error *error)
+{
+    json_t *answer = NULL;
+    struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
+    int code =
+        wire_client_request(cluster_client(wrap->lab), "GET", "/v1/lab", NULL, &answer, error);
+    if (code == 0)
+        code = wire_decode_lab(answer, made, error);
+    if (code == 0) {
+        print_nodes(wrap, made);
+        print_hints(wrap);
+        print_moved_ports(made);
+        printf("\nCtrl-C ends everything.\n");
+        fflush(stdout);
+    }
+    json_decref(answer);
+    free(made);
+    return code;
+}
+
+/* ---- starting -------------------------------------------------------------------------------- */
+
+/* A readable file that is not executable is an experiment, whatever its name. */
+static bool is_program(const char *name)
+{
+    if (access(name, R_OK) == 0 && access(name, X_OK) != 0)
+        return false;
+    char *program = process_find_program(name, NULL);
+    bool found = program != NULL;
+    free(program);
+    return found;
+}
+
+static int read_cluster(struct wrap *wrap, struct error *error)
+{
+    const struct wrap_options *options = &wrap->options;
+    char *content = NULL;
+    size_t length;
+    if (!options->file)
+        return wrap_make_cluster(options, &wrap->experiment, error);
+    if (!wrap_names_experiment(options->file) && is_program(options->file))
+        return wrap_refuse_missing_dashes(options->file, error);
+    int code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &content, &length, error);
+    if (code == 0)
+        code = experiment_parse_cluster(content, length, options->file, &wrap->experiment, error);
+    free(content);
+    if (code == 0 && wrap->experiment.cluster.network == EXPERIMENT_ADOPT)
+        return error_set_at(error, -EINVAL, options->file,
+                            "this experiment adopts a cluster that is already running, so there is "
+                            "nothing to start. To inject faults by hand, start severd and run "
+                            "'severctl adopt' with the same containers");
+    if (code == 0)
+        code = directory_of_file(options->file, &wrap->file_directory, error);
+    wrap->experiment.cluster.network = EXPERIMENT_LAB;
+    return code;
+}
+
+/* Most mistakes are in the command, so it is checked first. Its name may be a template. */
+static int check_program(const struct wrap *wrap, struct error *error)
+{
+    const char *name = wrap->experiment.cluster.launches[0].command.items[0];
+    if (wrap->experiment.cluster.system == EXPERIMENT_POSTGRES)
+        postgres_path_add("/usr");
+    char *program = strchr(name, '{') ? NULL : process_find_program(name, error);
+    int code = program || strchr(name, '{') ? 0 : -ENOENT;
+    free(program);
+    return code;
+}
+
+static int make_directory(struct wrap *wrap, struct error *error)
+{
+    struct text name = {0};
+    const char *command = wrap->experiment.cluster.launches[0].command.items[0];
+    const char *slash = strrchr(command, '/');
+    text_append(&name, "wrap-");
+    run_append_slug(wrap->options.file ? wrap->experiment.name
+                    : slash            ? slash + 1
+                                       : command,
+                    &name);
+    wrap->kept = wrap->options.out && access(wrap->options.out, F_OK) == 0;
+    wrap->folder = directory_make(wrap->options.out, text_get(&name), &wrap->directory,
+                                  &wrap->absolute, error);
+    text_free(&name);
+    return wrap->folder < 0 ? wrap->folder : 0;
+}
+
+static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const char *listen,
+                        struct error *error)
+{
+    json_t *body = json_pack("{s:s, s:s, s:i}", "listen", listen, "node",
+                             cluster_node_name(wrap->lab, node), "port", (int)port);
+    int code =
+        wire_client_request(cluster_client(wrap->lab), "POST", "/v1/lab/ports", body, NULL, error);
+    json_decref(body);
+    return code;
+}
+
+/* If the preferred address is in use, any free port will do. print_moved_ports warns of it. */
+static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *error)
+{
+    char listen[WIRE_LAB_LISTEN_MAX];
+    if (wrap_listen_address(cluster_node_address(wrap->lab, node), port, listen, sizeof(listen)) &&
+        ask_for_port(wrap, node, port, listen, NULL) == 0)
+        return 0;
+    return ask_for_port(wrap, node, port, "127.0.0.1:0", error);
+}
+
+static int publish_all(struct wrap *wrap, struct error *error)
+{
+    const struct experiment_cluster *cluster = &wrap->experiment.cluster;
+    int code = 0;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        for (size_t k = 0; code == 0 && k < cluster->port_count; k++)
+            code = publish(wrap, i, cluster->ports[k].port, error);
+    }
+    return code;
+}
+
+static void print_progress(void *context, const char *what, double seconds)
+{
+    (void)context;
+    printf("%s for %.0f s\n", what, seconds);
+    fflush(stdout);
+}
+
+static int bring_up(struct wrap *wrap, struct error *error)
+{
+    struct cluster_setup setup = {
+        .experiment = &wrap->experiment,
+        .directory = wrap->absolute,
+        .folder = wrap->folder,
+        .seed = wrap->experiment.seed,
+        .extra_arguments = wrap->options.file ? wrap->options.command : NULL,
+        .extra_count = wrap->options.file ? wrap->options.command_count : 0,
+        .abort_fd = wrap->abort_fd,
+        .file_directory = wrap->file_directory,
+        .subnet = wrap->options.subnet,
+        .control_port = wrap->options.page_port,
+        .progress = print_progress,
+    };
+    wrap->experiment.workload.clients = wrap->options.clients;
+    printf("Starting a lab with %zu node%s and %u client%s. Its files are in %s.\n",
+           wrap->experiment.cluster.node_count, wrap->experiment.cluster.node_count == 1 ? "" : "s",
+           wrap->options.clients, wrap->options.clients == 1 ? "" : "s", wrap->directory);
+    fflush(stdout);
+    int code = cluster_create(&setup, &wrap->lab, error);
+    wrap->begun = code == -ECHILD;
+    if (code == 0)
+        code = publish_all(wrap, error);
+    wrap->begun |= code == 0;
+    if (code == 0)
+        code = cluster_start_nodes(
+            wrap->lab, monotonic_now_ns() + wrap->experiment.cluster.ready_within_ns, error);
+    if (code == 0)
+        code = wrap_report_processes(wrap->lab, error);
+    return code == 0 ? print_lab(wrap, error) : code;
+}
+
+static enum report_outcome perform(struct wrap *wrap)
+{
+    struct error error = {0};
+    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    if (bring_up(wrap, &error) < 0)
+        command_print_error(&error);
+    else
+        outcome = wrap_watch(wrap->lab, wrap->abort_fd);
+    if (outcome != REPORT_PASS && wrap->begun)
+        directory_print_if_closed(wrap->absolute, wrap->experiment.cluster.user);
+    if (wrap->lab) {
+        wrap_stop_nodes(wrap->lab);
+        cluster_destroy(wrap->lab);
+    }
+    if (!wrap->begun)
+        directory_discard(wrap->folder, wrap->absolute, wrap->kept);
+    return outcome;
+}
+
+int wrap_command(int argc, char **argv)
+{
+    struct wrap wrap = {0};
+    struct error error = {0};
+    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    int code = wrap_parse_options(argc, argv, &wrap.options, &error);
+    if (code == 0 && wrap.options.help) {
+        print_usage(stdout);
+        return (int)command_end_output(REPORT_PASS);
+    }
+    if (code == 0)
+        code = wrap.abort_fd = signals_open(&error);
+    if (code >= 0)
+        code = read_cluster(&wrap, &error);
+    if (code == 0)
+        code = check_program(&wrap, &error);
+    if (code == 0)
+        code = make_directory(&wrap, &error);
+    if (code < 0) {
+        command_print_error(&error);
+    } else {
+        signals_catch(true);
+        outcome = perform(&wrap);
+    }
+    signals_close();
+    experiment_free(&wrap.experiment);
+    if (wrap.folder > 0)
+        close(wrap.folder);
+    free(wrap.directory);
+    free(wrap.absolute);
+    free(wrap.file_directory);
+    return (int)command_end_output(outcome);
+}

@@ -1,0 +1,48 @@
+/* What severd tells of adopted nodes. */
+#include "chaos/cluster/adopted.h"
+
+#include <errno.h>
+#include <string.h>
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+int adopted_refresh(struct real_cluster *lab, struct error *error)
+{
+    json_decref(lab->adopted->told);
+    lab->adopted->told = NULL;
+    return wire_client_request(lab->client, "GET", "/v1/adopted", NULL, &lab->adopted->told, error);
+}
+
+json_t *adopted_reported(const struct real_cluster *lab, size_t node)
+{
+    json_t *told;
+    size_t i;
+    json_array_foreach(json_object_get(lab->adopted->told, "nodes"), i, told)
+    {
+        if (strcmp(text_of(told, "name"), cluster_node_name(lab, node)) == 0)
+            return told;
+    }
+    return NULL;
+}
+
+const char *adopted_text(const struct real_cluster *lab, size_t node, const char *key)
+{
+    return text_of(adopted_reported(lab, node), key);
+}
+
+pid_t adopted_pid(const struct real_cluster *lab, size_t node)
+{
+    return (pid_t)json_integer_value(json_object_get(adopted_reported(lab, node), "pid"));
+}
+
+int adopted_blame_restart(const struct real_cluster *lab, size_t node, struct error *error)
+{
+    return error_set(error, -ECHILD,
+                     "%s exited and is running again, although no step restarted it: check whether "
+                     "its container has a restart policy",
+                     cluster_node_name(lab, node));
+}

@@ -1,0 +1,40 @@
+/* What the files of `network: adopt` share. */
+#ifndef SEVER_CHAOS_CLUSTER_ADOPTED_H
+#define SEVER_CHAOS_CLUSTER_ADOPTED_H
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/runtime.h"
+
+struct adopted_node {
+    struct runtime_container container;
+    bool ephemeral; /* as runtime_state has it */
+    size_t devices; /* the most that it has had since it was started */
+};
+
+struct adopted {
+    int cleanup_process; /* negative: none */
+    json_t *told;        /* by severd, last: GET /v1/adopted */
+    json_int_t lapses;   /* of that, as far as they are judged */
+    struct adopted_node nodes[EXPERIMENT_NODES_MAX];
+};
+
+/* adopted.c. Asks severd anew. */
+int adopted_refresh(struct real_cluster *lab, struct error *error);
+/* What it has told of a node, borrowed; and of that a text, "" when there is none, and the pid. */
+json_t *adopted_reported(const struct real_cluster *lab, size_t node);
+const char *adopted_text(const struct real_cluster *lab, size_t node, const char *key);
+pid_t adopted_pid(const struct real_cluster *lab, size_t node);
+/* -ECHILD, for a node that is down and runs. */
+int adopted_blame_restart(const struct real_cluster *lab, size_t node, struct error *error);
+
+/* site.c. The node is where severd has told from now on. The first call needs a process of one
+ * thread, which may change its user namespace. */
+int site_take(struct real_cluster *lab, size_t node, struct error *error);
+/* As cluster_go_to_node. */
+int site_enter(const struct real_cluster *lab, size_t node, struct error *error);
+/* Whether its process has; false where none is known. */
+bool site_has_ended(const struct cluster_site *site);
+/* With all those before it. */
+void site_free(struct cluster_site *site);
+
+#endif

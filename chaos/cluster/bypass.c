@@ -1,0 +1,136 @@
+/* Theory of operation
+ *
+ * What the kernel says about the nodes' sockets, which wrappers and odd addresses can't hide. An
+ * inode ties a socket of the dump to the processes that have it open, and the tree of parents ties
+ * these to a node (chaos/cluster/process/process.c).
+ *
+ * A connection to a node's private address is fine from severd, which dials from 127.0.0.1, and
+ * from ourselves; the addresses alone don't tell these from a node that dials unbound. So what the
+ * addresses leave open is held against the sockets of the nodes' processes. Only what a node has
+ * for sure counts: a connection that ends between the two looks accuses nobody. */
+#include "chaos/cluster/bypass.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/process/proc.h"
+
+struct suspect {
+    uint32_t inode;
+    size_t to;
+    bool unbound; /* it is a route, reached from an address that tells nobody */
+};
+
+struct bypass {
+    const struct real_cluster *lab;
+    struct error *error;
+    int code;
+    struct suspect *suspects;
+    size_t suspect_count;
+    size_t node; /* whose processes are looked at */
+};
+
+static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
+{
+    return error_set(bypass->error, -EREMOTE,
+                     "%s and %s are connected directly and bypass severd, so a partition would not "
+                     "separate them: give the nodes only the addresses in {peers}",
+                     cluster_node_name(bypass->lab, from), cluster_node_name(bypass->lab, to));
+}
+
+static int accuse_unbound(struct bypass *bypass, size_t to)
+{
+    return error_set(bypass->error, -EREMOTE,
+                     "a process connected to %s from 127.0.0.1: each node must connect from its "
+                     "own {address}, or partitions will not affect it",
+                     cluster_node_name(bypass->lab, to));
+}
+
+static void suspect(struct bypass *bypass, const struct proc_connection *connection, size_t to,
+                    bool unbound)
+{
+    bypass->suspects =
+        memory_resize(bypass->suspects, bypass->suspect_count + 1, sizeof(*bypass->suspects));
+    bypass->suspects[bypass->suspect_count++] =
+        (struct suspect){.inode = connection->inode, .to = to, .unbound = unbound};
+}
+
+/* Programs that are not ours don't bind to a client's address: then the owner must tell. */
+static bool look_at_connection(void *context, const struct proc_connection *connection)
+{
+    struct bypass *bypass = context;
+    const struct real_cluster *lab = bypass->lab;
+    size_t from, to;
+    switch (subnet_check(&lab->subnet, lab->node_count, connection->local, connection->remote,
+                         &from, &to)) {
+    case SUBNET_NO_BYPASS:
+        break;
+    case SUBNET_DIRECT:
+        bypass->code = accuse_direct(bypass, from, to);
+        break;
+    case SUBNET_UNKNOWN_SOURCE:
+        if (lab->programs)
+            suspect(bypass, connection, to, true);
+        else
+            bypass->code = accuse_unbound(bypass, to);
+        break;
+    case SUBNET_ASK_OWNER:
+        suspect(bypass, connection, to, false);
+        break;
+    }
+    return bypass->code == 0;
+}
+
+static bool look_at_socket(void *context, uint32_t inode)
+{
+    struct bypass *bypass = context;
+    for (size_t i = 0; bypass->code == 0 && i < bypass->suspect_count; i++) {
+        const struct suspect *suspect = &bypass->suspects[i];
+        if (suspect->inode != inode || suspect->to == bypass->node)
+            continue;
+        bypass->code = suspect->unbound ? accuse_unbound(bypass, suspect->to)
+                                        : accuse_direct(bypass, bypass->node, suspect->to);
+    }
+    return bypass->code == 0;
+}
+
+/* Whether this guard is one of the node's. */
+static bool is_of_node(const struct cluster_node *node, pid_t reaper)
+{
+    bool is = reaper == node->process.reaper;
+    for (size_t k = 0; k < node->also_count; k++)
+        is |= reaper == node->also[k].process.reaper;
+    return is;
+}
+
+static void ask_owners(struct bypass *bypass)
+{
+    const struct real_cluster *lab = bypass->lab;
+    const pid_t self = getpid();
+    struct proc_tree tree;
+    proc_read_tree(&self, 1, &tree);
+    for (size_t i = 0; bypass->code == 0 && i < tree.count; i++) {
+        for (size_t node = 0; node < lab->node_count; node++) {
+            bypass->node = node;
+            if (is_of_node(&lab->nodes[node], tree.items[i].top))
+                proc_each_socket(tree.items[i].stat.pid, look_at_socket, bypass);
+        }
+    }
+    proc_tree_free(&tree);
+}
+
+int bypass_check(struct real_cluster *lab, struct error *error)
+{
+    struct bypass bypass = {.lab = lab, .error = error};
+    int code = proc_each_connection(look_at_connection, &bypass);
+    if (code < 0)
+        bypass.code = error_set(error, code, "can't list the connections of this machine: %s",
+                                strerror(-code));
+    if (bypass.code == 0 && bypass.suspect_count > 0)
+        ask_owners(&bypass);
+    free(bypass.suspects);
+    return bypass.code;
+}

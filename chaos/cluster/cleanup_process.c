@@ -1,0 +1,200 @@
+/* Theory of operation
+ *
+ * The steward is a fork of sever in a session of its own, and no child of it: sever ends all that
+ * is below it, and podman leaves a container below whoever has started it. It also stays in the
+ * namespaces in which sever began, as podman has to.
+ *
+ * It serves orders from a socket until that ends, which it does however sever ends. A container is
+ * noted before anything is done to it, and an order that was begun is finished. */
+#include "chaos/cluster/cleanup_process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+#define END_PATIENCE_NS (10 * NS_PER_S)
+#define END_PAUSE_NS (20 * NS_PER_MS)
+enum { ORDERS_FD = 3 };
+
+struct order {
+    size_t node;
+    struct runtime_container container;
+    enum runtime_verb verb;
+};
+
+struct reply {
+    struct runtime_state state;
+    struct error error;
+    bool last; /* of all that was undone */
+};
+
+static bool receive(int fd, void *message, size_t size)
+{
+    return TEMP_FAILURE_RETRY(recv(fd, message, size, 0)) == (ssize_t)size;
+}
+
+static bool transmit(int fd, const void *message, size_t size)
+{
+    return TEMP_FAILURE_RETRY(send(fd, message, size, MSG_NOSIGNAL)) == (ssize_t)size;
+}
+
+/* ---- the steward ----------------------------------------------------------------------------- */
+
+/* An engine's yes counts only when the container is so. Some answer a kill as soon as the signal is
+ * sent: a start would then do nothing. */
+static int carry_out(const struct order *order, struct runtime_state *state, struct error *error)
+{
+    int code = runtime_do(&order->container, order->verb, state, error);
+    uint64_t deadline_ns = monotonic_now_ns() + END_PATIENCE_NS;
+    while (code == 0 && order->verb == RUNTIME_KILL && state->pid) {
+        if (monotonic_now_ns() >= deadline_ns)
+            return error_set(error, -EBUSY,
+                             "%s was killed but is running: check whether something restarts it",
+                             order->container.name);
+        monotonic_sleep_until(monotonic_now_ns() + END_PAUSE_NS);
+        code = runtime_do(&order->container, RUNTIME_INSPECT, state, error);
+    }
+    if (code < 0 || order->verb == RUNTIME_INSPECT)
+        return code;
+    if (order->verb == RUNTIME_START && !state->pid)
+        return error_set(error, -ECHILD,
+                         "container %s exited immediately after it was started: see its logs",
+                         order->container.name);
+    if (state->paused != (order->verb == RUNTIME_PAUSE))
+        return error_set(
+            error, -EBUSY,
+            "the request had no effect: the container runtime reports that container %s %s",
+            order->container.name, runtime_describe(state));
+    return 0;
+}
+
+static void undo(const struct runtime_container *container, struct error *error)
+{
+    struct runtime_state state = {0};
+    struct error cause = {0};
+    int code = runtime_do(container, RUNTIME_INSPECT, &state, &cause);
+    struct order order = {.container = *container,
+                          .verb = state.paused ? RUNTIME_UNPAUSE : RUNTIME_START};
+    if (code == 0 && (state.paused || !state.pid))
+        code = carry_out(&order, &state, &cause);
+    if (code < 0)
+        error_set(error, code, "%s is still killed or paused, and you must restore it yourself: %s",
+                  container->name, cause.message);
+}
+
+static void serve(void)
+{
+    struct runtime_container owed[EXPERIMENT_NODES_MAX] = {0};
+    struct order order;
+    while (receive(ORDERS_FD, &order, sizeof(order))) {
+        struct reply reply = {0};
+        bool mends = order.verb == RUNTIME_UNPAUSE || order.verb == RUNTIME_START;
+        if (order.verb == RUNTIME_KILL || order.verb == RUNTIME_PAUSE)
+            owed[order.node] = order.container;
+        if (carry_out(&order, &reply.state, &reply.error) == 0 && mends)
+            owed[order.node].id[0] = '\0';
+        transmit(ORDERS_FD, &reply, sizeof(reply));
+    }
+    struct reply last = {.last = true};
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
+        if (owed[i].id[0])
+            undo(&owed[i], &last.error);
+    }
+    if (!transmit(ORDERS_FD, &last, sizeof(last)) && last.error.code)
+        dprintf(STDERR_FILENO, "sever: %s\n", plain_copy(last.error.message, PLAIN_LINE));
+}
+
+/* The whole life of the process between sever and the steward, and then of the steward. */
+static void __attribute__((noreturn)) detach(int orders)
+{
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    setsid();
+    if (fork() != 0)
+        _exit(0);
+    prctl(PR_SET_NAME, "steward"); /* not hit by pkill sever */
+    int null = open("/dev/null", O_RDWR);
+    if (null >= 0 && dup2(null, STDIN_FILENO) >= 0 && dup2(null, STDOUT_FILENO) >= 0 &&
+        dup2(orders, ORDERS_FD) >= 0 && fcntl(ORDERS_FD, F_SETFD, FD_CLOEXEC) == 0 &&
+        kernel_close_from(ORDERS_FD + 1) == 0)
+        serve();
+    _exit(0);
+}
+
+/* ---- sever ----------------------------------------------------------------------------------- */
+
+int cleanup_process_start(struct error *error)
+{
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return error_set(error, -errno, "can't create a socket pair: %s", strerror(errno));
+    pid_t pid = fork();
+    if (pid == 0)
+        detach(ends[1]);
+    int code = -errno;
+    close(ends[1]);
+    if (pid < 0) {
+        close(ends[0]);
+        return error_set(error, code, "can't start a process: %s", strerror(-code));
+    }
+    TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+    return ends[0];
+}
+
+static int await_reply(int cleanup_process, struct reply *reply, struct error *error)
+{
+    if (receive(cleanup_process, reply, sizeof(*reply)))
+        return 0;
+    return error_set(
+        error, -ECHILD,
+        "sever's cleanup process has exited: check whether a container is still killed or paused");
+}
+
+static int outcome(const struct reply *reply, struct error *error)
+{
+    return reply->error.code ? error_set(error, reply->error.code, "%s", reply->error.message) : 0;
+}
+
+int cleanup_process_ask(int cleanup_process, int abort_fd, size_t node,
+                        const struct runtime_container *container, enum runtime_verb verb,
+                        struct runtime_state *state, struct error *error)
+{
+    struct order order = {.node = node, .container = *container, .verb = verb};
+    struct pollfd fds[] = {{.fd = abort_fd, .events = POLLIN},
+                           {.fd = cleanup_process, .events = POLLIN}};
+    struct reply reply;
+    if (poll(fds, 1, 0) != 1 && !transmit(cleanup_process, &order, sizeof(order)))
+        shutdown(cleanup_process, SHUT_RD);
+    TEMP_FAILURE_RETRY(poll(fds, 2, -1));
+    if (fds[0].revents)
+        return error_set(error, -ECANCELED, "interrupted");
+    int code = await_reply(cleanup_process, &reply, error);
+    if (code < 0)
+        return code;
+    *state = reply.state;
+    return outcome(&reply, error);
+}
+
+int cleanup_process_end(int cleanup_process, struct error *error)
+{
+    struct reply reply = {0};
+    int code = 0;
+    shutdown(cleanup_process, SHUT_WR);
+    while (code == 0 && !reply.last) /* an interrupted order has left its own */
+        code = await_reply(cleanup_process, &reply, error);
+    close(cleanup_process);
+    return code < 0 ? code : outcome(&reply, error);
+}

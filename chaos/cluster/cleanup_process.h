@@ -1,0 +1,22 @@
+/* The process that does to containers what a run wants, and undoes it when the run is over, also
+ * after kill -9: what it has paused goes on, and what it has killed is started. */
+#ifndef SEVER_CHAOS_CLUSTER_CLEANUP_PROCESS_H
+#define SEVER_CHAOS_CLUSTER_CLEANUP_PROCESS_H
+
+#include <stddef.h>
+
+#include "chaos/cluster/runtime.h"
+
+/* Returns the descriptor that leads to it, or -errno. Call with one thread, before process_init and
+ * before any namespace is entered. */
+int cleanup_process_start(struct error *error);
+/* As runtime_do, and fails unless the container is then as the verb wants it. node: the same number
+ * for the same container, below EXPERIMENT_NODES_MAX. -ECANCELED as soon as abort_fd is readable,
+ * which it has to stay. */
+int cleanup_process_ask(int cleanup_process, int abort_fd, size_t node,
+                        const struct runtime_container *container, enum runtime_verb verb,
+                        struct runtime_state *state, struct error *error);
+/* Waits until all is undone, and closes the descriptor. Of what can't be, one error is told. */
+int cleanup_process_end(int cleanup_process, struct error *error);
+
+#endif

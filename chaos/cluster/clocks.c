@@ -1,0 +1,100 @@
+/* Whose clock the processes of a node read, by what the kernel says of each. */
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/clock/clock_process.h"
+#include "proxy/clock/clock_tracer.h"
+
+#define EXEC_PATIENCE_NS NS_PER_S
+enum { EXEC_PAUSE_MS = 2 };
+
+struct survey {
+    const struct experiment_programs *except;
+    char page[PATH_MAX];
+    uint64_t deadline_ns;
+    struct text fine, missed;
+    bool lacks_vdso; /* one of the missed is static or Go */
+};
+
+static bool is_excepted(const struct survey *survey, const struct clock_process *process)
+{
+    for (size_t i = 0; i < survey->except->count; i++)
+        if (strcmp(survey->except->names[i], process->name) == 0)
+            return true;
+    return false;
+}
+
+/* One that is in the middle of an exec has its clock a moment later. False: it has ended. */
+static bool inspect(const struct survey *survey, pid_t pid, struct clock_process *process)
+{
+    while (clock_process_inspect(pid, process)) {
+        if (process->readings && strcmp(process->page, survey->page) != 0) {
+            process->readings = process->waits = NULL;
+            process->why = "it uses the clock of another node";
+        }
+        if (process->waits || is_excepted(survey, process) ||
+            monotonic_now_ns() >= survey->deadline_ns)
+            return true;
+        poll(NULL, 0, EXEC_PAUSE_MS);
+    }
+    return false;
+}
+
+static void note(struct survey *survey, pid_t pid)
+{
+    struct clock_process process;
+    if (!inspect(survey, pid, &process))
+        return;
+    struct text *text =
+        process.waits || is_excepted(survey, &process) ? &survey->fine : &survey->missed;
+    text_append(text, "%s%s (pid %d) ", text->length ? "; " : "", process.name, (int)pid);
+    if (text == &survey->missed && !process.readings) {
+        struct clock_program program = clock_process_program(pid);
+        survey->lacks_vdso |= program.is_static || program.is_go;
+    }
+    if (!process.readings)
+        text_append(text, "is not shifted (%s)", process.why);
+    else if (!process.waits)
+        text_append(text, "is shifted by %s, but its timed waits are not (%s)", process.readings,
+                    process.why);
+    else
+        text_append(text, "is shifted by %s (timed waits by %s)", process.readings, process.waits);
+}
+
+/* orphans: also those that the node's first process has adopted. */
+static void note_tree(struct survey *survey, const struct process *process, bool orphans)
+{
+    struct proc_tree tree;
+    process_read_tree(process, &tree);
+    for (size_t i = 0; i < tree.count; i++)
+        if (orphans || tree.items[i].root == 0)
+            note(survey, tree.items[i].stat.pid);
+    proc_tree_free(&tree);
+}
+
+bool cluster_reads_clock(const struct real_cluster *lab, size_t index,
+                         const struct experiment_programs *except, struct text *evidence)
+{
+    const struct cluster_node *node = &lab->nodes[index];
+    struct survey survey = {.except = except, .deadline_ns = monotonic_now_ns() + EXEC_PATIENCE_NS};
+    if (!node->clock.page || !realpath(node->clock.page, survey.page))
+        survey.page[0] = '\0';
+    note_tree(&survey, &node->process, true);
+    for (size_t i = 0; i < node->also_count; i++)
+        note_tree(&survey, &node->also[i].process, false);
+    bool all = survey.missed.length == 0;
+    bool may_insist = survey.lacks_vdso && !clock_tracer_is_asked_for();
+    if (!all)
+        text_append(
+            evidence,
+            "%s: %ssee severctl doctor and CLOCKS.md, or exempt the program with except: [NAME]%s",
+            text_get(&survey.missed), may_insist ? "try " CLOCK_MEANS_ENVIRONMENT "=vdso, " : "",
+            survey.fine.length ? "; " : "");
+    text_append(evidence, "%s", text_get(&survey.fine));
+    text_free(&survey.fine);
+    text_free(&survey.missed);
+    return all;
+}

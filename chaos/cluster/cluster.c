@@ -1,0 +1,227 @@
+/* Theory of operation
+ *
+ * Order of the start: what the network must take first, severd, the network (network.h), then the
+ * nodes: no connection of the cluster ever exists that does not cross severd.
+ *
+ * severd listens on a Unix socket in the run's folder: no port to collide on, and no one else
+ * drives it by mistake. */
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/cluster/adopted.h"
+#include "chaos/cluster/cleanup_process.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/network.h"
+#include "chaos/cluster/process/postgres_path.h"
+#include "chaos/cluster/process/proc.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/wire/token.h"
+
+extern char **environ;
+
+#define LEFT_PATIENCE_NS (2 * NS_PER_S) /* for what guards have left */
+
+enum { SOCKET_PATH_MAX = 107, SEVERD_START_S = 20, SEVERD_END_S = 2, START_PAUSE_MS = 10 };
+
+static void set_address(struct address *address, const char *host, uint16_t port)
+{
+    if (address_parse_host(host, address, NULL) == 0)
+        address_set_port(address, port);
+}
+
+static void set_addresses(struct real_cluster *lab)
+{
+    uint16_t port = cluster_workload_port(lab->experiment);
+    for (size_t i = 0; i < lab->node_count; i++) {
+        set_address(&lab->public_addresses[i], lab->places[i].seen, port);
+        set_address(&lab->nodes[i].private_address, lab->places[i].own, port);
+    }
+}
+
+/* ---- severd ---------------------------------------------------------------------------------- */
+
+static int wait_for_severd(struct real_cluster *lab, struct error *error)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + SEVERD_START_S * NS_PER_S;
+    for (;;) {
+        int code = cluster_check_severd(lab, error);
+        if (code < 0)
+            return code;
+        code = wire_client_request(lab->client, "GET", "/v1/status", NULL, &lab->status, error);
+        if (code == 0 || monotonic_now_ns() >= deadline_ns)
+            return code;
+        struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+        if (poll(&wait, 1, START_PAUSE_MS) == 1)
+            return error_set(error, -ECANCELED, "interrupted");
+    }
+}
+
+/* severd serves nobody in a node's network, where threads of ours are now and then: a token lets
+ * them in. */
+static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
+{
+    int code = wire_token_make(token, error);
+    return code < 0 || setenv("SEVER_TOKEN", token, 1) == 0 ? code : -errno;
+}
+
+const char *cluster_token(const struct real_cluster *lab)
+{
+    return lab->token;
+}
+
+static int start_severd(struct real_cluster *lab, unsigned port, struct error *error)
+{
+    struct text listen = {0}, log = {0}, pages = {0};
+    char seed[24], on_port[32], own[PATH_MAX], own_log[PATH_MAX], socket[PATH_MAX];
+    text_append(&listen, "unix:%s/severd.sock", lab->directory);
+    text_append(&log, "%s/severd.log", lab->directory);
+    text_append(&pages, "%s/clocks", lab->directory);
+    snprintf(seed, sizeof(seed), "%llu", (unsigned long long)lab->seed);
+    snprintf(on_port, sizeof(on_port), "--listen=127.0.0.1:%u", port);
+    lab->severd_log = memory_copy_text(text_get(&log));
+    text_free(&log);
+
+    char *program = process_find_program("severd", error);
+    int code = program ? choose_token(lab->token, error) : -ENOENT;
+    if (code == 0 && listen.length - strlen("unix:") > SOCKET_PATH_MAX)
+        code = error_set_at(error, -ENAMETOOLONG, lab->directory,
+                            "the path is too long for a Unix socket: use --out with a shorter one");
+    if (code == 0 && mkdir(cluster_own_path(lab, text_get(&pages), own), 0755) < 0)
+        code =
+            error_set_at(error, -errno, text_get(&pages), "can't be created: %s", strerror(errno));
+    if (code == 0) {
+        char *arguments[] = {program,
+                             (char[]){"--listen"},
+                             listen.data,
+                             (char[]){"--seed"},
+                             seed,
+                             (char[]){"--die-with-parent"},
+                             (char[]){"--run-dir"},
+                             pages.data,
+                             port ? on_port : NULL,
+                             NULL};
+        struct process_setup setup = {.arguments = arguments,
+                                      .environment = environ,
+                                      .directory = lab->directory,
+                                      .log_path = lab->severd_log,
+                                      .own_log_path =
+                                          cluster_own_path(lab, lab->severd_log, own_log)};
+        code = process_start(&setup, &lab->severd, error);
+    }
+    snprintf(socket, sizeof(socket), "unix:/proc/self/fd/%d/severd.sock", lab->folder);
+    if (code == 0)
+        code = wire_client_create(socket, "sever", &lab->client, error);
+    wire_token_forget();
+    if (code == 0)
+        wire_client_set_timeout(lab->client, CONTROL_TIMEOUT_NS);
+    if (code == 0)
+        code = wait_for_severd(lab, error);
+    free(program);
+    text_free(&listen);
+    text_free(&pages);
+    return code;
+}
+
+static void end_severd(struct real_cluster *lab)
+{
+    process_end(&lab->severd, SEVERD_END_S * NS_PER_S);
+}
+
+/* ---- the whole ------------------------------------------------------------------------------- */
+
+int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
+                   struct error *error)
+{
+    struct real_cluster *lab = memory_allocate_zeroed(1, sizeof(*lab));
+    lab->experiment = setup->experiment;
+    lab->directory = memory_copy_text(setup->directory);
+    lab->folder = setup->folder;
+    lab->seed = setup->seed;
+    lab->extra_arguments = setup->extra_arguments;
+    lab->extra_count = setup->extra_count;
+    lab->abort_fd = setup->abort_fd;
+    lab->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
+    lab->wanted_subnet = setup->subnet ? setup->subnet : setup->experiment->cluster.subnet;
+    lab->progress = setup->progress;
+    lab->on_adoption = setup->on_adoption;
+    lab->context = setup->context;
+    lab->network = network_of(setup->experiment->cluster.network);
+    lab->node_count = setup->experiment->cluster.node_count;
+    lab->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*lab->nodes));
+    lab->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*lab->places));
+    lab->public_addresses = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
+    lab->subnet.lock = -1;
+
+    if (setup->experiment->cluster.system == EXPERIMENT_POSTGRES)
+        postgres_path_add("/usr");
+    int code = cluster_make_room(setup->experiment, error);
+    if (code == 0)
+        code = lab->network->take(lab, error);
+    if (code == 0)
+        code = process_init(lab->subnet.lock, error);
+    if (code == 0)
+        code = start_severd(lab, setup->control_port, error);
+    if (code == 0)
+        code = lab->network->build(lab, error);
+    if (code == 0) {
+        set_addresses(lab);
+        code = lab->network->nodes->prepare(lab, error);
+    }
+    if (code == 0)
+        code = cluster_clients_prepare(lab, error);
+    if (code < 0) {
+        cluster_destroy(lab);
+        return code;
+    }
+    *out = lab;
+    return 0;
+}
+
+void cluster_destroy(struct real_cluster *lab)
+{
+    crash_watch_free(&lab->crashes);
+    cluster_free_nodes(lab);
+    wire_client_destroy(lab->client);
+    end_severd(lab);
+    proc_kill_children(LEFT_PATIENCE_NS);
+    lab->network->give_back(lab);
+    json_decref(lab->status);
+    free(lab->places);
+    free(lab->public_addresses);
+    free(lab->client_addresses);
+    free(lab->severd_log);
+    free(lab->file_directory);
+    free(lab->directory);
+    free(lab->nodes);
+    free(lab);
+}
+
+const struct network *network_of(enum experiment_network kind)
+{
+    static const struct network *const networks[] = {[EXPERIMENT_ROUTES] = &network_routes,
+                                                     [EXPERIMENT_LAB] = &network_lab,
+                                                     [EXPERIMENT_ADOPT] = &network_adopt};
+    return networks[kind];
+}
+
+const char *cluster_fault_useless(enum experiment_network network,
+                                  const struct ruleset_fault *fault)
+{
+    return network_of(network)->useless(fault);
+}
+
+int cluster_leave(struct real_cluster *lab, struct error *error)
+{
+    if (!lab->adopted || lab->adopted->cleanup_process < 0)
+        return 0;
+    end_severd(lab);
+    int code = cleanup_process_end(lab->adopted->cleanup_process, error);
+    lab->adopted->cleanup_process = -1;
+    return code;
+}

@@ -1,0 +1,173 @@
+/* Theory of operation
+ *
+ * Only a parent is told how a process ended, and a supervisor, a shell or a PostgreSQL that starts
+ * its server again keeps it to itself. But who holds a descriptor of a process (pidfd) may ask the
+ * kernel afterwards, from Linux 6.15 on. So each second the nodes' processes are looked through,
+ * and each gets a descriptor. Older kernels don't know the question: there nothing is found. */
+#include "chaos/cluster/crash.h"
+
+#include <linux/types.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/internal.h"
+#include "proxy/base/kernel.h"
+
+#define LOOK_INTERVAL_NS NS_PER_S
+
+/* linux/pidfd.h of 6.15; older headers lack it. */
+struct pidfd_response {
+    __u64 mask, cgroup;
+    __u32 pid, group, parent, users[8];
+    __s32 exit_code;
+};
+#define PIDFD_ASK _IOWR(0xFF, 11, struct pidfd_response)
+#define PIDFD_EXIT (1u << 3)
+
+bool crash_is_one(int status)
+{
+    static const int signals[] = {SIGSEGV, SIGABRT, SIGBUS, SIGILL, SIGFPE, SIGSYS, SIGTRAP};
+    for (size_t i = 0; WIFSIGNALED(status) && i < sizeof(signals) / sizeof(signals[0]); i++) {
+        if (WTERMSIG(status) == signals[i])
+            return true;
+    }
+    return false;
+}
+
+static struct crash_process *find(struct crash_watch *watch, pid_t pid)
+{
+    for (size_t i = 0; i < watch->count; i++) {
+        if (watch->items[i].stat.pid == pid)
+            return &watch->items[i];
+    }
+    return NULL;
+}
+
+void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree, const size_t *owners)
+{
+    for (size_t i = 0; i < tree->count; i++) {
+        struct crash_process *known = find(watch, tree->items[i].stat.pid);
+        if (known)
+            known->stat = tree->items[i].stat; /* an exec changes the name */
+        if (known || watch->count == CRASH_WATCHED_MAX)
+            continue;
+        int fd = kernel_open_process(tree->items[i].stat.pid);
+        if (fd >= 0)
+            watch->items[watch->count++] = (struct crash_process){
+                .stat = tree->items[i].stat, .owner = owners[tree->items[i].root], .fd = fd};
+    }
+}
+
+/* False while its parent has not taken note of its end. The kernel looks for the status, then for
+ * the process: when that goes between the two there is no answer (ESRCH), but one to the next
+ * question. */
+static bool read_status(int fd, int *status)
+{
+    struct pidfd_response answer = {.mask = PIDFD_EXIT};
+    int code = ioctl(fd, PIDFD_ASK, &answer);
+    if (code < 0)
+        code = ioctl(fd, PIDFD_ASK, &answer);
+    *status = code < 0 ? 0 : answer.exit_code;
+    return code < 0 || (answer.mask & PIDFD_EXIT); /* or a kernel that can't tell */
+}
+
+bool crash_watch_poll(struct crash_watch *watch, struct crash_process *found, int *status)
+{
+    struct pollfd fds[CRASH_WATCHED_MAX];
+    for (size_t i = 0; i < watch->count; i++)
+        fds[i] = (struct pollfd){.fd = watch->items[i].fd, .events = POLLIN};
+    if (watch->count == 0 || poll(fds, watch->count, 0) <= 0)
+        return false;
+    for (size_t i = watch->count; i-- > 0;) {
+        if (!fds[i].revents || !read_status(watch->items[i].fd, status))
+            continue;
+        *found = watch->items[i];
+        close(found->fd);
+        watch->items[i] = watch->items[--watch->count];
+        if (crash_is_one(*status))
+            return true;
+    }
+    return false;
+}
+
+void crash_watch_free(struct crash_watch *watch)
+{
+    while (watch->count > 0)
+        close(watch->items[--watch->count].fd);
+}
+
+/* ---- of a lab -------------------------------------------------------------------------------- */
+
+static void look_through(struct real_cluster *lab)
+{
+    size_t roots_max = 0, count = 0;
+    for (size_t i = 0; i < lab->node_count; i++)
+        roots_max += 2 + lab->nodes[i].also_count;
+    pid_t *roots = memory_allocate_zeroed(roots_max, sizeof(*roots));
+    size_t *owners = memory_allocate_zeroed(roots_max, sizeof(*owners));
+    for (size_t i = 0; i < lab->node_count; i++) {
+        const struct cluster_node *node = &lab->nodes[i];
+        const struct cluster_site *site = node->site;
+        if (cluster_node_state(lab, i) == CLUSTER_DOWN)
+            continue;
+        owners[count] = i;
+        roots[count++] = site ? site->pid : node->process.reaper;
+        owners[count] = i;
+        roots[count++] = node->home;
+        for (size_t k = 0; k < node->also_count; k++) {
+            owners[count] = i;
+            roots[count++] = node->also[k].process.reaper;
+        }
+    }
+    struct proc_tree tree;
+    proc_read_tree(roots, count, &tree);
+    crash_watch_look(&lab->crashes, &tree, owners);
+    proc_tree_free(&tree);
+    free(owners);
+    free(roots);
+}
+
+/* Whose end cluster_poll_exit tells. */
+static bool is_command(const struct cluster_node *node, pid_t pid)
+{
+    bool is = node->process.pid == pid;
+    for (size_t k = 0; k < node->also_count; k++)
+        is |= node->also[k].process.pid == pid;
+    return is;
+}
+
+/* Then what becomes of the rest of it is our doing. */
+static bool was_killed(const struct real_cluster *lab, size_t node)
+{
+    int status = lab->nodes[node].status;
+    return cluster_node_state(lab, node) == CLUSTER_DOWN && WIFSIGNALED(status) &&
+           WTERMSIG(status) == SIGKILL;
+}
+
+int cluster_poll_crash(struct real_cluster *lab, char *what, size_t size)
+{
+    struct crash_process found;
+    int status;
+    uint64_t now_ns = monotonic_now_ns();
+    while (crash_watch_poll(&lab->crashes, &found, &status)) {
+        char described[64];
+        struct text tail = {0};
+        if (is_command(&lab->nodes[found.owner], found.stat.pid) || was_killed(lab, found.owner))
+            continue;
+        cluster_append_log_tail(lab, lab->nodes[found.owner].log_path, &tail);
+        snprintf(what, size, "had a process crash: %s (pid %d) was %s%s", found.stat.name,
+                 (int)found.stat.pid, process_describe_status(status, described, sizeof(described)),
+                 text_get(&tail));
+        text_free(&tail);
+        return (int)found.owner;
+    }
+    if (now_ns >= lab->crashes.next_look_ns) {
+        lab->crashes.next_look_ns = now_ns + LOOK_INTERVAL_NS;
+        look_through(lab);
+    }
+    return -1;
+}

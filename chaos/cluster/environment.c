@@ -1,0 +1,88 @@
+#include "chaos/cluster/environment.h"
+
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/placeholders.h"
+#include "proxy/base/text.h"
+
+extern char **environ;
+
+static char **find(char **words, const char *variable)
+{
+    size_t length = strcspn(variable, "=");
+    for (; words && *words; words++) {
+        if (strncmp(*words, variable, length) == 0 && (*words)[length] == '=')
+            return words;
+    }
+    return NULL;
+}
+
+bool environment_has(char **words, const char *variable)
+{
+    return find(words, variable) != NULL;
+}
+
+void environment_put_first(const char *variable, const char *value, char ***words)
+{
+    char **place = find(*words, variable);
+    const char *others = place ? strchr(*place, '=') + 1 : getenv(variable);
+    struct text word = {0};
+    text_append(&word, "%s=%s%s%s", variable, value, others && *others ? ":" : "",
+                others ? others : "");
+    if (place) {
+        free(*place);
+        *place = memory_copy_text(text_get(&word));
+    } else {
+        template_add_word(words, memory_copy_text(text_get(&word)));
+    }
+    text_free(&word);
+}
+
+static void add(char ***words, const char *word)
+{
+    if (!environment_has(*words, word))
+        template_add_word(words, memory_copy_text(word));
+}
+
+static void add_value(char ***words, const char *key, const char *value)
+{
+    struct text word = {0};
+    text_append(&word, "%s=%s", key, value);
+    add(words, text_get(&word));
+    text_free(&word);
+}
+
+/* What says how to speak and where programs are, and so is the same for all. */
+static bool is_for_everybody(const char *word)
+{
+    static const char *const names[] = {"PATH=", "TERM=", "TZ=", "LANG=", "LANGUAGE=", "LC_"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strncmp(word, names[i], strlen(names[i])) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void add_login(const char *user, char ***words)
+{
+    struct passwd entry, *found = NULL;
+    char buffer[4096];
+    if (getpwnam_r(user, &entry, buffer, sizeof(buffer), &found) || !found)
+        return;
+    add_value(words, "HOME", found->pw_dir);
+    add_value(words, "SHELL", found->pw_shell[0] ? found->pw_shell : "/bin/sh");
+    add_value(words, "USER", found->pw_name);
+    add_value(words, "LOGNAME", found->pw_name);
+}
+
+void environment_inherit(const char *user, char ***words)
+{
+    for (char **at = environ; *at; at++) {
+        if (!user || is_for_everybody(*at))
+            add(words, *at);
+    }
+    if (user)
+        add_login(user, words);
+}

@@ -1,0 +1,91 @@
+/* Whether a node's server is there: whoever has a socket that listens on the workload's port, in
+ * the network of the node. */
+#include <stdlib.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/process/proc.h"
+#include "chaos/driver/resp.h"
+
+struct listeners {
+    uint32_t address;
+    uint16_t port;
+    uint32_t *inodes;
+    size_t count;
+    bool held; /* by the process that is looked at */
+};
+
+static bool look_at_listener(void *context, const struct proc_connection *listener)
+{
+    struct listeners *listeners = context;
+    if (listener->local_port != listeners->port ||
+        (listener->local != listeners->address && listener->local != 0))
+        return true;
+    listeners->inodes =
+        memory_resize(listeners->inodes, listeners->count + 1, sizeof(*listeners->inodes));
+    listeners->inodes[listeners->count++] = listener->inode;
+    return true;
+}
+
+static bool look_for_listener(void *context, uint32_t inode)
+{
+    struct listeners *listeners = context;
+    for (size_t i = 0; i < listeners->count; i++)
+        listeners->held |= listeners->inodes[i] == inode;
+    return !listeners->held;
+}
+
+/* The address of the node, and any. */
+static struct listeners find_listeners(const struct real_cluster *lab, size_t node)
+{
+    const struct sockaddr_in *address =
+        (const struct sockaddr_in *)(const void *)&cluster_private_address(lab, node)->storage;
+    struct listeners listeners = {.address = ntohl(address->sin_addr.s_addr),
+                                  .port = cluster_workload_port(lab->experiment)};
+    proc_each_listener(look_at_listener, &listeners);
+    return listeners;
+}
+
+bool cluster_has_closed_port(struct real_cluster *lab, size_t index)
+{
+    struct cluster_node *node = &lab->nodes[index];
+    cluster_go_to_node(lab, index, NULL);
+    struct listeners now = find_listeners(lab, index);
+    for (size_t i = 0; i < node->listener_count; i++)
+        look_for_listener(&now, node->listeners[i]);
+    bool closed = node->listener_count > 0 && !now.held;
+    free(node->listeners);
+    node->listeners = now.inodes;
+    node->listener_count = now.count;
+    return closed;
+}
+
+bool cluster_ports_are_open(struct real_cluster *lab, size_t node, uint64_t timeout_ns)
+{
+    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
+    bool open = cluster_go_to_node(lab, node, NULL) == 0;
+    for (size_t i = 0; open && i < cluster->port_count; i++) {
+        struct address target = *cluster_private_address(lab, node);
+        struct resp_connection connection;
+        resp_init(&connection);
+        address_set_port(&target, cluster->ports[i].port);
+        open = resp_connect(&connection, &target, NULL, deadline_ns, lab->abort_fd, NULL) == 0;
+        resp_close(&connection);
+    }
+    return open;
+}
+
+bool cluster_has_server(struct real_cluster *lab, size_t node, struct text *evidence)
+{
+    cluster_go_to_node(lab, node, NULL);
+    struct listeners listeners = find_listeners(lab, node);
+    struct proc_tree tree;
+    process_read_tree(&lab->nodes[node].process, &tree);
+    for (size_t i = 0; !listeners.held && i < tree.count; i++)
+        proc_each_socket(tree.items[i].stat.pid, look_for_listener, &listeners);
+    if (!listeners.held)
+        text_append(evidence, "no process of the node listens on port %u", listeners.port);
+    proc_tree_free(&tree);
+    free(listeners.inodes);
+    return listeners.held;
+}

@@ -1,0 +1,162 @@
+/* What the files of this folder share. */
+#ifndef SEVER_CHAOS_CLUSTER_INTERNAL_H
+#define SEVER_CHAOS_CLUSTER_INTERNAL_H
+
+#include <stdatomic.h>
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/cluster/crash.h"
+#include "chaos/cluster/process/process.h"
+#include "chaos/cluster/subnet.h"
+#include "chaos/driver/external/programs.h"
+#include "chaos/experiment/placeholders.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/wire/lab.h"
+#include "proxy/wire/token.h"
+
+#define CONTROL_TIMEOUT_NS (15 * NS_PER_S) /* also on a busy machine */
+
+struct cluster_also { /* a further process of a node */
+    struct process process;
+    char **arguments;
+    char *log_path;
+};
+
+/* Where an adopted node is, until it is started again. Other threads may still be at earlier ones,
+ * so all are kept, unchanged, to the end. */
+struct cluster_site {
+    int network;            /* its namespace, open */
+    struct address address; /* with the workload's port */
+    pid_t pid;              /* 0: of a bare namespace */
+    int process;            /* pidfd of that */
+    struct cluster_site *before;
+};
+
+struct cluster_node {
+    struct process process;
+    struct cluster_also *also;
+    size_t also_count;
+    char **init; /* NULL: none */
+    char *init_log;
+    char **arguments; /* expanded, [0] absolute */
+    char **environment;
+    struct process_clock clock;
+    char *directory;
+    char *log_path;
+    _Atomic int state; /* enum cluster_node_state; observers read it */
+    int status;        /* wait status of what ended first, once it is CLUSTER_DOWN */
+    struct address private_address;
+    uint32_t *listeners; /* their inodes, at the last cluster_has_closed_port */
+    size_t listener_count;
+    struct cluster_site *_Atomic site; /* NULL: it is not adopted */
+    pid_t home;                        /* in a lab: its first process; else 0 */
+    _Atomic uint64_t since_ns;         /* when something was last done to it */
+};
+
+struct real_cluster {
+    const struct experiment *experiment;
+    char *directory;
+    int folder; /* the same, open */
+    uint64_t seed;
+    char *const *extra_arguments;
+    size_t extra_count;
+    int abort_fd;
+    char *file_directory;
+    uid_t user; /* of the nodes' processes; 0: as we are */
+    gid_t group;
+    const struct network *network;
+    struct subnet subnet;      /* of routes; the lock is -1 without */
+    const char *wanted_subnet; /* of a lab; "": the default */
+    char cluster_subnet[WIRE_LAB_ADDRESS_MAX];
+    char token[WIRE_TOKEN_MAX];
+    cluster_progress_fn progress; /* NULL: none */
+    cluster_adoption_fn on_adoption;
+    void *context;           /* of both */
+    struct adopted *adopted; /* NULL: the nodes are ours */
+    pid_t *client_homes;     /* of a lab's client nodes */
+    size_t client_node_count;
+    struct process severd;
+    char *severd_log;
+    struct wire_client *client;
+    json_t *status;
+    struct cluster_node *nodes;
+    size_t node_count;
+    struct crash_watch crashes;
+    struct template_place *places;    /* per node */
+    struct address *public_addresses; /* per node */
+    struct cluster_clients *clients;  /* of system: client */
+    struct programs *programs;        /* theirs */
+    struct address
+        *client_addresses; /* per client; NULL: they are where cluster_go_to_client goes */
+};
+
+/* Sets its directory and log_path. */
+int cluster_make_directories(struct real_cluster *lab, size_t node, struct error *error);
+void cluster_set_state(struct cluster_node *node, enum cluster_node_state state);
+void cluster_free_nodes(struct real_cluster *lab);
+/* Its command, and what runs beside that. */
+int cluster_start_node(struct real_cluster *lab, size_t node, struct error *error);
+/* What is at a path below the lab's directory, as this process opens it: by the open folder.
+ * Returns buffer, which is of PATH_MAX bytes. */
+const char *cluster_own_path(const struct real_cluster *lab, const char *path, char *buffer);
+/* Appends the last line of a log that is not empty, if there is one, to a message. */
+void cluster_append_log_tail(const struct real_cluster *lab, const char *path,
+                             struct text *message);
+/* Before all are ready: -ECHILD when a node or severd is gone. */
+int cluster_check_alive(struct real_cluster *lab, struct error *error);
+/* Whether all ports of a node take connections, asked there. */
+bool cluster_ports_are_open(struct real_cluster *lab, size_t node, uint64_t timeout_ns);
+/* Whether the sockets that listened on the workload's port there at the last call are all closed,
+ * also if others listen now. No connection is made. */
+bool cluster_has_closed_port(struct real_cluster *lab, size_t node);
+/* The port number that the workload uses. */
+uint16_t cluster_workload_port(const struct experiment *experiment);
+
+/* limits.c: -EMFILE when this machine can't have so many clients. */
+int cluster_make_room(const struct experiment *experiment, struct error *error);
+
+/* private.c: whether the experiment's directory must be made visible below a private one. */
+bool cluster_shows_file_directory(const struct real_cluster *lab);
+/* Refuses a file that `private` hides. A relative name is in the experiment's directory. */
+int cluster_check_visible(const struct real_cluster *lab, const char *name, struct error *error);
+/* Checks each word of a client's command that names a program or a file beside the experiment. */
+int cluster_check_words_visible(const struct real_cluster *lab, const char *text,
+                                struct error *error);
+
+/* clients.c: the programs of system: client. Nothing without one. */
+int cluster_clients_prepare(struct real_cluster *lab, struct error *error);
+/* The node has another place, in this network namespace. Nothing before they are prepared. */
+int cluster_clients_move(struct real_cluster *lab, size_t node, int network, struct error *error);
+void cluster_clients_free(struct real_cluster *lab);
+
+/* launch.c: what is written and run before a node's processes start, and what runs beside its
+ * command. All of it is worked out by cluster_launch_prepare, which starts nothing. */
+int cluster_launch_find_user(struct real_cluster *lab, struct error *error);
+int cluster_launch_prepare(struct real_cluster *lab, size_t node, struct error *error);
+void cluster_launch_free(struct cluster_node *node);
+int cluster_launch_prepare_program(struct real_cluster *lab, size_t i,
+                                   const struct experiment_words *words, const char *what,
+                                   const char *log_name, char ***arguments, char **log,
+                                   struct error *error);
+/* visits: when it ends, what runs in the node goes on, also what has lost its parent. */
+int cluster_launch_beside(const struct real_cluster *lab, const struct cluster_node *node,
+                          char *const *arguments, const char *log_path, bool visits,
+                          struct process *process, struct error *error);
+int cluster_launch_also(struct real_cluster *lab, size_t node, struct error *error);
+void cluster_launch_kill_also(struct cluster_node *node);
+/* The first of them that has ended; NULL when all run. */
+struct cluster_also *cluster_launch_poll_also(struct cluster_node *node);
+
+/* ---- waits ----------------------------------------------------------------------------------- */
+
+struct cluster_wait {
+    const char *what;
+    uint64_t began_ns, reported_ns; /* 0: at the first look */
+};
+/* Call it again and again: every two seconds it tells for how long. */
+void cluster_report_wait(const struct real_cluster *lab, struct cluster_wait *wait);
+/* A request to severd that is such a wait, and can be interrupted. */
+int cluster_ask_patiently(struct real_cluster *lab, const char *what, const char *method,
+                          const char *path, json_t *body, json_t **answer, struct error *error);
+
+#endif

@@ -1,0 +1,202 @@
+/* Theory of operation
+ *
+ * A node is more than its command: files that are made from templates, an init that runs to its end
+ * before the first start, and further processes beside the command. To the timeline it is one
+ * machine: what is done to it is done to all of its processes, and when one of them ends by itself,
+ * the node has.
+ *
+ * Files and init belong to the first start only. A node that is started again finds what it left,
+ * as a machine does. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/experiment/placeholders.h"
+#include "proxy/base/text_file.h"
+
+enum { FILE_MAX_BYTES = 1024 * 1024 };
+
+int cluster_launch_find_user(struct real_cluster *lab, struct error *error)
+{
+    const char *name = lab->experiment->cluster.user;
+    struct passwd entry, *found = NULL;
+    char buffer[4096];
+    if (!*name || geteuid() != 0)
+        return 0;
+    int code = getpwnam_r(name, &entry, buffer, sizeof(buffer), &found);
+    if (!found)
+        return error_set_at(error, code ? -code : -ENOENT, "cluster.user",
+                            "there is no user %s on this machine", name);
+    lab->user = found->pw_uid;
+    lab->group = found->pw_gid;
+    return 0;
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+static int read_template(const char *path, struct text *content, struct error *error)
+{
+    int code = text_file_read(path, FILE_MAX_BYTES, content, error);
+    if (code == 0 && strlen(text_get(content)) != content->length)
+        return error_set_at(error, -EINVAL, path,
+                            "contains a NUL character, but a template must be text");
+    return code;
+}
+
+static int write_all(const struct real_cluster *lab, const char *path, const char *text,
+                     struct error *error)
+{
+    char own[PATH_MAX];
+    int fd = open(cluster_own_path(lab, path, own), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    size_t length = strlen(text);
+    int code = fd < 0 || write(fd, text, length) != (ssize_t)length ? -errno : 0;
+    if (code == 0 && lab->user && fchown(fd, lab->user, lab->group) < 0)
+        code = -errno;
+    if (fd >= 0)
+        close(fd);
+    return code < 0 ? error_set_at(error, code, path, "can't be written: %s", strerror(-code)) : 0;
+}
+
+static int make_file(struct real_cluster *lab, size_t i, const char *name, struct error *error)
+{
+    const struct cluster_node *node = &lab->nodes[i];
+    const char *slash = strrchr(name, '/');
+    struct text from = {0}, to = {0}, content = {0};
+    char *expanded = NULL;
+    text_append(&from, "%s%s%s", name[0] == '/' ? "" : lab->file_directory,
+                name[0] == '/' ? "" : "/", name);
+    text_append(&to, "%s/%s", node->directory, slash ? slash + 1 : name);
+    int code = read_template(text_get(&from), &content, error);
+    if (code == 0) {
+        code = template_expand_file(&lab->experiment->cluster, lab->places, i, node->directory,
+                                    name, text_get(&content), &expanded, error);
+        if (code < 0)
+            error_prefix_place(error, text_get(&from));
+    }
+    if (code == 0)
+        code = write_all(lab, text_get(&to), expanded, error);
+    free(expanded);
+    text_free(&content);
+    text_free(&from);
+    text_free(&to);
+    return code;
+}
+
+/* ---- preparing ------------------------------------------------------------------------------- */
+
+/* The words of a program, found; *log: where it writes, beside the node's log. */
+int cluster_launch_prepare_program(struct real_cluster *lab, size_t i,
+                                   const struct experiment_words *words, const char *what,
+                                   const char *log_name, char ***arguments, char **log,
+                                   struct error *error)
+{
+    const struct cluster_node *node = &lab->nodes[i];
+    int code = template_expand_words(&lab->experiment->cluster, lab->places, i, node->directory,
+                                     words, what, arguments, error);
+    if (code < 0)
+        return code;
+    char *program = process_find_program((*arguments)[0], error);
+    if (!program) {
+        error_prefix_place(error, what);
+        return -ENOENT;
+    }
+    free((*arguments)[0]);
+    (*arguments)[0] = program;
+    struct text path = {0};
+    text_append(&path, "%.*s/%s.log", (int)(strrchr(node->directory, '/') - node->directory),
+                node->directory, log_name);
+    *log = memory_copy_text(text_get(&path));
+    text_free(&path);
+    return cluster_check_visible(lab, program, error);
+}
+
+int cluster_launch_prepare(struct real_cluster *lab, size_t i, struct error *error)
+{
+    const struct experiment_launch *launch = &lab->experiment->cluster.launches[i];
+    struct cluster_node *node = &lab->nodes[i];
+    char own[PATH_MAX];
+    int code = cluster_check_visible(lab, node->arguments[0], error);
+    if (code == 0 && lab->user &&
+        lchown(cluster_own_path(lab, node->directory, own), lab->user, lab->group) < 0)
+        code = error_set_at(error, -errno, node->directory, "its owner can't be changed: %s",
+                            strerror(errno));
+    for (size_t k = 0; code == 0 && k < launch->files.count; k++)
+        code = make_file(lab, i, launch->files.items[k], error);
+    if (code == 0 && launch->init.count)
+        code = cluster_launch_prepare_program(lab, i, &launch->init, "cluster.init", "init",
+                                              &node->init, &node->init_log, error);
+    node->also = memory_allocate_zeroed(launch->also_count + 1, sizeof(*node->also));
+    for (; code == 0 && node->also_count < launch->also_count; node->also_count++) {
+        struct cluster_also *also = &node->also[node->also_count];
+        const struct experiment_process *process = &launch->also[node->also_count];
+        code =
+            cluster_launch_prepare_program(lab, i, &process->command, "cluster.also", process->name,
+                                           &also->arguments, &also->log_path, error);
+    }
+    return code;
+}
+
+void cluster_launch_free(struct cluster_node *node)
+{
+    cluster_launch_kill_also(node);
+    for (size_t k = 0; k < node->also_count; k++) {
+        template_free_words(node->also[k].arguments);
+        free(node->also[k].log_path);
+    }
+    free(node->also);
+    template_free_words(node->init);
+    free(node->init_log);
+}
+
+/* ---- running --------------------------------------------------------------------------------- */
+
+int cluster_launch_beside(const struct real_cluster *lab, const struct cluster_node *node,
+                          char *const *arguments, const char *log_path, bool visits,
+                          struct process *process, struct error *error)
+{
+    char own[PATH_MAX];
+    struct process_setup setup = {.arguments = arguments,
+                                  .environment = node->environment,
+                                  .directory = node->directory,
+                                  .log_path = log_path,
+                                  .own_log_path = cluster_own_path(lab, log_path, own),
+                                  .user = lab->user,
+                                  .group = lab->group,
+                                  .home = node->home,
+                                  .clock = node->clock,
+                                  .visits = visits,
+                                  .privileged = lab->experiment->cluster.privileged};
+    return process_start(&setup, process, error);
+}
+
+int cluster_launch_also(struct real_cluster *lab, size_t i, struct error *error)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    int code = 0;
+    for (size_t k = 0; code == 0 && k < node->also_count; k++)
+        code = cluster_launch_beside(lab, node, node->also[k].arguments, node->also[k].log_path,
+                                     false, &node->also[k].process, error);
+    return code;
+}
+
+void cluster_launch_kill_also(struct cluster_node *node)
+{
+    for (size_t k = 0; k < node->also_count; k++)
+        process_kill(&node->also[k].process);
+}
+
+struct cluster_also *cluster_launch_poll_also(struct cluster_node *node)
+{
+    for (size_t k = 0; k < node->also_count; k++) {
+        if (!process_poll(&node->also[k].process))
+            return &node->also[k];
+    }
+    return NULL;
+}

@@ -1,0 +1,3 @@
+$(eval $(call module,chaos/cluster,proxy/base proxy/clock proxy/fault/ruleset.h proxy/wire \
+    chaos/cluster/process chaos/driver chaos/driver/external chaos/experiment,libcurl))
+$(eval $(call tests,unit,chaos/cluster,chaos/cluster,))

@@ -1,0 +1,233 @@
+/* Theory of operation
+ *
+ * The run's severd adopts what the file names (POST /v1/adopted), and only then is it known which
+ * nodes there are. When severd ends their cables are whole, so nothing is released.
+ *
+ * Clients are in the network namespace of their node (site.c). That needs no route from the host
+ * and no published port, and they are on their node's side of every cut.
+ *
+ * Unlike in a lab, packets have a way around severd: the kernel lets them pass when severd stands
+ * still, or has lost hold of a device. severd tells of both, and then the run can't go on. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "chaos/cluster/adopted.h"
+#include "chaos/cluster/cleanup_process.h"
+#include "chaos/cluster/network.h"
+#include "proxy/base/text_file.h"
+
+static int require_adopted(const struct real_cluster *lab, size_t node, struct error *error)
+{
+    const char *state = adopted_text(lab, node, "state"),
+               *problem = adopted_text(lab, node, "problem");
+    if (strcmp(state, "adopted") == 0)
+        return 0;
+    return error_set(
+        error, -EREMOTE, "severd is not intercepting the packets of %s, whose state is '%s'%s%s",
+        cluster_node_name(lab, node), *state ? state : "released", *problem ? ": " : "", problem);
+}
+
+/* ---- building -------------------------------------------------------------------------------- */
+
+static int take(struct real_cluster *lab, struct error *error)
+{
+    lab->adopted = memory_allocate_zeroed(1, sizeof(*lab->adopted));
+    lab->adopted->cleanup_process = cleanup_process_start(error);
+    return lab->adopted->cleanup_process < 0 ? lab->adopted->cleanup_process : 0;
+}
+
+static void give_back(struct real_cluster *lab)
+{
+    if (lab->adopted && lab->adopted->cleanup_process >= 0)
+        cleanup_process_end(lab->adopted->cleanup_process, NULL);
+    for (size_t i = 0; i < lab->node_count; i++)
+        site_free(lab->nodes[i].site);
+    if (lab->adopted)
+        json_decref(lab->adopted->told);
+    free(lab->adopted);
+}
+
+static int ask_to_adopt(struct real_cluster *lab, struct error *error)
+{
+    const struct experiment_words *targets = &lab->experiment->cluster.targets;
+    json_t *list = json_array(), *body = json_pack("{s:o}", "targets", list);
+    for (size_t i = 0; i < targets->count; i++)
+        json_array_append_new(list, json_string(targets->items[i]));
+    int code = cluster_ask_patiently(lab, "adopting", "POST", "/v1/adopted", body,
+                                     &lab->adopted->told, error);
+    if (code < 0 && code != -ECANCELED)
+        text_file_name(error, "cluster.adopt");
+    json_decref(body);
+    return code;
+}
+
+/* The prefix is not by the seed: a run that is repeated must not find its own keys. */
+static int name_nodes(struct real_cluster *lab, struct error *error)
+{
+    json_t *nodes = json_object_get(lab->adopted->told, "nodes");
+    struct experiment_adoption adoption = {.node_count = json_array_size(nodes)};
+    uint64_t bits;
+    if (adoption.node_count == 0 || adoption.node_count > EXPERIMENT_NODES_MAX)
+        return error_set_at(error, -EINVAL, "cluster.adopt",
+                            "this selects %zu nodes, but an experiment needs 1 to %d",
+                            adoption.node_count, EXPERIMENT_NODES_MAX);
+    if (getrandom(&bits, sizeof(bits), 0) != sizeof(bits))
+        return error_set(error, -EIO, "can't get random bytes: %s", strerror(errno));
+    snprintf(adoption.prefix, sizeof(adoption.prefix), "sever_%012llx_",
+             (unsigned long long)(bits >> 16));
+    for (size_t i = 0; i < adoption.node_count; i++)
+        snprintf(adoption.nodes[i], RULESET_NAME_MAX, "%s",
+                 json_string_value(json_object_get(json_array_get(nodes, i), "name")));
+    int code = lab->on_adoption(lab->context, &adoption, error);
+    lab->node_count = lab->experiment->cluster.node_count;
+    return code;
+}
+
+static int build(struct real_cluster *lab, struct error *error)
+{
+    int code = ask_to_adopt(lab, error);
+    if (code == 0)
+        code = name_nodes(lab, error);
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
+        code = require_adopted(lab, i, error);
+        if (code == 0)
+            code = site_take(lab, i, error);
+    }
+    return code;
+}
+
+/* ---- running --------------------------------------------------------------------------------- */
+
+static void describe(const struct real_cluster *lab, struct text *out)
+{
+    text_append(out, "their own network (");
+    for (size_t i = 0; i < lab->node_count; i++)
+        text_append(out, "%s%s %s", i ? ", " : "", cluster_node_name(lab, i),
+                    cluster_node_address(lab, i));
+    json_t *notes = json_object_get(lab->adopted->told, "notes");
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        text_append(out, "; %s", json_string_value(json_array_get(notes, i)));
+    text_append(out, ")");
+}
+
+static int go_to_client(const struct real_cluster *lab, unsigned client, struct error *error)
+{
+    return site_enter(lab, client % lab->node_count, error);
+}
+
+/* Not its addresses: a cluster may hand one from node to node. */
+static int check_devices(const struct real_cluster *lab, size_t node, struct error *error)
+{
+    size_t *most = &lab->adopted->nodes[node].devices;
+    size_t count = json_array_size(json_object_get(adopted_reported(lab, node), "devices"));
+    if (count < *most)
+        return error_set(error, -EREMOTE,
+                         "%s was disconnected from a network, but not by a step of the timeline",
+                         cluster_node_name(lab, node));
+    *most = count;
+    return 0;
+}
+
+static int check_node(const struct real_cluster *lab, size_t node, bool faulty, struct error *error)
+{
+    const struct cluster_site *site = lab->nodes[node].site;
+    const char *state = adopted_text(lab, node, "state");
+    pid_t pid = adopted_pid(lab, node);
+    bool down = cluster_node_state(lab, node) == CLUSTER_DOWN;
+    if (down && pid && pid != site->pid)
+        return adopted_blame_restart(lab, node, error);
+    if (down || site_has_ended(site) || (!faulty && strcmp(state, "joining") == 0))
+        return 0;
+    int code = require_adopted(lab, node, error);
+    return code < 0 ? code : check_devices(lab, node, error);
+}
+
+int cluster_check_hold(struct real_cluster *lab, bool faulty, struct error *error)
+{
+    if (!lab->adopted)
+        return 0;
+    int code = adopted_refresh(lab, error);
+    json_int_t lapses = json_integer_value(json_object_get(lab->adopted->told, "lapses"));
+    if (code == 0 && faulty && lapses > lab->adopted->lapses)
+        return error_set(error, -EREMOTE,
+                         "packets may have bypassed an active fault, which happens when severd "
+                         "stalls on a busy machine (its log: %s): run the experiment again",
+                         lab->severd_log);
+    lab->adopted->lapses = lapses;
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
+        code = check_node(lab, i, faulty, error);
+    return code;
+}
+
+static bool publishes(json_t *node, unsigned long port)
+{
+    json_t *ports = json_object_get(node, "published");
+    for (size_t i = 0; i < json_array_size(ports); i++)
+        if (json_integer_value(json_array_get(ports, i)) == (json_int_t)port)
+            return true;
+    return false;
+}
+
+/* A masqueraded connection appears to come from the host, and a relayed one goes to a published
+ * port. severd itself cuts the published ports at addresses that it knows as the host's. */
+static int check_connection(const struct real_cluster *lab, size_t node, json_t *connection,
+                            struct error *error)
+{
+    const char *owner, *remote, *to, *bypass = adopted_text(lab, node, "bypass");
+    json_t *told = adopted_reported(lab, node);
+    if (!*bypass ||
+        json_unpack(connection, "{s:s, s:s, s:s}", "node", &owner, "remote", &remote, "to", &to))
+        return 0;
+    const char *colon = strrchr(remote, ':');
+    bool own = strcmp(owner, cluster_node_name(lab, node)) == 0;
+    bool suspect =
+        own ? json_is_false(json_object_get(told, "conntrack")) && strcmp(to, "host") == 0
+            : (strcmp(to, "world") == 0 || strcmp(to, "peers") == 0) && colon &&
+                  publishes(told, strtoul(colon + 1, NULL, 10));
+    if (!suspect)
+        return 0;
+    return error_set(error, -EREMOTE,
+                     "the connection between %s and %s may bypass a partition of %s (%s): let the "
+                     "nodes connect to each other's own addresses",
+                     owner, remote, cluster_node_name(lab, node), bypass);
+}
+
+static int check_bypass(struct real_cluster *lab, struct error *error)
+{
+    json_t *answer = NULL;
+    bool possible = false;
+    for (size_t node = 0; node < lab->node_count; node++)
+        possible |= adopted_text(lab, node, "bypass")[0] != '\0';
+    if (!possible)
+        return 0;
+    int code = wire_client_request(lab->client, "GET", "/v1/lab/connections", NULL, &answer, error);
+    json_t *connections = json_object_get(answer, "connections");
+    for (size_t i = 0; code == 0 && i < json_array_size(connections); i++)
+        for (size_t node = 0; code == 0 && node < lab->node_count; node++)
+            code = check_connection(lab, node, json_array_get(connections, i), error);
+    json_decref(answer);
+    return code;
+}
+
+static const char *useless(const struct ruleset_fault *fault)
+{
+    return ruleset_fault_acts_on(fault->type, RULESET_UDP) || fault->type == RULESET_RESET_PEER
+               ? NULL
+               : "this fault acts on TCP streams, but adopted nodes exchange packets (it needs "
+                 "network: routes)";
+}
+
+const struct network network_adopt = {
+    .nodes = &nodes_adopted,
+    .take = take,
+    .build = build,
+    .give_back = give_back,
+    .describe = describe,
+    .go_to_node = site_enter,
+    .go_to_client = go_to_client,
+    .check_bypass = check_bypass,
+    .useless = useless,
+};

@@ -1,0 +1,347 @@
+/* Theory of operation
+ *
+ * A node's command and environment are worked out once, before anything of it runs, so that a
+ * restart is the same start again. Its clock page and the clock library come from severd, which
+ * knows where they are; without a library clocks simply can't be shifted, and a step that tries is
+ * refused then (see clocks.c for its proof). */
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/environment.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/nodes.h"
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/placeholders.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/clock/clock_page.h"
+#include "proxy/clock/clock_program.h"
+
+#define PROOF_PATIENCE_NS (2 * NS_PER_S)
+
+/* ---- preparing ------------------------------------------------------------------------------- */
+
+static char *join(const char *head, const char *tail)
+{
+    struct text text = {0};
+    text_append(&text, "%s%s", head, tail);
+    char *result = memory_copy_text(text_get(&text));
+    text_free(&text);
+    return result;
+}
+
+/* Where the pages are: {"n1": "/path/n1.clock", ...}; a new reference. */
+static json_t *read_clock_pages(struct real_cluster *lab)
+{
+    json_t *answer = NULL, *pages = json_object(), *clock;
+    size_t i;
+    if (wire_client_request(lab->client, "GET", "/v1/clocks", NULL, &answer, NULL) == 0) {
+        json_array_foreach(json_object_get(answer, "clocks"), i, clock)
+        {
+            const char *node = json_string_value(json_object_get(clock, "node"));
+            json_t *page = json_object_get(clock, "page");
+            if (node && json_is_string(page))
+                json_object_set(pages, node, page);
+        }
+    }
+    json_decref(answer);
+    return pages;
+}
+
+static const char *clock_library(const struct real_cluster *lab)
+{
+    json_t *mechanisms = json_object_get(lab->status, "mechanisms");
+    json_t *clock = json_object_get(mechanisms, "clock");
+    return json_string_value(json_object_get(clock, "library"));
+}
+
+static bool shifts_clocks(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (experiment->steps[i].action == EXPERIMENT_CLOCK)
+            return true;
+    return false;
+}
+
+static void add_clock(struct real_cluster *lab, const char *page, struct cluster_node *node)
+{
+    char ***words = &node->environment;
+    const char *library = clock_library(lab);
+    /* A run without a clock step leaves its programs alone. In wrap, which has no duration,
+     * severctl may set a clock at any time. */
+    bool wanted = shifts_clocks(lab->experiment);
+    if (!wanted && lab->experiment->duration_ns != 0)
+        return;
+    if (!page || !library || access(library, R_OK) < 0)
+        return;
+    /* Only a command that the library can't reach is worth no_new_privs. */
+    struct clock_program program = clock_program_inspect_path(node->arguments[0]);
+    node->clock = (struct process_clock){memory_copy_text(page),
+                                         wanted && (program.is_static || program.is_go)};
+    environment_put_first("LD_PRELOAD", library, words);
+    environment_put_first("ASAN_OPTIONS", CLOCK_SANITIZER_OPTION, words);
+    template_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
+}
+
+int cluster_make_directories(struct real_cluster *lab, size_t i, struct error *error)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    struct text folder = {0};
+    char own[PATH_MAX];
+    text_append(&folder, "%s/%s", lab->directory, cluster_node_name(lab, i));
+    node->directory = join(text_get(&folder), "/data");
+    node->log_path = join(text_get(&folder), "/log");
+    bool made = mkdir(cluster_own_path(lab, text_get(&folder), own), 0755) == 0 &&
+                mkdir(cluster_own_path(lab, node->directory, own), 0755) == 0;
+    text_free(&folder);
+    if (!made)
+        return error_set_at(error, -errno, node->directory, "can't be created: %s",
+                            strerror(errno));
+    return 0;
+}
+
+static int prepare(struct real_cluster *lab, size_t i, json_t *pages, struct error *error)
+{
+    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    struct cluster_node *node = &lab->nodes[i];
+    int code = cluster_make_directories(lab, i, error);
+    if (code == 0)
+        code = template_expand_words(cluster, lab->places, i, node->directory,
+                                     &cluster->launches[i].command, "cluster.command",
+                                     &node->arguments, error);
+    if (code == 0)
+        code = template_expand_environment(cluster, lab->places, i, node->directory,
+                                           &node->environment, error);
+    if (code < 0)
+        return code;
+    char *program = process_find_program(node->arguments[0], error);
+    if (!program) {
+        error_prefix_place(error, "cluster.command");
+        return -ENOENT;
+    }
+    free(node->arguments[0]);
+    node->arguments[0] = program;
+    for (size_t k = 0; k < lab->extra_count; k++)
+        template_add_word(&node->arguments, memory_copy_text(lab->extra_arguments[k]));
+    add_clock(lab, json_string_value(json_object_get(pages, cluster->nodes[i])), node);
+    environment_inherit(lab->user ? cluster->user : NULL, &node->environment);
+    return cluster_launch_prepare(lab, i, error);
+}
+
+static int prepare_all(struct real_cluster *lab, struct error *error)
+{
+    json_t *pages = read_clock_pages(lab);
+    int code = cluster_launch_find_user(lab, error);
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
+        code = prepare(lab, i, pages, error);
+    json_decref(pages);
+    return code;
+}
+
+void cluster_free_nodes(struct real_cluster *lab)
+{
+    cluster_clients_free(lab);
+    for (size_t i = 0; i < lab->node_count; i++) {
+        struct cluster_node *node = &lab->nodes[i];
+        process_kill(&node->process);
+        cluster_launch_free(node);
+        template_free_words(node->arguments);
+        template_free_words(node->environment);
+        free(node->clock.page);
+        free(node->listeners);
+        free(node->directory);
+        free(node->log_path);
+    }
+}
+
+/* What was asked before that tells nothing of the node any more. */
+void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
+{
+    atomic_store(&node->since_ns, monotonic_now_ns());
+    atomic_store(&node->state, state);
+}
+
+/* ---- starting -------------------------------------------------------------------------------- */
+
+int cluster_start_node(struct real_cluster *lab, size_t i, struct error *error)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    char own[PATH_MAX];
+    struct process_setup setup = {.arguments = node->arguments,
+                                  .environment = node->environment,
+                                  .directory = node->directory,
+                                  .log_path = node->log_path,
+                                  .own_log_path = cluster_own_path(lab, node->log_path, own),
+                                  .user = lab->user,
+                                  .group = lab->group,
+                                  .home = node->home,
+                                  .clock = node->clock,
+                                  .privileged = lab->experiment->cluster.privileged};
+    int code = process_start(&setup, &node->process, error);
+    if (code == 0)
+        code = cluster_launch_also(lab, i, error);
+    if (code == 0)
+        cluster_set_state(node, CLUSTER_RUNNING);
+    return code;
+}
+
+void cluster_ask_to_end(struct real_cluster *lab)
+{
+    for (size_t i = 0; i < lab->node_count; i++) {
+        process_ask_to_end(&lab->nodes[i].process);
+        for (size_t k = 0; k < lab->nodes[i].also_count; k++)
+            process_ask_to_end(&lab->nodes[i].also[k].process);
+    }
+}
+
+/* A client of the node, for the calling thread, which goes there. NULL: it can't. */
+static void *open_client(const struct real_cluster *lab, size_t i)
+{
+    struct driver_place place = {
+        .target = cluster_private_address(lab, i),
+        .abort_fd = lab->abort_fd,
+        .node_count = lab->node_count,
+        .sentinel_port = cluster_sentinel_port(lab),
+        .programs = lab->programs,
+        .node = i,
+    };
+    if (cluster_go_to_node(lab, i, NULL) < 0)
+        return NULL;
+    return driver_of(lab->experiment->cluster.system)->open(&place);
+}
+
+bool cluster_node_answers(struct real_cluster *lab, size_t node, uint64_t timeout_ns)
+{
+    const struct driver *driver = driver_of(lab->experiment->cluster.system);
+    void *client = open_client(lab, node);
+    if (!client)
+        return false;
+    bool answers = driver->ping(client, monotonic_now_ns() + timeout_ns);
+    driver->close(client);
+    return answers;
+}
+
+int cluster_query_info(const struct real_cluster *lab, size_t node, uint64_t timeout_ns,
+                       struct text *info)
+{
+    const struct driver *driver = driver_of(lab->experiment->cluster.system);
+    void *client = open_client(lab, node);
+    if (!client)
+        return -ESRCH;
+    int code = driver->tell(client, monotonic_now_ns() + timeout_ns, info);
+    driver->close(client);
+    return code;
+}
+
+/* ---- faults on processes --------------------------------------------------------------------- */
+
+/* How it ended, and the end of its log. */
+static void describe_exit(const struct real_cluster *lab, const struct process *process,
+                          const char *name, const char *log_path, char *what, size_t size)
+{
+    char status[64];
+    struct text tail = {0};
+    cluster_append_log_tail(lab, log_path, &tail);
+    snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
+             process_describe_status(process->status, status, sizeof(status)),
+             process->went_back
+                 ? " (it went to the background, which ends a node; keep it in the foreground with "
+                   "an option such as -f, --foreground or --daemonize no)"
+                 : "",
+             text_get(&tail));
+    text_free(&tail);
+}
+
+/* All of it. False when its command had ended before: then it is not we who ended it. */
+static bool kill_all(struct cluster_node *node)
+{
+    process_kill(&node->process);
+    cluster_launch_kill_also(node);
+    node->status = node->process.status;
+    return WIFSIGNALED(node->status) && WTERMSIG(node->status) == SIGKILL;
+}
+
+void cluster_end_nodes(struct real_cluster *lab)
+{
+    for (size_t i = 0; !lab->adopted && i < lab->node_count; i++) {
+        if (cluster_node_state(lab, i) != CLUSTER_DOWN && kill_all(&lab->nodes[i]))
+            cluster_set_state(&lab->nodes[i], CLUSTER_DOWN);
+    }
+}
+
+static int kill_node(struct real_cluster *lab, size_t i, char *evidence, size_t evidence_size,
+                     struct error *error)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    bool ran = cluster_node_state(lab, i) != CLUSTER_DOWN;
+    cluster_set_state(node, CLUSTER_DOWN);
+    bool by_us = kill_all(node);
+    process_describe_status(node->status, evidence, evidence_size);
+    if (by_us || !ran)
+        return 0;
+    char what[CLUSTER_EXIT_TEXT_MAX];
+    describe_exit(lab, &node->process, "", node->log_path, what, sizeof(what));
+    return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(lab, i), what);
+}
+
+static int pause_node(struct real_cluster *lab, size_t i, char *evidence, size_t evidence_size,
+                      struct error *error)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    size_t count = 0;
+    int code = process_pause(&node->process, PROOF_PATIENCE_NS, &count, error);
+    for (size_t k = 0; code == 0 && k < node->also_count; k++) {
+        size_t more = 0;
+        code = process_pause(&node->also[k].process, PROOF_PATIENCE_NS, &more, error);
+        count += more;
+    }
+    if (count > 1)
+        snprintf(evidence, evidence_size, "process %d and %zu of its descendants are paused",
+                 (int)node->process.pid, count - 1);
+    else
+        snprintf(evidence, evidence_size, "process %d is paused", (int)node->process.pid);
+    return code;
+}
+
+static int resume_node(struct real_cluster *lab, size_t i, char *evidence, size_t evidence_size,
+                       struct error *error)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    int code = process_resume(&node->process, PROOF_PATIENCE_NS, error);
+    for (size_t k = 0; code == 0 && k < node->also_count; k++)
+        code = process_resume(&node->also[k].process, PROOF_PATIENCE_NS, error);
+    snprintf(evidence, evidence_size, "pid %d is running again", (int)node->process.pid);
+    return code;
+}
+
+static bool has_ended(struct real_cluster *lab, size_t i, char *what, size_t size)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    bool ended = !process_poll(&node->process);
+    struct cluster_also *also = ended ? NULL : cluster_launch_poll_also(node);
+    if (!ended && !also)
+        return false;
+    node->status = ended ? node->process.status : also->process.status;
+    if (ended)
+        describe_exit(lab, &node->process, "", node->log_path, what, size);
+    else
+        describe_exit(lab, &also->process,
+                      lab->experiment->cluster.launches[i].also[also - node->also].name,
+                      also->log_path, what, size);
+    return true;
+}
+
+const struct nodes nodes_started = {
+    .prepare = prepare_all,
+    .kill = kill_node,
+    .pause = pause_node,
+    .resume = resume_node,
+    .start = cluster_start_node,
+    .has_ended = has_ended,
+};

@@ -1,0 +1,9 @@
+#ifndef SEVER_CHAOS_CLUSTER_PROCESS_LOG_TAIL_H
+#define SEVER_CHAOS_CLUSTER_PROCESS_LOG_TAIL_H
+
+#include "proxy/base/text.h"
+
+/* Appends ": " and the last line of a log that is not empty, if there is one, to a message. */
+void process_append_log_tail(const char *path, struct text *message);
+
+#endif

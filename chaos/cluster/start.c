@@ -1,0 +1,320 @@
+/* The first start of a cluster: `init`, the nodes in their order, `once`, and the wait until all
+ * are ready.
+ *
+ * Ready is what clients need, not what a log says: each node answers PING, directly. */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/placeholders.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/monotonic.h"
+
+#define PORTS_WAIT_NS (10 * NS_PER_S)
+#define ASK_TIMEOUT_NS (500 * NS_PER_MS)
+enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
+
+static int await_end(struct real_cluster *lab, struct process *process, struct cluster_wait *told,
+                     uint64_t deadline_ns, struct error *error)
+{
+    while (process_poll(process)) {
+        cluster_report_wait(lab, told);
+        struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+        if (poll(&wait, 1, INIT_PAUSE_MS) == 1)
+            return error_set(error, -ECANCELED, "interrupted");
+        if (monotonic_now_ns() >= deadline_ns)
+            return error_set(error, -ETIMEDOUT, "it did not finish in time");
+    }
+    return 0;
+}
+
+static int run_init(struct real_cluster *lab, size_t i, uint64_t deadline_ns, struct error *error)
+{
+    struct cluster_node *node = &lab->nodes[i];
+    struct process process = {0};
+    char status[64];
+    if (!node->init)
+        return 0;
+    int code = cluster_launch_beside(lab, node, node->init, node->init_log, false, &process, error);
+    if (code < 0)
+        return code;
+    struct cluster_wait told = {.what = "'init'"};
+    code = await_end(lab, &process, &told, deadline_ns, error);
+    process_kill(&process);
+    if (code == 0 && process.status != 0) {
+        struct text tail = {0};
+        cluster_append_log_tail(lab, node->init_log, &tail);
+        code = error_set(error, -ECHILD, "init of %s failed, %s (its log: %s)%s",
+                         cluster_node_name(lab, i),
+                         process_describe_status(process.status, status, sizeof(status)),
+                         node->init_log, text_get(&tail));
+        text_free(&tail);
+    } else if (code == -ETIMEDOUT) {
+        error_set(error, code,
+                  "init of %s did not finish in time: allow more time, for example with ready: "
+                  "{within: 60s} (its log: %s)",
+                  cluster_node_name(lab, i), node->init_log);
+    }
+    return code;
+}
+
+/* Again when it fails: what it asks for may take until the nodes know each other. */
+static int run_once(struct real_cluster *lab, char *const *arguments, const char *log,
+                    uint64_t deadline_ns, struct error *error)
+{
+    char status[64] = "it is still running"; /* or how the last try ended that did */
+    struct cluster_wait told = {.what = "'once'"};
+    for (;;) {
+        struct process process = {0};
+        int code =
+            cluster_launch_beside(lab, &lab->nodes[0], arguments, log, true, &process, error);
+        if (code < 0)
+            return code;
+        code = await_end(lab, &process, &told, deadline_ns, error);
+        process_kill(&process);
+        if (code == -ECANCELED || (code == 0 && process.status == 0))
+            return code;
+        if (code == 0)
+            process_describe_status(process.status, status, sizeof(status));
+        int alive = cluster_check_alive(lab, error);
+        if (alive < 0)
+            return alive;
+        struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+        if (code == 0 && monotonic_now_ns() < deadline_ns) {
+            if (poll(&wait, 1, ONCE_PAUSE_MS) == 1)
+                return error_set(error, -ECANCELED, "interrupted");
+            continue;
+        }
+        struct text tail = {0};
+        cluster_append_log_tail(lab, log, &tail);
+        error_set(error, -ETIMEDOUT, "'once' did not succeed in time: %s (its log: %s)%s", status,
+                  log, text_get(&tail));
+        text_free(&tail);
+        return -ETIMEDOUT;
+    }
+}
+
+static int launch_once(struct real_cluster *lab, uint64_t deadline_ns, struct error *error)
+{
+    const struct experiment_words *words = &lab->experiment->cluster.once;
+    char **arguments = NULL, *log = NULL;
+    if (!words->count)
+        return 0;
+    int code = cluster_launch_prepare_program(lab, 0, words, "cluster.once", "once", &arguments,
+                                              &log, error);
+    if (code == 0)
+        code = run_once(lab, arguments, log, deadline_ns, error);
+    template_free_words(arguments);
+    free(log);
+    return code;
+}
+
+static bool says(struct real_cluster *lab, size_t node, const char *line)
+{
+    struct text info = {0};
+    bool result = cluster_query_info(lab, node, ASK_TIMEOUT_NS, &info) == 0 &&
+                  resp_info_has_line(text_get(&info), info.length, line);
+    text_free(&info);
+    return result;
+}
+
+static bool tells_ready(const struct real_cluster *lab)
+{
+    return system_type_of(lab->experiment->cluster.system)->tells_ready;
+}
+
+static bool is_ready(struct real_cluster *lab, size_t node)
+{
+    return tells_ready(lab) ? says(lab, node, "ready:1")
+                            : cluster_node_answers(lab, node, ASK_TIMEOUT_NS);
+}
+
+/* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
+static bool is_client_blind(const struct real_cluster *lab)
+{
+    const bool *answers = lab->programs ? programs_client(lab->programs)->answers : NULL;
+    return answers && !answers[EXPERIMENT_REQUEST_READY] && !answers[EXPERIMENT_REQUEST_READ] &&
+           !answers[EXPERIMENT_REQUEST_FINAL];
+}
+
+static bool somebody_leads(struct real_cluster *lab)
+{
+    for (size_t i = 0; i < lab->node_count; i++) {
+        if (says(lab, i, lab->experiment->cluster.leader_line))
+            return true;
+    }
+    return false;
+}
+
+int cluster_check_alive(struct real_cluster *lab, struct error *error)
+{
+    char what[CLUSTER_EXIT_TEXT_MAX];
+    int node = cluster_poll_exit(lab, what, sizeof(what));
+    if (node < 0)
+        return cluster_check_severd(lab, error);
+    return error_set(error, -ECHILD, "before it was ready, %s %s",
+                     cluster_node_name(lab, (size_t)node), what);
+}
+
+/* 0, or -ECANCELED. */
+static int pause_between(const struct real_cluster *lab, struct error *error)
+{
+    struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+    return poll(&wait, 1, READY_PAUSE_MS) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
+}
+
+/* What node `i` still waits for, as far as it tells, and the end of its log. */
+static int blame_node(struct real_cluster *lab, size_t i, struct error *error)
+{
+    char waiting[ERROR_MESSAGE_MAX / 2] = "";
+    struct text info = {0}, why = {0};
+    int code = cluster_query_info(lab, i, ASK_TIMEOUT_NS, &info);
+    if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
+        text_append(&why, "is not ready: it answers %s", waiting);
+    else if (!tells_ready(lab))
+        text_append(&why, "does not answer PING");
+    else if (code < 0)
+        text_append(&why, "is not ready: it does not answer");
+    else if (resp_info_field(text_get(&info), info.length, "waiting", waiting, sizeof(waiting)))
+        text_append(&why, "is not ready: %s%s", lab->programs ? "" : "it is waiting for ", waiting);
+    else
+        text_append(&why, "is not ready");
+    if (lab->adopted)
+        text_append(&why,
+                    "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
+                    "of 'adopt')",
+                    cluster_node_address(lab, i));
+    else
+        text_append(&why, " (its log: %s%s)", lab->nodes[i].log_path,
+                    lab->programs ? "; see also clients.log in the same directory" : "");
+    cluster_append_log_tail(lab, lab->nodes[i].log_path, &why);
+    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(lab, i), text_get(&why));
+    text_free(&info);
+    text_free(&why);
+    return -ETIMEDOUT;
+}
+
+/* Whether its ports tell that a node is so far that others may join it. What a client says of a
+ * whole cluster can't be true yet; most servers open their port when they are at work. */
+static bool starts_by_port(const struct real_cluster *lab)
+{
+    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    return cluster->port_count > 0 &&
+           (!cluster->speaks || system_type_of(cluster->system)->answers_by_program);
+}
+
+static bool has_started(struct real_cluster *lab, size_t node)
+{
+    return starts_by_port(lab) ? cluster_ports_are_open(lab, node, ASK_TIMEOUT_NS)
+                               : cluster_node_answers(lab, node, ASK_TIMEOUT_NS);
+}
+
+static int blame_ports(const struct real_cluster *lab, size_t node, struct error *error)
+{
+    struct text tail = {0};
+    cluster_append_log_tail(lab, lab->nodes[node].log_path, &tail);
+    error_set(error, -ETIMEDOUT, "%s has not opened all of its ports (its log: %s)%s",
+              cluster_node_name(lab, node), lab->nodes[node].log_path, text_get(&tail));
+    text_free(&tail);
+    return -ETIMEDOUT;
+}
+
+static int await_start(struct real_cluster *lab, size_t node, uint64_t deadline_ns,
+                       struct error *error)
+{
+    char what[RULESET_NAME_MAX + 16];
+    struct cluster_wait wait = {.what = what};
+    snprintf(what, sizeof(what), "starting %s", cluster_node_name(lab, node));
+    for (;;) {
+        cluster_report_wait(lab, &wait);
+        int code = cluster_check_alive(lab, error);
+        if (code < 0 || has_started(lab, node))
+            return code;
+        if (monotonic_now_ns() >= deadline_ns)
+            return starts_by_port(lab) ? blame_ports(lab, node, error)
+                                       : blame_node(lab, node, error);
+        code = pause_between(lab, error);
+        if (code < 0)
+            return code;
+    }
+}
+
+static int begin(struct real_cluster *lab, size_t i, uint64_t deadline_ns, struct error *error)
+{
+    int code = run_init(lab, i, deadline_ns, error);
+    return code < 0 ? code : cluster_start_node(lab, i, error);
+}
+
+int cluster_start_nodes(struct real_cluster *lab, uint64_t deadline_ns, struct error *error)
+{
+    const char *first = lab->experiment->cluster.first;
+    bool one_by_one = lab->experiment->cluster.one_by_one;
+    int code = 0;
+    if (lab->adopted)
+        return 0;
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
+        if (strcmp(cluster_node_name(lab, i), first) != 0)
+            continue;
+        code = begin(lab, i, deadline_ns, error);
+        if (code == 0)
+            code = await_start(lab, i, deadline_ns, error);
+    }
+    for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
+        if (strcmp(cluster_node_name(lab, i), first) == 0)
+            continue;
+        code = begin(lab, i, deadline_ns, error);
+        if (code == 0 && one_by_one)
+            code = await_start(lab, i, deadline_ns, error);
+    }
+    return code < 0 ? code : launch_once(lab, deadline_ns, error);
+}
+
+/* What each node says instead, as far as it says anything. */
+static int blame_all(struct real_cluster *lab, struct error *error)
+{
+    struct text said = {0};
+    for (size_t i = 0; i < lab->node_count; i++) {
+        struct text info = {0};
+        char role[100] = "";
+        cluster_query_info(lab, i, ASK_TIMEOUT_NS, &info);
+        if (resp_info_field(text_get(&info), info.length, "role", role, sizeof(role)) ||
+            resp_info_field(text_get(&info), info.length, "no_role", role, sizeof(role)))
+            text_append(&said, "%s%s: %s", said.length ? "; " : "", cluster_node_name(lab, i),
+                        role);
+        text_free(&info);
+    }
+    error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s%s%s%s",
+              lab->experiment->cluster.leader_line, said.length ? " (" : "", text_get(&said),
+              said.length ? ")" : "");
+    text_free(&said);
+    return -ETIMEDOUT;
+}
+
+int cluster_wait_ready(struct real_cluster *lab, bool led, uint64_t deadline_ns,
+                       struct error *error)
+{
+    led = led && lab->experiment->cluster.leader_line;
+    size_t ready = 0; /* nodes before this one are ready */
+    /* The wait for open ports is bounded by itself, because a port may be for UDP or never open. */
+    uint64_t ports_until_ns = is_client_blind(lab) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
+    for (;;) {
+        int code = cluster_check_alive(lab, error);
+        if (code < 0)
+            return code;
+        bool by_port = monotonic_now_ns() < ports_until_ns && monotonic_now_ns() < deadline_ns;
+        while (ready < lab->node_count && is_ready(lab, ready) &&
+               (!by_port || cluster_ports_are_open(lab, ready, ASK_TIMEOUT_NS)))
+            ready++;
+        if (ready == lab->node_count && (!led || somebody_leads(lab)))
+            return 0;
+        if (!by_port && monotonic_now_ns() >= deadline_ns)
+            return ready < lab->node_count ? blame_node(lab, ready, error) : blame_all(lab, error);
+        code = pause_between(lab, error);
+        if (code < 0)
+            return code;
+    }
+}

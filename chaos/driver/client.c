@@ -1,0 +1,365 @@
+/* Theory of operation
+ *
+ * The driver of systems that sever has none for: programs that are not ours (chaos/driver/external)
+ * do the talking. Each client of the workload asks its program; what is asked of a node itself goes
+ * to the program beside it. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "chaos/driver/driver.h"
+#include "chaos/driver/external/programs.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/monotonic.h"
+
+#define DEQUEUE_NS (10 * NS_PER_S) /* for each message that is taken out at the end */
+
+struct client {
+    struct driver_place place;
+    struct program_asker asker;
+    char name[16];
+    struct program *program; /* of a client of the workload; NULL: it could not be started */
+    struct error error;      /* why */
+};
+
+static void *open_client(const struct driver_place *place)
+{
+    struct client *self = memory_allocate_zeroed(1, sizeof(*self));
+    self->place = *place;
+    snprintf(self->name, sizeof(self->name), "c%u", place->client - 1);
+    self->asker = (struct program_asker){
+        .name = place->client ? self->name : "sever",
+        .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+        .abort_fd = place->abort_fd,
+    };
+    if (place->client)
+        self->program = programs_enter(place->programs, place->client - 1, &self->error);
+    return self;
+}
+
+static void close_client(void *client)
+{
+    struct client *self = client;
+    if (self->program)
+        programs_leave(self->place.programs, self->place.client - 1, self->program);
+    if (self->asker.wake_fd >= 0)
+        close(self->asker.wake_fd);
+    free(self);
+}
+
+static int await(void *client, uint64_t deadline_ns, struct error *error)
+{
+    struct client *self = client;
+    if (self->program)
+        return program_await(self->program, &self->asker, deadline_ns, error);
+    *error = self->error;
+    return self->error.code;
+}
+
+/* 0 with the answer, which the caller frees. */
+static int ask_program(struct client *self, json_t *question, uint64_t deadline_ns, json_t **answer,
+                       bool *sent, struct error *error)
+{
+    *error = self->error;
+    if (self->program)
+        return program_ask(self->program, &self->asker, question, deadline_ns, answer, sent, error);
+    json_decref(question);
+    return error->code;
+}
+
+static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    struct error error;
+    json_t *answer = NULL;
+    bool sent = false;
+    int code =
+        ask_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
+    driver_interpret_response(operation, sent, answer, error.message);
+    json_decref(answer);
+    return code;
+}
+
+static int list(void *client, struct history_operation *operation, int64_t **elements,
+                size_t *count, uint64_t deadline_ns)
+{
+    struct error error;
+    json_t *answer = NULL;
+    bool sent = false;
+    int code =
+        ask_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
+    driver_interpret_list(operation, answer, error.message, elements, count);
+    json_decref(answer);
+    return code;
+}
+
+static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
+                    uint64_t deadline_ns)
+{
+    struct error error;
+    json_t *answer = NULL;
+    bool sent = false;
+    int code = ask_program(client, driver_build_txn(txns, txns->count - 1), deadline_ns, &answer,
+                           &sent, &error);
+    driver_interpret_txn(operation, sent, answer, error.message, txns);
+    json_decref(answer);
+    return code;
+}
+
+static int tell(void *client, uint64_t deadline_ns, struct text *out)
+{
+    const struct client *self = client;
+    return programs_report(self->place.programs, self->place.node, self->place.since_ns,
+                           deadline_ns, self->place.abort_fd, out);
+}
+
+static bool ping(void *client, uint64_t deadline_ns)
+{
+    struct text told = {0};
+    bool ready = tell(client, deadline_ns, &told) == 0 &&
+                 resp_info_has_line(text_get(&told), told.length, "ready:1");
+    text_free(&told);
+    return ready;
+}
+
+/* ---- before and after ------------------------------------------------------------------------ */
+
+/* 0 with the answer; an answer that is an error is -EAGAIN, and told. */
+static int ask(struct client *self, const char *question, uint64_t deadline_ns, json_t **answer,
+               struct error *error)
+{
+    int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
+                                 json_pack("{s:s}", "type", question), deadline_ns, answer, error);
+    const char *type = json_string_value(json_object_get(*answer, "type"));
+    const char *text = json_string_value(json_object_get(*answer, "text"));
+    if (code < 0 || !type || strcmp(type, "error") != 0)
+        return code;
+    json_int_t number = json_integer_value(json_object_get(*answer, "code"));
+    const char *node = programs_node_name(self->place.programs, self->place.node);
+    return text && *text ? error_set(error, -EAGAIN, "'%s' failed on %s: %s", question, node, text)
+                         : error_set(error, -EAGAIN, "'%s' failed on %s with error %lld", question,
+                                     node, (long long)number);
+}
+
+/* 1: nothing is there. */
+static int check_key(struct client *self, const char *key, const char *node, uint64_t deadline_ns,
+                     struct error *error)
+{
+    bool strings = self->place.workload->kind == EXPERIMENT_KV;
+    struct history_operation read = {.function = strings ? HISTORY_GET : HISTORY_READ};
+    json_t *answer = NULL;
+    snprintf(read.key, sizeof(read.key), "%s", key);
+    int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
+                                 driver_build_request(&read), deadline_ns, &answer, error);
+    driver_interpret_response(&read, code == 0, answer, error->message);
+    json_decref(answer);
+    bool empty = strings ? read.string && !*read.string
+                         : read.value == HISTORY_NIL || read.value == 0; /* 0: of a counter */
+    free(read.string);
+    if (code < 0)
+        return code == -ECANCELED ? code : 0;
+    if (read.outcome != HISTORY_OK || read.value == DRIVER_STRANGE)
+        return error_set(error, 0, "the initial read on %s failed with '%s'", node, read.reason);
+    if (empty)
+        return 1;
+    return error_set(
+        error, -EEXIST,
+        "%s already has a value under %s: an experiment must start with an empty cluster", node,
+        key);
+}
+
+/* A queue without `final`: one message after the other, until there is none. The deadline ends it
+ * between two questions: one that is given up may take a message with it. */
+static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, size_t *count,
+                 struct error *error)
+{
+    size_t room = 0;
+    *values = NULL;
+    for (*count = 0;; (*count)++) {
+        struct history_operation taken = {.function = HISTORY_DEQUEUE};
+        json_t *answer = NULL;
+        uint64_t now_ns = monotonic_now_ns();
+        if (*count > 0 && now_ns >= deadline_ns)
+            return error_set(error, -EAGAIN, "%s is still returning messages",
+                             programs_node_name(self->place.programs, self->place.node));
+        int code = ask(self, "dequeue", now_ns + DEQUEUE_NS, &answer, error);
+        bool sent = code == 0 || code == -ETIMEDOUT || code == -ECONNRESET;
+        driver_interpret_response(&taken, sent, answer, error->message);
+        json_decref(answer);
+        if (code == 0 && taken.outcome != HISTORY_OK)
+            code = error_set(error, -EPROTO, "%s", taken.reason);
+        if (code < 0 && code != -ECANCELED && taken.outcome == HISTORY_UNKNOWN)
+            return -EINPROGRESS;
+        if (code < 0 || taken.value == HISTORY_NIL)
+            return code;
+        if (*count == room) {
+            room = room ? 2 * room : 256;
+            *values = memory_resize(*values, room, sizeof(**values));
+        }
+        (*values)[*count] = taken.value;
+    }
+}
+
+static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
+                    struct error *error)
+{
+    struct client *self = client;
+    json_t *answer = NULL;
+    bool final = programs_client(self->place.programs)->answers[EXPERIMENT_REQUEST_FINAL];
+    const char *question = final ? "final" : "read";
+    if (!final && self->place.workload->kind == EXPERIMENT_QUEUE)
+        return drain(self, deadline_ns, values, count, error);
+    int code = ask(self, question, deadline_ns, &answer, error);
+    if (code == 0 && driver_read_elements(answer, values, count) < 0)
+        code = error_set(error, -EPROTO, "the response of %s to '%s' is not a list of numbers",
+                         programs_node_name(self->place.programs, self->place.node), question);
+    json_decref(answer);
+    return code;
+}
+
+/* By what is read at the end, too: what takes messages out takes none out of an empty queue. */
+static int check_set(struct client *self, const char *node, uint64_t deadline_ns,
+                     struct error *error)
+{
+    int64_t *values = NULL;
+    size_t count = 0;
+    int code = read_set(self, deadline_ns, &values, &count, error);
+    free(values);
+    if (code < 0)
+        return code == -ECANCELED ? code : 0;
+    return count == 0
+               ? 1
+               : error_set(
+                     error, -EEXIST,
+                     "%s already has %zu elements: an experiment must start with an empty cluster",
+                     node, count);
+}
+
+/* Each from its beginning. */
+static int check_logs(struct client *self, const char *node, uint64_t deadline_ns,
+                      struct error *error)
+{
+    size_t count = 0;
+    for (unsigned k = 1; k <= self->place.workload->keys && count == 0; k++) {
+        struct history_operation poll = {.function = HISTORY_POLL};
+        int64_t *messages = NULL;
+        json_t *answer = NULL;
+        snprintf(poll.key, sizeof(poll.key), "k%u", k);
+        int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
+                                     driver_build_request(&poll), deadline_ns, &answer, error);
+        driver_interpret_list(&poll, answer, error->message, &messages, &count);
+        json_decref(answer);
+        free(messages);
+        if (code < 0)
+            return code == -ECANCELED ? code : 0;
+        if (poll.outcome != HISTORY_OK)
+            return error_set(error, 0, "the initial read on %s failed with '%s'", node,
+                             poll.reason);
+    }
+    return count == 0 ? 1
+                      : error_set(error, -EEXIST,
+                                  "%s already has messages in its logs: an experiment must start "
+                                  "with an empty cluster",
+                                  node);
+}
+
+/* Whether somebody has written before; of a bank, whether its accounts don't begin as they must. */
+static bool has_begun(const struct txn_history *txns)
+{
+    for (size_t i = 0; i < txns->operation_count; i++) {
+        const struct txn_operation *read = &txns->operations[i];
+        if (txns->balances ? read->length == 0 || read->value != TXN_BALANCE : read->length > 0)
+            return true;
+    }
+    return false;
+}
+
+/* The first keys, by a transaction that reads them. */
+static int check_keys(struct client *self, const char *node, uint64_t deadline_ns,
+                      struct error *error)
+{
+    const struct experiment_workload *workload = self->place.workload;
+    struct txn_history txns = {.lists = workload->kind == EXPERIMENT_LIST_APPEND,
+                               .balances = workload->kind == EXPERIMENT_BANK};
+    struct history_operation operation = {.function = HISTORY_TXN};
+    json_t *answer = NULL;
+    txn_begin(&txns, &(struct txn){0});
+    for (unsigned k = 1; k <= workload->keys; k++) {
+        char name[HISTORY_KEY_MAX];
+        snprintf(name, sizeof(name), "k%u", k);
+        txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, name)});
+    }
+    int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
+                                 driver_build_txn(&txns, 0), deadline_ns, &answer, error);
+    driver_interpret_txn(&operation, code == 0, answer, error->message, &txns);
+    bool begun = has_begun(&txns), bank = txns.balances;
+    json_decref(answer);
+    txn_history_free(&txns);
+    if (code < 0)
+        return code == -ECANCELED ? code : 0;
+    if (operation.outcome != HISTORY_OK || operation.reason[0])
+        return error_set(error, 0, "the initial read on %s failed with '%s'", node,
+                         operation.reason);
+    if (begun && bank)
+        return error_set(error, -EEXIST,
+                         "%s does not have %d in each of %u accounts: 'setup' must create them "
+                         "with that balance",
+                         node, TXN_BALANCE, workload->keys);
+    return begun ? error_set(error, -EEXIST,
+                             "%s already has data under its first keys: an experiment must start "
+                             "with an empty cluster",
+                             node)
+                 : 1;
+}
+
+static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
+                   struct error *error)
+{
+    struct client *self = client;
+    const struct experiment_client *can = programs_client(self->place.programs);
+    if (can->answers[EXPERIMENT_REQUEST_SETUP]) {
+        json_t *answer = NULL;
+        int code = ask(self, "setup", deadline_ns, &answer, error);
+        json_decref(answer);
+        if (code < 0 && code != -EAGAIN && code != -ECANCELED) { /* there was no response */
+            struct error cause = *error;
+            error_set(error, code, "'setup' failed on %s: %s", node, cause.message);
+        }
+        if (code < 0)
+            return code == -ECANCELED ? code : 0;
+    }
+    const struct workload_type *type = workload_type_of(self->place.workload->kind);
+    if (type->transactions)
+        return check_keys(self, node, deadline_ns, error);
+    if (type->reads_final)
+        return check_set(self, node, deadline_ns, error);
+    if (self->place.workload->kind == EXPERIMENT_COUNTER)
+        return check_key(self, HISTORY_COUNTER_KEY, node, deadline_ns, error);
+    if (self->place.workload->kind == EXPERIMENT_LOG)
+        return check_logs(self, node, deadline_ns, error);
+    if (!can->answers[EXPERIMENT_REQUEST_READ])
+        return 1; /* nobody will see what was there, either */
+    int result = 1;
+    for (unsigned k = 1; k <= keys && result == 1; k++) {
+        char key[HISTORY_KEY_MAX];
+        snprintf(key, sizeof(key), "k%u", k);
+        result = check_key(self, key, node, deadline_ns, error);
+    }
+    return result;
+}
+
+const struct driver driver_client = {
+    .open = open_client,
+    .close = close_client,
+    .await = await,
+    .operate = operate,
+    .transact = transact,
+    .list = list,
+    .tell = tell,
+    .ping = ping,
+    .prepare = prepare,
+    .read_set = read_set,
+    .patience_ns = 15 * NS_PER_S,
+};

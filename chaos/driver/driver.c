@@ -1,0 +1,64 @@
+/* What drivers share. */
+#include "chaos/driver/driver.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/plain.h"
+#include "proxy/base/secret.h"
+
+static char *user, *password;
+
+static void take(const char *name, char **taken)
+{
+    const char *value = getenv(name);
+    free(*taken);
+    *taken = value && *value ? memory_copy_text(value) : NULL;
+    secret_forget(name);
+}
+
+void driver_take_login(void)
+{
+    take("SEVER_USER", &user);
+    take("SEVER_PASSWORD", &password);
+}
+
+const char *driver_user(void)
+{
+    return user;
+}
+
+const char *driver_password(void)
+{
+    return password;
+}
+
+const char *driver_prefix(const struct driver_place *place)
+{
+    return place->prefix ? place->prefix : "";
+}
+
+/* Redis: NOAUTH, WRONGPASS; PostgreSQL: "no password supplied", "password authentication failed";
+ * etcd: "user name is empty", "authentication failed". */
+static bool asks_for_login(const char *line)
+{
+    return strstr(line, "AUTH") || strstr(line, "auth") || strstr(line, "assword") ||
+           strstr(line, "PASS") || strstr(line, "user name is empty");
+}
+
+const char *driver_advise_login(const char *refusal)
+{
+    if (!asks_for_login(refusal))
+        return "";
+    return password ? " (sever used the password in SEVER_PASSWORD)"
+                    : " (set SEVER_PASSWORD in sever's environment to supply a password)";
+}
+
+void driver_describe_refusal(const char *text, size_t length, struct text *out)
+{
+    const char *end = memchr(text, '\n', length);
+    struct text line = {0};
+    plain_append(&line, text, end ? (size_t)(end - text) : length, PLAIN_LINE);
+    text_append(out, "refused:%s%s\r\n", text_get(&line), driver_advise_login(text_get(&line)));
+    text_free(&line);
+}

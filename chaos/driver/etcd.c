@@ -1,0 +1,376 @@
+/* Theory of operation
+ *
+ * Registers, by range, put and txn of the v3 API's JSON gateway. A transaction, or what appends to
+ * a string, first reads all keys that it touches, at one revision, and then writes the new texts if
+ * none has been written since. So it happens as a whole at its second request, or not at all; only
+ * that one's end can be unknown.
+ *
+ * One curl handle for each client. Operations go out on a new connection each: libcurl sends a
+ * request again, by itself, when a connection that it used before ends without an answer, and a
+ * write that was sent twice is two writes. What may be asked twice (who are you) keeps its
+ * connection.
+ *
+ * Whether a request was sent: certainly not while there was no connection.
+ *
+ * A client logs in (driver_password) only when a request was refused for want of a token, and then
+ * sends that again: a login needs the majority, and takes longer than a sign of life may. */
+#include <curl/curl.h>
+#include <errno.h>
+#include <jansson.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/driver/driver.h"
+#include "proxy/base/monotonic.h"
+
+#define STATUS_PATH "/v3/maintenance/status"
+enum { RESPONSE_MAX = 16 * 1024 * 1024, HTTP_OK = 200, HTTP_UNAUTHORIZED = 401 };
+
+struct etcd_client {
+    struct driver_place place;
+    CURL *curl;
+    struct curl_slist *headers; /* the last may be the token's */
+    char base[ADDRESS_TEXT_MAX + 8], interface[ADDRESS_TEXT_MAX + 8];
+    struct text answer;
+};
+
+static pthread_once_t curl_once = PTHREAD_ONCE_INIT;
+
+static void start_curl(void)
+{
+    curl_global_init(CURL_GLOBAL_DEFAULT);
+}
+
+/* token: NULL without. */
+static void set_headers(struct etcd_client *self, const char *token)
+{
+    struct text authorization = {0};
+    curl_slist_free_all(self->headers);
+    self->headers = memory_must(curl_slist_append(NULL, "Content-Type: application/json"));
+    self->headers = memory_must(curl_slist_append(self->headers, "Expect:"));
+    if (token) {
+        text_append(&authorization, "Authorization: %s", token);
+        self->headers = memory_must(curl_slist_append(self->headers, text_get(&authorization)));
+    }
+    text_free(&authorization);
+}
+
+static void *open_client(const struct driver_place *place)
+{
+    struct etcd_client *self = memory_allocate_zeroed(1, sizeof(*self));
+    char text[ADDRESS_TEXT_MAX];
+    pthread_once(&curl_once, start_curl);
+    self->place = *place;
+    self->curl = memory_must(curl_easy_init());
+    set_headers(self, NULL);
+    snprintf(self->base, sizeof(self->base), "http://%s", address_format(place->target, text));
+    if (place->source) {
+        struct address source = *place->source;
+        address_set_port(&source, 0);
+        snprintf(self->interface, sizeof(self->interface), "host!%s",
+                 address_format(&source, text));
+        char *port = strrchr(self->interface, ':');
+        if (port)
+            *port = '\0';
+    }
+    return self;
+}
+
+static void close_client(void *client)
+{
+    struct etcd_client *self = client;
+    curl_easy_cleanup(self->curl);
+    curl_slist_free_all(self->headers);
+    text_free(&self->answer);
+    free(self);
+}
+
+static size_t take(char *data, size_t size, size_t count, void *context)
+{
+    struct text *answer = context;
+    if (answer->length + size * count > RESPONSE_MAX)
+        return 0;
+    text_append_bytes(answer, data, size * count);
+    return size * count;
+}
+
+static int look_for_abort(void *context, curl_off_t down_total, curl_off_t down,
+                          curl_off_t up_total, curl_off_t up)
+{
+    const struct etcd_client *self = context;
+    struct pollfd abort = {.fd = self->place.abort_fd, .events = POLLIN};
+    (void)down_total, (void)down, (void)up_total, (void)up;
+    return poll(&abort, 1, 0) == 1;
+}
+
+static int code_of(CURLcode result)
+{
+    switch (result) {
+    case CURLE_OK:
+        return 0;
+    case CURLE_OPERATION_TIMEDOUT:
+        return -ETIMEDOUT;
+    case CURLE_ABORTED_BY_CALLBACK:
+        return -ECANCELED;
+    case CURLE_COULDNT_CONNECT:
+        return -ECONNREFUSED;
+    case CURLE_GOT_NOTHING:
+    case CURLE_RECV_ERROR:
+    case CURLE_SEND_ERROR:
+        return -ECONNRESET;
+    default:
+        return -EPROTO;
+    }
+}
+
+static void set_options(struct etcd_client *self, const char *url, const char *body, bool once,
+                        long timeout_ms)
+{
+    CURL *curl = self->curl;
+    curl_easy_reset(curl);
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, self->headers);
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &self->answer);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, timeout_ms);
+    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, look_for_abort);
+    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, self);
+    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, once ? 1L : 0L);
+    curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, once ? 1L : 0L);
+    if (self->interface[0])
+        curl_easy_setopt(curl, CURLOPT_INTERFACE, self->interface);
+}
+
+/* One request; the answer is in self->answer, its HTTP status in *status. once: on a connection of
+ * its own, so that it can't be sent twice. *sent: whether the server may have seen it. */
+static int request(struct etcd_client *self, const char *path, const char *body, bool once,
+                   uint64_t deadline_ns, long *status, bool *sent)
+{
+    char url[sizeof(self->base) + 64];
+    uint64_t now_ns = monotonic_now_ns();
+    curl_off_t connected = 0;
+    *sent = false;
+    *status = 0;
+    text_clear(&self->answer);
+    if (now_ns + NS_PER_MS >= deadline_ns)
+        return -ETIMEDOUT;
+    snprintf(url, sizeof(url), "%s%s", self->base, path);
+    set_options(self, url, body, once, (long)((deadline_ns - now_ns) / NS_PER_MS));
+    int code = code_of(curl_easy_perform(self->curl));
+    curl_easy_getinfo(self->curl, CURLINFO_CONNECT_TIME_T, &connected);
+    curl_easy_getinfo(self->curl, CURLINFO_RESPONSE_CODE, status);
+    *sent = connected > 0 && code != -ECONNREFUSED;
+    return code;
+}
+
+/* Fetches a token. Unless *status is 200, the answer says why we are not let in. */
+static int log_in(struct etcd_client *self, uint64_t deadline_ns, long *status)
+{
+    bool sent;
+    json_t *who = json_pack("{s:s, s:s}", "name", driver_user() ? driver_user() : "root",
+                            "password", driver_password());
+    char *body = json_dumps(who, JSON_COMPACT);
+    set_headers(self, NULL);
+    int code = body ? request(self, "/v3/auth/authenticate", body, true, deadline_ns, status, &sent)
+                    : -EINVAL;
+    if (code == 0) {
+        json_t *answer = json_loadb(text_get(&self->answer), self->answer.length, 0, NULL);
+        set_headers(self, json_string_value(json_object_get(answer, "token")));
+        json_decref(answer);
+    }
+    free(body);
+    json_decref(who);
+    return code;
+}
+
+/* Of the last answer; what it refuses did not happen. */
+static bool wants_token(const struct etcd_client *self, long status)
+{
+    return status == HTTP_UNAUTHORIZED ||
+           (status != HTTP_OK && strstr(text_get(&self->answer), "user name is empty"));
+}
+
+/* As request, by who we are. */
+static int post(struct etcd_client *self, const char *path, const char *body, bool once,
+                uint64_t deadline_ns, long *status, bool *sent)
+{
+    int code = request(self, path, body, once, deadline_ns, status, sent);
+    if (code < 0 || !driver_password() || !wants_token(self, *status))
+        return code;
+    *sent = false;
+    code = log_in(self, deadline_ns, status);
+    if (code < 0 || *status != HTTP_OK)
+        return code;
+    return request(self, path, body, once, deadline_ns, status, sent);
+}
+
+/* As operate, with the request made. */
+static int ask(struct etcd_client *self, const char *path, const struct text *body,
+               struct history_operation *operation, uint64_t deadline_ns)
+{
+    long status;
+    bool sent;
+    int code = post(self, path, text_get(body), true, deadline_ns, &status, &sent);
+    if (code == 0) {
+        driver_interpret_etcd(operation, status, text_get(&self->answer), self->answer.length);
+        return 0;
+    }
+    const char *reason = code == -ETIMEDOUT      ? (sent ? "timed out" : "connect timed out")
+                         : code == -ECONNREFUSED ? "connection refused"
+                         : code == -ECONNRESET   ? "connection closed"
+                                                 : strerror(-code);
+    driver_set_reason(operation, reason, strlen(reason));
+    operation->outcome =
+        !sent || operation->function == HISTORY_READ ? HISTORY_FAIL : HISTORY_UNKNOWN;
+    return code;
+}
+
+/* What is made of the answer to `reads`, which it appends to *writes when something is to be
+ * written. A negative errno: nothing can be. */
+typedef int (*response_fn)(const char *prefix, void *context, const char *body, size_t length,
+                           struct text *writes);
+
+static int read_and_write(struct etcd_client *self, struct history_operation *operation,
+                          const struct text *reads, response_fn on_response, void *context,
+                          uint64_t deadline_ns)
+{
+    static const char path[] = "/v3/kv/txn";
+    struct history_operation step = {.function = HISTORY_READ};
+    struct text writes = {0};
+    int code = ask(self, path, reads, &step, deadline_ns);
+    int taken = 0;
+    if (step.outcome == HISTORY_OK)
+        taken = on_response(driver_prefix(&self->place), context, text_get(&self->answer),
+                            self->answer.length, &writes);
+    if (taken < 0)
+        driver_refuse(&step, "unexpected answer");
+    if (step.outcome == HISTORY_OK && writes.length > 0) {
+        step.function = HISTORY_CAS;
+        code = ask(self, path, &writes, &step, deadline_ns);
+    }
+    if (step.outcome == HISTORY_MISMATCH)
+        driver_refuse(&step, DRIVER_OVERTAKEN);
+    operation->outcome = step.outcome;
+    driver_set_reason(operation, step.reason, strlen(step.reason));
+    if (taken == -ERANGE)
+        driver_decline(operation);
+    text_free(&writes);
+    return code;
+}
+
+static int take_string(const char *prefix, void *context, const char *body, size_t length,
+                       struct text *writes)
+{
+    return driver_take_etcd_get(prefix, context, body, length, writes);
+}
+
+static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    const struct etcd_client *self = client;
+    struct text body = {0};
+    int code;
+    if (operation->function == HISTORY_GET || operation->function == HISTORY_APPEND) {
+        driver_build_etcd_get(driver_prefix(&self->place), operation, &body);
+        code = read_and_write(client, operation, &body, take_string, operation, deadline_ns);
+    } else {
+        const char *path = driver_build_etcd(driver_prefix(&self->place), operation, &body);
+        code = ask(client, path, &body, operation, deadline_ns);
+    }
+    text_free(&body);
+    return code;
+}
+
+static int take_reads(const char *prefix, void *context, const char *body, size_t length,
+                      struct text *writes)
+{
+    return driver_take_etcd_reads(prefix, context, body, length, writes);
+}
+
+static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
+                    uint64_t deadline_ns)
+{
+    const struct etcd_client *self = client;
+    struct text reads = {0};
+    driver_build_etcd_reads(driver_prefix(&self->place), txns, &reads);
+    int code = read_and_write(client, operation, &reads, take_reads, txns, deadline_ns);
+    text_free(&reads);
+    return code;
+}
+
+static int tell(void *client, uint64_t deadline_ns, struct text *out)
+{
+    struct etcd_client *self = client;
+    long status;
+    bool sent;
+    int code = post(self, STATUS_PATH, "{}", false, deadline_ns, &status, &sent);
+    if (code == 0 && status != HTTP_OK) {
+        struct text said = {0};
+        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &said);
+        driver_describe_refusal(text_get(&said), said.length, out);
+        text_free(&said);
+        return -EPROTO;
+    }
+    return code < 0 ? code
+                    : driver_describe_etcd(text_get(&self->answer), self->answer.length, out);
+}
+
+static bool ping(void *client, uint64_t deadline_ns)
+{
+    long status;
+    bool sent;
+    return request(client, STATUS_PATH, "{}", false, deadline_ns, &status, &sent) == 0 &&
+           (status == HTTP_OK || wants_token(client, status));
+}
+
+static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
+                   struct error *error)
+{
+    /* Every key there is: from "\0" to the end. */
+    static const char all[] = "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"limit\":1}";
+    struct etcd_client *self = client;
+    long status;
+    bool sent;
+    struct text first = {0};
+    const char *prefix = driver_prefix(&self->place);
+    (void)keys;
+    if (*prefix) /* other keys are not ours to read */
+        driver_build_etcd(
+            prefix, &(struct history_operation){.function = HISTORY_READ, .key = "k1"}, &first);
+    int code = post(self, "/v3/kv/range", *prefix ? text_get(&first) : all, false, deadline_ns,
+                    &status, &sent);
+    text_free(&first);
+    if (code == 0 && status != HTTP_OK) {
+        struct text said = {0};
+        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &said);
+        error_set(error, 0, "%s answers '%s'%s", node, text_get(&said),
+                  driver_advise_login(text_get(&said)));
+        text_free(&said);
+    }
+    if (code < 0 || status != HTTP_OK)
+        return code == -ECANCELED ? code : 0;
+    json_t *answer = json_loadb(text_get(&self->answer), self->answer.length, 0, NULL);
+    bool fine = json_is_object(json_object_get(answer, "header"));
+    bool empty = json_array_size(json_object_get(answer, "kvs")) == 0;
+    json_decref(answer);
+    if (fine && !empty)
+        return error_set(error, -EEXIST,
+                         "%s already has keys: an experiment must start with an empty cluster",
+                         node);
+    return fine;
+}
+
+const struct driver driver_etcd = {
+    .open = open_client,
+    .close = close_client,
+    .operate = operate,
+    .transact = transact,
+    .tell = tell,
+    .ping = ping,
+    .prepare = prepare,
+};

@@ -1,0 +1,336 @@
+/* What is said to etcd's JSON gateway, and what its answers mean: pure.
+ * The API: https://etcd.io/docs/v3.4/dev-guide/api_grpc_gateway/. Keys and values are base64 there,
+ * and members that have their type's zero value are left out. */
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/driver/driver.h"
+
+static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+void driver_append_base64(struct text *out, const void *bytes, size_t length)
+{
+    const unsigned char *in = bytes;
+    for (size_t i = 0; i < length; i += 3) {
+        size_t have = length - i < 3 ? length - i : 3;
+        unsigned group = (unsigned)in[i] << 16;
+        group |= have > 1 ? (unsigned)in[i + 1] << 8 : 0;
+        group |= have > 2 ? in[i + 2] : 0u;
+        char quad[4];
+        for (size_t k = 0; k < 4; k++)
+            quad[k] = k <= have ? alphabet[group >> (18 - 6 * k) & 63] : '=';
+        text_append_bytes(out, quad, sizeof(quad));
+    }
+}
+
+bool driver_decode_base64(const char *text, char *bytes, size_t size, size_t *length)
+{
+    size_t digits = strspn(text, alphabet), padding = strspn(text + digits, "=");
+    *length = digits * 3 / 4;
+    if (text[digits + padding] || (digits + padding) % 4 || padding > 2 || *length > size)
+        return false;
+    unsigned group = 0;
+    for (size_t i = 0, made = 0; i < digits; i++) {
+        group = group << 6 | (unsigned)(strchr(alphabet, text[i]) - alphabet);
+        if (i % 4 != 0)
+            bytes[made++] = (char)(group >> (6 - 2 * (i % 4)) & 0xff);
+    }
+    return true;
+}
+
+static void append_member(struct text *body, const char *name, const char *value)
+{
+    text_append(body, "\"%s\":\"", name);
+    driver_append_base64(body, value, strlen(value));
+    text_append(body, "\"");
+}
+
+static void append_key(struct text *body, const char *prefix, const char *key)
+{
+    char whole[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
+    snprintf(whole, sizeof(whole), "%s%s", prefix, key);
+    append_member(body, "key", whole);
+}
+
+static void append_number(struct text *body, const char *name, int64_t number)
+{
+    char digits[24];
+    snprintf(digits, sizeof(digits), "%lld", (long long)number);
+    append_member(body, name, digits);
+}
+
+static void append_piece(struct text *body, int64_t value)
+{
+    char piece[HISTORY_PIECE_MAX];
+    history_piece(value, piece);
+    append_member(body, "value", piece);
+}
+
+static void append_put(const char *prefix, const struct history_operation *operation,
+                       struct text *body)
+{
+    text_append(body, "{");
+    append_key(body, prefix, operation->key);
+    text_append(body, ",");
+    if (operation->function == HISTORY_PUT)
+        append_piece(body, operation->value);
+    else
+        append_number(body, "value", operation->value);
+    text_append(body, "}");
+}
+
+static void append_cas(const char *prefix, const struct history_operation *operation,
+                       struct text *body)
+{
+    text_append(body, "{\"compare\":[{");
+    append_key(body, prefix, operation->key);
+    text_append(body, ",\"target\":\"VALUE\",\"result\":\"EQUAL\",");
+    append_number(body, "value", operation->expected);
+    text_append(body, "}],\"success\":[{\"request_put\":");
+    append_put(prefix, operation, body);
+    text_append(body, "}]}");
+}
+
+const char *driver_build_etcd(const char *prefix, const struct history_operation *operation,
+                              struct text *body)
+{
+    switch (operation->function) {
+    case HISTORY_READ:
+        text_append(body, "{");
+        append_key(body, prefix, operation->key);
+        text_append(body, "}");
+        return "/v3/kv/range";
+    case HISTORY_CAS:
+        append_cas(prefix, operation, body);
+        return "/v3/kv/txn";
+    default:
+        append_put(prefix, operation, body);
+        return "/v3/kv/put";
+    }
+}
+
+/* A number from 1, as driver_build_etcd writes it. */
+static bool read_value(const char *base64, int64_t *value)
+{
+    char digits[24];
+    size_t length;
+    if (!base64 || !driver_decode_base64(base64, digits, sizeof(digits) - 1, &length) ||
+        length == 0 || digits[0] == '0')
+        return false;
+    digits[length] = '\0';
+    if (digits[strspn(digits, "0123456789")])
+        return false;
+    errno = 0;
+    *value = strtoll(digits, NULL, 10);
+    return errno == 0;
+}
+
+static void interpret_read(struct history_operation *operation, json_t *answer)
+{
+    json_t *kvs = json_object_get(answer, "kvs");
+    operation->outcome = HISTORY_OK;
+    operation->value = HISTORY_NIL;
+    if (json_array_size(kvs) == 0)
+        return;
+    json_t *value = json_object_get(json_array_get(kvs, 0), "value");
+    if (read_value(json_string_value(value), &operation->value))
+        return;
+    operation->value = DRIVER_STRANGE;
+    driver_set_reason(operation, "unexpected value", strlen("unexpected value"));
+}
+
+/* Until 3.5 {"error": TEXT, "message": TEXT, "code": 14}, from 3.6 on {"code": 14, "message": TEXT,
+ * "details": []}. */
+static const char *error_text_of(json_t *answer)
+{
+    const char *message = json_string_value(json_object_get(answer, "message"));
+    return message ? message : json_string_value(json_object_get(answer, "error"));
+}
+
+void driver_append_etcd_error(long status, const char *body, size_t length, struct text *out)
+{
+    json_t *answer = json_loadb(body, length, 0, NULL);
+    const char *said = error_text_of(answer);
+    if (said)
+        text_append(out, "%s", said);
+    else
+        text_append(out, "HTTP status %ld", status);
+    json_decref(answer);
+}
+
+/* Codes of gRPC with which etcd refuses before anything is written: an argument, a permission, a
+ * token. With others, "database space exceeded" among them, the write may have been applied. */
+static bool is_refusal(json_t *answer)
+{
+    enum { INVALID_ARGUMENT = 3, PERMISSION_DENIED = 7, UNAUTHENTICATED = 16 };
+    static const char busy[] = "etcdserver: too many requests"; /* not proposed */
+    json_int_t code = json_integer_value(json_object_get(answer, "code"));
+    const char *said = error_text_of(answer);
+    return code == INVALID_ARGUMENT || code == PERMISSION_DENIED || code == UNAUTHENTICATED ||
+           (said && strcmp(said, busy) == 0);
+}
+
+static void interpret_error(struct history_operation *operation, long status, json_t *answer,
+                            const char *body, size_t length)
+{
+    struct text said = {0};
+    driver_append_etcd_error(status, body, length, &said);
+    driver_set_reason(operation, text_get(&said), said.length);
+    text_free(&said);
+    operation->outcome =
+        operation->function == HISTORY_READ || is_refusal(answer) ? HISTORY_FAIL : HISTORY_UNKNOWN;
+}
+
+void driver_interpret_etcd(struct history_operation *operation, long status, const char *body,
+                           size_t length)
+{
+    json_t *answer = json_loadb(body, length, 0, NULL);
+    operation->reason[0] = '\0';
+    if (status != 200 || !json_is_object(answer) || error_text_of(answer))
+        interpret_error(operation, status, answer, body, length);
+    else if (operation->function == HISTORY_READ)
+        interpret_read(operation, answer);
+    else if (operation->function == HISTORY_CAS &&
+             !json_is_true(json_object_get(answer, "succeeded")))
+        operation->outcome = HISTORY_MISMATCH;
+    else
+        operation->outcome = HISTORY_OK;
+    json_decref(answer);
+}
+
+/* ---- transactions ---------------------------------------------------------------------------- */
+
+void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns, struct text *body)
+{
+    const struct txn *txn = &txns->txns[txns->count - 1];
+    text_append(body, "{\"success\":[");
+    for (uint32_t i = 0; i < txn->count; i++) {
+        text_append(body, "%s{\"request_range\":{", i ? "," : "");
+        append_key(body, prefix, txn_key_name(txns, txns->operations[txn->operation + i].key));
+        text_append(body, "}}");
+    }
+    text_append(body, "]}");
+}
+
+/* What is under the key that the i-th operation is about: its value, "" when there is none, and the
+ * revision that wrote it, 0 then. */
+static bool read_found(const json_t *answer, uint32_t i, struct text *text, int64_t *revision)
+{
+    const json_t *response = json_array_get(json_object_get(answer, "responses"), i);
+    const json_t *range = json_object_get(response, "response_range");
+    const json_t *found = json_array_get(json_object_get(range, "kvs"), 0);
+    const char *value = json_string_value(json_object_get(found, "value"));
+    const char *written = json_string_value(json_object_get(found, "mod_revision"));
+    *revision = written ? strtoll(written, NULL, 10) : 0;
+    if (!found || !value || !written)
+        return range && !found;
+    size_t length, size = strlen(value) + 1;
+    char *bytes = memory_allocate_zeroed(size, 1);
+    bool fine = driver_decode_base64(value, bytes, size, &length);
+    text_append_bytes(text, bytes, fine ? length : 0);
+    free(bytes);
+    return fine;
+}
+
+static void append_request_put(const char *prefix, const char *key, const char *value,
+                               struct text *puts)
+{
+    text_append(puts, "%s{\"request_put\":{", puts->length ? "," : "");
+    append_key(puts, prefix, key);
+    text_append(puts, ",");
+    append_member(puts, "value", value);
+    text_append(puts, "}}");
+}
+
+static void append_unchanged(const char *prefix, const char *key, int64_t revision,
+                             struct text *compares)
+{
+    text_append(compares, "%s{", compares->length ? "," : "");
+    append_key(compares, prefix, key);
+    text_append(compares, ",\"target\":\"MOD\",\"result\":\"EQUAL\",\"mod_revision\":\"%lld\"}",
+                (long long)revision);
+}
+
+int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const char *body,
+                           size_t length, struct text *writes)
+{
+    const struct txn *txn = &txns->txns[txns->count - 1];
+    struct text compares = {0}, puts = {0}, found = {0}, now = {0};
+    json_t *answer = json_loadb(body, length, 0, NULL);
+    int code = 0;
+    for (uint32_t i = 0; i < txn->count && code >= 0; i++) {
+        uint32_t key = txns->operations[txn->operation + i].key;
+        int64_t revision;
+        text_clear(&found);
+        code = read_found(answer, i, &found, &revision) ? 0 : -EPROTO;
+        if (code < 0 || !driver_is_first(txns, i))
+            continue;
+        code = driver_play(txns, key, text_get(&found), found.length, &now);
+        append_unchanged(prefix, txn_key_name(txns, key), revision, &compares);
+        if (code > 0)
+            append_request_put(prefix, txn_key_name(txns, key), text_get(&now), &puts);
+    }
+    if (code >= 0 && puts.length)
+        text_append(writes, "{\"compare\":[%s],\"success\":[%s]}", text_get(&compares),
+                    text_get(&puts));
+    json_decref(answer);
+    text_free(&compares);
+    text_free(&puts);
+    text_free(&found);
+    text_free(&now);
+    return code < 0 ? code : 0;
+}
+
+void driver_build_etcd_get(const char *prefix, const struct history_operation *operation,
+                           struct text *body)
+{
+    text_append(body, "{\"success\":[{\"request_range\":{");
+    append_key(body, prefix, operation->key);
+    text_append(body, "}}]}");
+}
+
+int driver_take_etcd_get(const char *prefix, struct history_operation *operation, const char *body,
+                         size_t length, struct text *write)
+{
+    struct text now = {0}, compare = {0}, put = {0};
+    char piece[HISTORY_PIECE_MAX];
+    int64_t revision;
+    json_t *answer = json_loadb(body, length, 0, NULL);
+    bool fine = read_found(answer, 0, &now, &revision);
+    if (fine && operation->function == HISTORY_GET) {
+        driver_set_string(operation, text_get(&now), now.length);
+    } else if (fine) {
+        history_piece(operation->value, piece);
+        text_append(&now, "%s", piece);
+        append_unchanged(prefix, operation->key, revision, &compare);
+        append_request_put(prefix, operation->key, text_get(&now), &put);
+        text_append(write, "{\"compare\":[%s],\"success\":[%s]}", text_get(&compare),
+                    text_get(&put));
+    }
+    json_decref(answer);
+    text_free(&now);
+    text_free(&compare);
+    text_free(&put);
+    return fine ? 0 : -EPROTO;
+}
+
+int driver_describe_etcd(const char *body, size_t length, struct text *out)
+{
+    json_t *answer = json_loadb(body, length, 0, NULL);
+    const char *own =
+        json_string_value(json_object_get(json_object_get(answer, "header"), "member_id"));
+    const char *leader = json_string_value(json_object_get(answer, "leader"));
+    const char *term = json_string_value(json_object_get(answer, "raftTerm"));
+    bool led = leader && strcmp(leader, "0") != 0;
+    bool leads = led && own && strcmp(own, leader) == 0;
+    if (own)
+        text_append(out, "role:%s\r\nterm:%s\r\nleader:%s\r\n", leads ? "leader" : "follower",
+                    term ? term : "0", led ? leader : "");
+    if (own)
+        driver_describe_ready(led ? "" : "a leader", out);
+    json_decref(answer);
+    return own ? 0 : -EPROTO;
+}

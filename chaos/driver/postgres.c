@@ -1,0 +1,617 @@
+/* Theory of operation
+ *
+ * A set is a table of unique rows in the database "postgres"; lists are arrays, a row for each, and
+ * registers and accounts lists of one. Strings are rows, too. Transactions have the isolation level
+ * that the server gives them (default_transaction_isolation). One whose COMMIT was never sent did
+ * not happen.
+ *
+ * libpq without blocking: every wait is a poll() on its socket and on the descriptor that ends the
+ * run, so deadlines are exact. Each INSERT is a transaction of its own (autocommit). One that the
+ * server answers with an ERROR was rolled back; when the session ends instead (FATAL, or the
+ * connection), the commit may have come first: with synchronous replication it is then there
+ * locally, and nobody knows where else. So it is when somebody cancels the wait for the standby:
+ * the server answers that it is done, and warns.
+ *
+ * A session that was given up stays at the server as long as its commit waits, a client's place
+ * among max_connections with it. Each client's sessions have a name of its own (application_name):
+ * the next one ends those before it, and before the set is read all clients' are ended. */
+#include <errno.h>
+#include <libpq-fe.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/driver/driver.h"
+#include "proxy/base/monotonic.h"
+
+#define CLIENT_PREFIX "sever-client-" /* of the names of sessions that write */
+enum { LAG_PAUSE_MS = 20, NAME_BYTES = 48 };
+
+struct postgres_client {
+    struct driver_place place;
+    PGconn *connection; /* NULL: none */
+    char host[ADDRESS_TEXT_MAX], port[8];
+    char name[NAME_BYTES]; /* of its sessions */
+    const char *tables;    /* how their names begin */
+    bool given_up;         /* one that may still be at work */
+    char warning[256];     /* of the last statement, "": none */
+    char refusal[256];     /* why there is no connection */
+    bool answered;         /* by the server, which says so itself */
+};
+
+/* An ERROR that does not tell whether it is done: of a connection's (class 08), 40003, or of the
+ * server's own (class XX). Servers in PostgreSQL's clothes and poolers have them: YugabyteDB says
+ * XX000 when a write within it timed out. */
+static bool is_undecided(const char *sqlstate)
+{
+    return strncmp(sqlstate, "08", 2) == 0 || strncmp(sqlstate, "XX", 2) == 0 ||
+           strcmp(sqlstate, "40003") == 0;
+}
+
+void driver_interpret_insert(struct history_operation *operation,
+                             const struct driver_insert *insert)
+{
+    const char *message = insert->warning ? insert->warning : insert->message;
+    operation->reason[0] = '\0';
+    operation->outcome = HISTORY_OK;
+    if (insert->done && !insert->warning)
+        return;
+    driver_set_reason(operation, message, strcspn(message, "\n"));
+    const char *state = insert->done ? NULL : insert->sqlstate;
+    bool rolled_back = state && *state && !insert->fatal && !is_undecided(state);
+    operation->outcome = !insert->sent || rolled_back ? HISTORY_FAIL : HISTORY_UNKNOWN;
+}
+
+/* ---- the connection -------------------------------------------------------------------------- */
+
+static void *open_client(const struct driver_place *place)
+{
+    struct postgres_client *self = memory_allocate_zeroed(1, sizeof(*self));
+    self->place = *place;
+    self->tables = *driver_prefix(place) ? place->prefix : "sever_";
+    address_format(place->target, self->host);
+    char *colon = strrchr(self->host, ':');
+    if (colon)
+        *colon = '\0';
+    char *bracket = strchr(self->host, ']');
+    if (bracket) { /* IPv6: libpq has it bare */
+        *bracket = '\0';
+        memmove(self->host, self->host + 1, strlen(self->host));
+    }
+    snprintf(self->port, sizeof(self->port), "%u", address_port(place->target));
+    snprintf(self->name, sizeof(self->name), "sever");
+    return self;
+}
+
+static void drop(struct postgres_client *self)
+{
+    PQfinish(self->connection);
+    self->connection = NULL;
+}
+
+static void close_client(void *client)
+{
+    drop(client);
+    free(client);
+}
+
+static void take_notice(void *context, const PGresult *notice)
+{
+    struct postgres_client *self = context;
+    const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+    const char *message = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+    if (severity && strcmp(severity, "WARNING") == 0)
+        snprintf(self->warning, sizeof(self->warning), "%s", message ? message : "a warning");
+}
+
+static int wait_for(struct postgres_client *self, short events, uint64_t deadline_ns)
+{
+    struct pollfd fds[2] = {{.fd = PQsocket(self->connection), .events = events},
+                            {.fd = self->place.abort_fd, .events = POLLIN}};
+    for (;;) {
+        uint64_t now_ns = monotonic_now_ns();
+        if (now_ns >= deadline_ns)
+            return -ETIMEDOUT;
+        uint64_t left_ns = deadline_ns - now_ns;
+        struct timespec timeout = {.tv_sec = (time_t)(left_ns / NS_PER_S),
+                                   .tv_nsec = (long)(left_ns % NS_PER_S)};
+        int ready = ppoll(fds, 2, &timeout, NULL);
+        if (ready < 0 && errno != EINTR)
+            return -errno;
+        if (ready > 0)
+            return fds[1].revents ? -ECANCELED : 0;
+    }
+}
+
+/* "connection to server at ... failed: FATAL:  no ..." */
+static int keep_refusal(struct postgres_client *self)
+{
+    const char *message = self->connection ? PQerrorMessage(self->connection) : "out of memory";
+    const char *failed = strstr(message, "failed: ");
+    snprintf(self->refusal, sizeof(self->refusal), "%s",
+             failed ? failed + strlen("failed: ") : message);
+    return -ECONNREFUSED;
+}
+
+static int connect_now(struct postgres_client *self, uint64_t deadline_ns)
+{
+    const char *const names[] = {"hostaddr",         "port",     "user", "dbname",
+                                 "application_name", "password", NULL};
+    const char *const values[] = {
+        self->host, self->port, driver_user() ? driver_user() : "postgres",
+        "postgres", self->name, driver_password(), /* NULL: as libpq finds it */
+        NULL};
+    self->refusal[0] = '\0';
+    self->answered = false;
+    self->connection = PQconnectStartParams(names, values, 0);
+    if (!self->connection || PQstatus(self->connection) == CONNECTION_BAD)
+        return keep_refusal(self);
+    PQsetNoticeReceiver(self->connection, take_notice, self);
+    PostgresPollingStatusType next = PGRES_POLLING_WRITING;
+    while (next != PGRES_POLLING_OK) {
+        if (next == PGRES_POLLING_FAILED)
+            return keep_refusal(self);
+        int code = wait_for(self, next == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline_ns);
+        if (code < 0)
+            return code;
+        self->answered = PQstatus(self->connection) != CONNECTION_STARTED;
+        next = PQconnectPoll(self->connection);
+    }
+    return PQsetnonblocking(self->connection, 1) == 0 ? 0 : -ECONNREFUSED;
+}
+
+/* Until nothing is left to send. */
+static int flush(struct postgres_client *self, uint64_t deadline_ns)
+{
+    int left;
+    while ((left = PQflush(self->connection)) > 0) {
+        int code = wait_for(self, POLLOUT | POLLIN, deadline_ns);
+        if (code < 0)
+            return code;
+        if (!PQconsumeInput(self->connection))
+            return -ECONNRESET;
+    }
+    return left < 0 ? -ECONNRESET : 0;
+}
+
+/* The last result of the statement. */
+static int receive(struct postgres_client *self, uint64_t deadline_ns, PGresult **result)
+{
+    for (;;) {
+        while (PQisBusy(self->connection)) {
+            int code = wait_for(self, POLLIN, deadline_ns);
+            if (code < 0)
+                return code;
+            if (!PQconsumeInput(self->connection))
+                return -ECONNRESET;
+        }
+        PGresult *next = PQgetResult(self->connection);
+        if (!next)
+            return *result ? 0 : -ECONNRESET;
+        PQclear(*result);
+        *result = next;
+    }
+}
+
+/* On the connection that there is. */
+static int send_and_receive(struct postgres_client *self, const char *statement,
+                            const char *parameter, uint64_t deadline_ns, PGresult **result)
+{
+    self->warning[0] = '\0';
+    int code = PQsendQueryParams(self->connection, statement, parameter ? 1 : 0, NULL, &parameter,
+                                 NULL, NULL, 0)
+                   ? flush(self, deadline_ns)
+                   : -ECONNRESET;
+    return code == 0 ? receive(self, deadline_ns, result) : code;
+}
+
+/* Whoever may not end sessions leaves them. */
+static int end_earlier(struct postgres_client *self, uint64_t deadline_ns)
+{
+    PGresult *result = NULL;
+    int code = send_and_receive(self,
+                                "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE "
+                                "application_name = $1 AND pid <> pg_backend_pid()",
+                                self->name, deadline_ns, &result);
+    PQclear(result);
+    self->given_up = code < 0;
+    return code;
+}
+
+/* One statement; the result is the caller's to clear, also of an error that the server tells. */
+static int run(struct postgres_client *self, const char *statement, const char *parameter,
+               uint64_t deadline_ns, PGresult **result, bool *sent)
+{
+    int code = 0;
+    *sent = false;
+    *result = NULL;
+    if (self->connection && PQstatus(self->connection) != CONNECTION_OK)
+        drop(self);
+    if (!self->connection) {
+        code = connect_now(self, deadline_ns);
+        if (code == 0 && self->given_up)
+            code = end_earlier(self, deadline_ns);
+    }
+    if (code < 0)
+        return code;
+    *sent = true;
+    return send_and_receive(self, statement, parameter, deadline_ns, result);
+}
+
+static bool is_done(const PGresult *result)
+{
+    ExecStatusType status = PQresultStatus(result);
+    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK;
+}
+
+static bool is_fatal(const PGresult *result)
+{
+    const char *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
+    return !severity || strcmp(severity, "ERROR") != 0;
+}
+
+/* As run, for what must succeed: any other result is -EAGAIN. */
+static int query(struct postgres_client *self, const char *statement, uint64_t deadline_ns,
+                 PGresult **result)
+{
+    bool sent;
+    int code = run(self, statement, NULL, deadline_ns, result, &sent);
+    if (code == 0 && !is_done(*result))
+        code = -EAGAIN;
+    if (code < 0) {
+        PQclear(*result);
+        *result = NULL;
+        drop(self);
+    }
+    return code;
+}
+
+/* ---- the driver ------------------------------------------------------------------------------ */
+
+static const char *reason_of(const struct postgres_client *self, int code, const PGresult *result)
+{
+    if (result)
+        return PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY)
+                   ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY)
+                   : PQresultErrorMessage(result);
+    switch (code) {
+    case -ETIMEDOUT:
+        return "timed out";
+    case -ECANCELED:
+        return "given up";
+    case -ECONNREFUSED:
+        return self->refusal[0] ? self->refusal : "connection refused";
+    default:
+        return self->connection ? PQerrorMessage(self->connection) : "no connection";
+    }
+}
+
+static void name_sessions(struct postgres_client *self)
+{
+    static _Atomic unsigned count;
+    if (strcmp(self->name, "sever") == 0)
+        snprintf(self->name, sizeof(self->name), CLIENT_PREFIX "%d-%u", (int)getpid(), ++count);
+}
+
+static void interpret_get(struct history_operation *operation, const PGresult *result)
+{
+    bool there = operation->outcome == HISTORY_OK && PQntuples(result) > 0;
+    if (operation->outcome == HISTORY_OK)
+        driver_set_string(operation, there ? PQgetvalue(result, 0, 0) : "",
+                          there ? (size_t)PQgetlength(result, 0, 0) : 0);
+    else
+        operation->outcome = HISTORY_FAIL;
+}
+
+/* In one statement, which is a transaction of its own. */
+static int carry_out(struct postgres_client *self, struct history_operation *operation,
+                     const char *statement, const char *parameter, uint64_t deadline_ns)
+{
+    PGresult *result;
+    struct driver_insert insert = {0};
+    name_sessions(self);
+    int code = run(self, statement, parameter, deadline_ns, &result, &insert.sent);
+    bool answered = code == 0;
+    insert.done = answered && is_done(result);
+    insert.warning = insert.sent && self->warning[0] ? self->warning : NULL;
+    insert.sqlstate = answered ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+    insert.fatal = answered && is_fatal(result);
+    insert.message = reason_of(self, code, result);
+    driver_interpret_insert(operation, &insert);
+    if (operation->function == HISTORY_GET)
+        interpret_get(operation, result);
+    if (operation->function == HISTORY_REMOVE && operation->outcome == HISTORY_OK &&
+        strcmp(PQcmdTuples(result), "0") == 0)
+        operation->outcome = HISTORY_MISMATCH; /* it was not there */
+    bool keep = answered && PQstatus(self->connection) == CONNECTION_OK;
+    PQclear(result);
+    self->given_up |= !keep && insert.sent;
+    if (!keep)
+        drop(self);
+    return code;
+}
+
+static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    const struct postgres_client *self = client;
+    char value[24], piece[HISTORY_PIECE_MAX], statement[256];
+    if (operation->function == HISTORY_GET) {
+        snprintf(statement, sizeof(statement), "SELECT value FROM %sstrings WHERE key = $1",
+                 self->tables);
+        return carry_out(client, operation, statement, operation->key, deadline_ns);
+    }
+    if (!history_has_strings(operation->function)) {
+        snprintf(value, sizeof(value), "%lld", (long long)operation->value);
+        snprintf(statement, sizeof(statement),
+                 operation->function == HISTORY_REMOVE ? "DELETE FROM %sset WHERE value = $1"
+                                                       : "INSERT INTO %sset (value) VALUES ($1)",
+                 self->tables);
+        return carry_out(client, operation, statement, value, deadline_ns);
+    }
+    history_piece(operation->value, piece); /* a number, as we have made it */
+    snprintf(statement, sizeof(statement),
+             "INSERT INTO %sstrings AS t VALUES ($1, '%s') ON CONFLICT (key) DO UPDATE SET "
+             "value = %s'%s'",
+             self->tables, piece, operation->function == HISTORY_APPEND ? "t.value || " : "",
+             piece);
+    return carry_out(client, operation, statement, operation->key, deadline_ns);
+}
+
+/* As run, within a transaction; -EAGAIN when it is an error, which *result then is. */
+static int run_step(struct postgres_client *self, const char *statement, const char *key,
+                    uint64_t deadline_ns, PGresult **result)
+{
+    int code = send_and_receive(self, statement, key, deadline_ns, result);
+    return code == 0 && !is_done(*result) ? -EAGAIN : code;
+}
+
+/* One read or write. *result: of an error, the caller's. */
+static int take_step(struct postgres_client *self, struct txn_history *txns, uint32_t step,
+                     uint64_t deadline_ns, PGresult **result)
+{
+    char select[128], insert[256];
+    struct txn_operation *operation = &txns->operations[step];
+    const char *key = txn_key_name(txns, operation->key);
+    bool writes = operation->length == TXN_WRITES;
+    int64_t value = operation->value;
+    int code = 0;
+    if (!writes || txns->balances) {
+        snprintf(select, sizeof(select),
+                 "SELECT array_to_string(elements, ' ') FROM %slists WHERE key = $1", self->tables);
+        code = run_step(self, select, key, deadline_ns, result);
+        if (code < 0)
+            return code;
+        const char *text = PQntuples(*result) > 0 ? PQgetvalue(*result, 0, 0) : "";
+        if (writes)
+            code = driver_new_value(txns, operation, text, &value);
+        else
+            driver_take_read(txns, operation, text);
+        PQclear(*result);
+        *result = NULL;
+        if (!writes || code < 0)
+            return code;
+    }
+    snprintf(insert, sizeof(insert), /* numbers, as we have made them */
+             "INSERT INTO %slists AS t VALUES ($1, ARRAY[%lld]) ON CONFLICT (key) DO UPDATE SET "
+             "elements = %sARRAY[%lld::bigint]",
+             self->tables, (long long)value, txns->lists ? "t.elements || " : "", (long long)value);
+    code = run_step(self, insert, key, deadline_ns, result);
+    if (code == 0) {
+        PQclear(*result);
+        *result = NULL;
+    }
+    return code;
+}
+
+/* From BEGIN up to where only COMMIT is left. */
+static int take_steps(struct postgres_client *self, struct txn_history *txns, uint64_t deadline_ns,
+                      PGresult **result)
+{
+    const struct txn *txn = &txns->txns[txns->count - 1];
+    bool sent;
+    int code = run(self, "BEGIN", NULL, deadline_ns, result, &sent);
+    if (code == 0 && !is_done(*result))
+        code = -EAGAIN;
+    if (code < 0)
+        return code;
+    PQclear(*result);
+    *result = NULL;
+    for (uint32_t i = 0; i < txn->count && code == 0; i++)
+        code = take_step(self, txns, txn->operation + i, deadline_ns, result);
+    return code;
+}
+
+static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
+                    uint64_t deadline_ns)
+{
+    struct postgres_client *self = client;
+    PGresult *result = NULL;
+    struct driver_insert end = {0};
+    name_sessions(self);
+    int code = take_steps(self, txns, deadline_ns, &result);
+    if (code == 0) {
+        end.sent = true;
+        code = send_and_receive(self, "COMMIT", NULL, deadline_ns, &result);
+    }
+    bool answered = result != NULL;
+    end.done = code == 0 && is_done(result);
+    end.warning = end.sent && self->warning[0] ? self->warning : NULL;
+    end.sqlstate = answered ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+    end.fatal = answered && is_fatal(result);
+    end.message = reason_of(self, code, result);
+    driver_interpret_insert(operation, &end);
+    if (code == -ERANGE)
+        driver_decline(operation);
+    PQclear(result);
+    result = NULL;
+    bool whole = end.done;
+    bool goes_on = (answered && !end.fatal) || code == -ERANGE; /* without the transaction */
+    if (!whole && goes_on)
+        whole = send_and_receive(self, "ROLLBACK", NULL, deadline_ns, &result) == 0;
+    PQclear(result);
+    self->given_up |= !whole && self->connection;
+    if (!whole)
+        drop(self);
+    return code == -EAGAIN || code == -ERANGE ? 0 : code;
+}
+
+static int tell(void *client, uint64_t deadline_ns, struct text *out)
+{
+    static const char statement[] =
+        "SELECT pg_is_in_recovery(), (SELECT count(*) FROM pg_stat_wal_receiver WHERE status = "
+        "'streaming'), (SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'), "
+        "current_setting('synchronous_standby_names') = '' OR EXISTS (SELECT FROM "
+        "pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))";
+    struct postgres_client *self = client;
+    PGresult *result;
+    int code = query(self, statement, deadline_ns, &result);
+    if (code == -ECONNREFUSED && self->answered)
+        driver_describe_refusal(self->refusal, strlen(self->refusal), out);
+    if (code < 0)
+        return code;
+    bool standby = PQgetvalue(result, 0, 0)[0] == 't';
+    unsigned long receivers = strtoul(PQgetvalue(result, 0, 1), NULL, 10);
+    unsigned long senders = strtoul(PQgetvalue(result, 0, 2), NULL, 10);
+    bool synchronous = PQgetvalue(result, 0, 3)[0] == 't';
+    struct text missing = {0};
+    if (standby && receivers == 0)
+        text_append(&missing, "a primary that it can follow");
+    else if (!standby && senders + 1 < self->place.node_count)
+        text_append(&missing, "its standbys: %lu of %zu are streaming", senders,
+                    self->place.node_count - 1);
+    else if (!standby && !synchronous)
+        text_append(&missing, "a synchronous standby");
+    text_append(out, "role:%s\r\n", standby ? "standby" : "primary");
+    driver_describe_ready(text_get(&missing), out);
+    text_free(&missing);
+    PQclear(result);
+    return 0;
+}
+
+static bool ping(void *client, uint64_t deadline_ns)
+{
+    PGresult *result;
+    bool answers = query(client, "SELECT 1", deadline_ns, &result) == 0;
+    PQclear(result);
+    return answers;
+}
+
+static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
+                   struct error *error)
+{
+    struct postgres_client *self = client;
+    enum experiment_workload_kind kind = self->place.workload->kind;
+    PGresult *result;
+    bool sent;
+    const char *table = kind == EXPERIMENT_SET  ? "set"
+                        : kind == EXPERIMENT_KV ? "strings"
+                                                : "lists";
+    const char *columns = kind == EXPERIMENT_SET  ? "value bigint PRIMARY KEY"
+                          : kind == EXPERIMENT_KV ? "key text PRIMARY KEY, value text"
+                                                  : "key text PRIMARY KEY, elements bigint[]";
+    char statement[128];
+    (void)keys;
+    snprintf(statement, sizeof(statement), "CREATE TABLE %s%s (%s)", self->tables, table, columns);
+    int code = run(self, statement, NULL, deadline_ns, &result, &sent);
+    const char *state = code == 0 ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+    bool there = state && strcmp(state, "42P07") == 0; /* duplicate_table */
+    bool done = code == 0 && is_done(result);
+    if (!done && !there)
+        error_set(error, 0, "%s: %s", node, reason_of(self, code, result));
+    PQclear(result);
+    if (!done)
+        drop(self);
+    if (there)
+        return error_set(
+            error, -EEXIST,
+            "%s already has a table %s%s: an experiment must start with an empty cluster", node,
+            self->tables, table);
+    return code == -ECANCELED ? code : done;
+}
+
+static int pause_briefly(const struct postgres_client *self, uint64_t deadline_ns)
+{
+    struct pollfd abort = {.fd = self->place.abort_fd, .events = POLLIN};
+    if (poll(&abort, 1, LAG_PAUSE_MS) == 1)
+        return -ECANCELED;
+    return monotonic_now_ns() >= deadline_ns ? -ETIMEDOUT : 0;
+}
+
+/* A standby first replays all that it has received. */
+static int catch_up(struct postgres_client *self, uint64_t deadline_ns)
+{
+    for (;;) {
+        PGresult *result;
+        int code = query(self,
+                         "SELECT NOT pg_is_in_recovery() OR coalesce(pg_last_wal_receive_lsn() <= "
+                         "pg_last_wal_replay_lsn(), true)",
+                         deadline_ns, &result);
+        if (code < 0)
+            return code;
+        bool even = PQgetvalue(result, 0, 0)[0] == 't';
+        PQclear(result);
+        if (even)
+            return 0;
+        code = pause_briefly(self, deadline_ns);
+        if (code < 0)
+            return code;
+    }
+}
+
+static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
+                    struct error *error)
+{
+    (void)error;
+    struct postgres_client *self = client;
+    PGresult *result = NULL;
+    char select[64];
+    snprintf(select, sizeof(select), "SELECT value FROM %sset", self->tables);
+    int code =
+        self->place.client ? 0 : catch_up(self, deadline_ns); /* clients read what is there */
+    if (code == 0)
+        code = query(self, select, deadline_ns, &result);
+    if (code < 0)
+        return code;
+    *count = (size_t)PQntuples(result);
+    *values = memory_allocate_zeroed(*count + 1, sizeof(**values));
+    for (size_t i = 0; i < *count; i++)
+        (*values)[i] = strtoll(PQgetvalue(result, (int)i, 0), NULL, 10);
+    PQclear(result);
+    return 0;
+}
+
+/* Until none is left: one that waits for a standby commits as it ends, here. */
+static int end_given_up(void *client, uint64_t deadline_ns)
+{
+    struct postgres_client *self = client;
+    for (;;) {
+        PGresult *result;
+        int code = query(self,
+                         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE "
+                         "application_name LIKE '" CLIENT_PREFIX "%'",
+                         deadline_ns, &result);
+        if (code < 0)
+            return code;
+        int left = PQntuples(result);
+        PQclear(result);
+        if (left == 0)
+            return 0;
+        code = pause_briefly(self, deadline_ns);
+        if (code < 0)
+            return code;
+    }
+}
+
+const struct driver driver_postgres = {
+    .open = open_client,
+    .close = close_client,
+    .operate = operate,
+    .transact = transact,
+    .tell = tell,
+    .ping = ping,
+    .prepare = prepare,
+    .read_set = read_set,
+    .end_given_up = end_given_up,
+};

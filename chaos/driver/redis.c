@@ -1,0 +1,158 @@
+/* Redis (what clients say to it: chaos/workload/exchange.h), and what Sentinel says beside it. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/driver/driver.h"
+#include "chaos/driver/resp_client.h"
+
+/* ---- pure ------------------------------------------------------------------------------------ */
+
+static unsigned long number_of(const char *text, const char *name)
+{
+    const char *at = strstr(text, name);
+    return at ? strtoul(at + strlen(name), NULL, 10) : 0;
+}
+
+/* Appends what is missing of its replication, if anything is. */
+static void append_missing(const char *info, size_t node_count, struct text *missing)
+{
+    size_t length = strlen(info);
+    char field[24];
+    if (!resp_info_has_line(info, length, "role:master")) {
+        if (!resp_info_has_line(info, length, "master_link_status:up"))
+            text_append(missing, "its link to its master");
+        return;
+    }
+    resp_info_field(info, length, "connected_slaves", field, sizeof(field));
+    if (strtoul(field, NULL, 10) + 1 < node_count)
+        text_append(missing, "replicas: %s of %zu are connected", *field ? field : "0",
+                    node_count - 1);
+}
+
+/* The same of its sentinel's knowledge.
+ * "name=mymaster,status=ok,address=10.77.0.1:6379,slaves=2,sentinels=3" */
+static void append_unknown(const char *line, size_t node_count, struct text *missing)
+{
+    unsigned long replicas = number_of(line, "slaves="), sentinels = number_of(line, "sentinels=");
+    if (!*line)
+        text_append(missing, "its sentinel, which does not answer or knows no master");
+    else if (!strstr(line, "status=ok"))
+        text_append(missing, "its sentinel, which considers the master down");
+    else if (replicas + 1 < node_count || sentinels < node_count)
+        text_append(missing,
+                    "its sentinel, which knows %lu of %zu replicas and %lu of %zu sentinels",
+                    replicas, node_count - 1, sentinels, node_count);
+}
+
+void driver_describe_redis(const char *info, const char *sentinel, bool has_sentinel,
+                           size_t node_count, struct text *out)
+{
+    char line[256];
+    resp_info_field(sentinel, strlen(sentinel), "master0", line, sizeof(line));
+    text_append(out, "%s", info);
+    const char *address = strstr(line, "address=");
+    if (address) {
+        address += strlen("address=");
+        text_append(out, "sentinel_master:%.*s\r\n", (int)strcspn(address, ","), address);
+    }
+    struct text missing = {0};
+    append_missing(info, node_count, &missing);
+    if (has_sentinel && missing.length == 0)
+        append_unknown(line, node_count, &missing);
+    driver_describe_ready(text_get(&missing), out);
+    text_free(&missing);
+}
+
+/* ---- calls ----------------------------------------------------------------------------------- */
+
+static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    return resp_client_operate(client, EXPERIMENT_REDIS, operation, deadline_ns);
+}
+
+/* ---- the node -------------------------------------------------------------------------------- */
+
+/* What it says is a help, not a must: an empty text when it does not answer. */
+static void ask_sentinel(struct resp_client *self, uint64_t deadline_ns, struct text *out)
+{
+    static const char *const words[] = {"INFO", "sentinel"};
+    const struct driver_place *place = &self->place;
+    struct address target = *place->target;
+    struct resp_reply reply = {.kind = RESP_NIL};
+    bool sent;
+    address_set_port(&target, place->sentinel_port);
+    int code = resp_is_usable(&self->sentinel)
+                   ? 0
+                   : resp_client_connect(self, &self->sentinel, &target, deadline_ns, NULL);
+    if (code == -EACCES) /* the servers' users are not its own, and it may want none */
+        code = resp_connect(&self->sentinel, &target, place->source, deadline_ns, place->abort_fd,
+                            NULL);
+    if (code == 0)
+        code =
+            resp_call(&self->sentinel, words, 2, deadline_ns, place->abort_fd, &reply, &sent, NULL);
+    if (code < 0)
+        resp_close(&self->sentinel);
+    else if (reply.kind == RESP_BULK)
+        text_append_bytes(out, reply.text, reply.length);
+}
+
+static int tell(void *client, uint64_t deadline_ns, struct text *out)
+{
+    static const char *const words[] = {"INFO", "replication"};
+    struct resp_client *self = client;
+    struct text info = {0}, sentinel = {0};
+    int code = resp_client_ask(self, words, 2, deadline_ns, &info);
+    if (code == 0 && self->place.sentinel_port)
+        ask_sentinel(self, deadline_ns, &sentinel);
+    if (code == 0)
+        driver_describe_redis(text_get(&info), text_get(&sentinel), self->place.sentinel_port != 0,
+                              self->place.node_count, out);
+    else
+        text_append(out, "%s", text_get(&info)); /* a refusal */
+    text_free(&info);
+    text_free(&sentinel);
+    return code;
+}
+
+static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
+                   struct error *error)
+{
+    static const char *const set[] = {"SCARD", HISTORY_SET_KEY}, *const all[] = {"DBSIZE"};
+    const struct resp_client *self = client;
+    bool set_alone = self->place.workload->kind == EXPERIMENT_SET; /* else ever new keys */
+    struct resp_reply reply;
+    bool sent;
+    (void)keys;
+    if (*driver_prefix(&self->place))
+        return 1; /* nobody has had keys with it */
+    int code = resp_client_call(client, set_alone ? set : all, set_alone ? 2 : 1, deadline_ns,
+                                &reply, &sent, error);
+    if (code < 0)
+        return code == -ECANCELED ? code : 0;
+    if (reply.kind == RESP_ERROR)
+        error_set(error, 0, "%s answers '%.*s'", node, (int)reply.length, reply.text);
+    if (reply.kind != RESP_INTEGER || reply.integer == 0)
+        return reply.kind == RESP_INTEGER;
+    return error_set(error, -EEXIST,
+                     "%s already has %s: an experiment must start with an empty cluster", node,
+                     set_alone ? "elements in " HISTORY_SET_KEY : "keys");
+}
+
+static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
+                    struct error *error)
+{
+    return resp_client_read_set(client, EXPERIMENT_REDIS, deadline_ns, values, count, error);
+}
+
+const struct driver driver_redis = {
+    .open = resp_client_open,
+    .close = resp_client_close,
+    .operate = operate,
+    .transact = resp_client_transact,
+    .tell = tell,
+    .ping = resp_client_ping,
+    .prepare = prepare,
+    .read_set = read_set,
+};

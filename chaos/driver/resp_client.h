@@ -1,0 +1,42 @@
+/* A client of a server that speaks the Redis protocol: a connection that is made when it is needed
+ * and dropped when a call fails. What the drivers of raftkv, apkv and redis share. */
+#ifndef SEVER_CHAOS_DRIVER_RESP_CLIENT_H
+#define SEVER_CHAOS_DRIVER_RESP_CLIENT_H
+
+#include "chaos/driver/driver.h"
+
+struct resp_client {
+    struct driver_place place;
+    struct resp_connection connection;
+    struct resp_connection sentinel; /* redis only */
+};
+
+void *resp_client_open(const struct driver_place *place);
+void resp_client_close(void *client);
+bool resp_client_ping(void *client, uint64_t deadline_ns);
+/* Connects to target and logs in (driver_password). -EACCES when that is refused. */
+int resp_client_connect(struct resp_client *client, struct resp_connection *connection,
+                        const struct address *target, uint64_t deadline_ns, struct error *error);
+/* As resp_call. The error's message is what a history's reason says. */
+int resp_client_call(struct resp_client *client, const char *const *words, size_t count,
+                     uint64_t deadline_ns, struct resp_reply *reply, bool *sent,
+                     struct error *error);
+/* Appends the text of the reply; -EPROTO when it is none, after driver_describe_refusal of an
+ * error. */
+int resp_client_ask(struct resp_client *client, const char *const *words, size_t count,
+                    uint64_t deadline_ns, struct text *out);
+/* As driver's operate. */
+int resp_client_operate(struct resp_client *client, enum experiment_system system,
+                        struct history_operation *operation, uint64_t deadline_ns);
+/* As driver's transact: of raftkv and redis; and of any system. */
+int resp_client_transact(void *client, struct history_operation *operation,
+                         struct txn_history *txns, uint64_t deadline_ns);
+int resp_client_exchange(struct resp_client *client, enum experiment_system system,
+                         struct history_operation *operation, struct txn_history *txns,
+                         uint64_t deadline_ns);
+/* As driver's read_set. */
+int resp_client_read_set(struct resp_client *client, enum experiment_system system,
+                         uint64_t deadline_ns, int64_t **values, size_t *count,
+                         struct error *error);
+
+#endif

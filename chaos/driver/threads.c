@@ -1,0 +1,502 @@
+/* Theory of operation
+ *
+ * One thread per client, because a client is a sequential process: it thinks, asks, waits. Threads
+ * share nothing but the counters (one lock, a few hundred operations a second) and two flags;
+ * each keeps its own part of the history, put together when the threads are joined.
+ *
+ * Pace: the time line of each client is cut into slots of clients/rate seconds with one operation
+ * in each, at a place drawn by seed. A client that is late (its node does not answer) skips the
+ * slots it missed: load does not pile up behind a fault and then flood the healed cluster. Slots
+ * that went by while it waited for an answer are written down, because an operation that could not
+ * even be begun is one that was not served; leaving them out would make a node that hangs look
+ * better than one that refuses (Tene's "coordinated omission").
+ *
+ * With `retry` a client stays with what failed until it is answered, and skips its slots meanwhile:
+ * that is how load does pile up where clients are made so. Each attempt is an operation.
+ *
+ * An operation that was sent and not answered is unknown: the connection is dropped (its answer
+ * must never be taken for that of the next) and the process retires, because a process that may
+ * still have an operation in flight can't invoke another. The client goes on as a new process.
+ *
+ * A client's program may need seconds to restart after a timeout. An operation that is due in that
+ * time is not sent, and it is recorded neither in the history nor as a missed slot. */
+#include "chaos/driver/threads.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "chaos/experiment/type.h"
+#include "chaos/history/reads.h"
+#include "chaos/workload/probe.h"
+#include "proxy/base/monotonic.h"
+
+enum { STACK_BYTES = 512 * 1024 };
+
+struct client_thread {
+    struct workload *workload;
+    struct workload_client client;
+    void *connection;             /* the driver's client */
+    const struct address *target; /* of that */
+    struct history history;
+    size_t node;
+    uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
+    /* For the node's prober: since when it has been busy (0: it is idle), and how long its latest
+     * answer took. */
+    _Atomic uint64_t busy_since_ns, latency_ns;
+    pthread_t thread;
+};
+
+enum attempt_result { ATTEMPT_DONE, ATTEMPT_FAILED, ATTEMPT_NOT_SENT };
+
+struct workload {
+    struct workload_setup setup;
+    const struct driver *driver;
+    struct experiment_workload parameters;
+    struct client_thread *clients; /* followed by the probers */
+    size_t count, started;
+    uint64_t start_ns; /* set when gate_open is */
+    int there_fd;      /* one more for each client that could operate, or never will */
+    bool gate_open;    /* with the lock; and: */
+    pthread_cond_t hook;
+    struct error trouble; /* of the first that never will */
+    atomic_bool stopping;
+    _Atomic uint64_t stopped_ns; /* UINT64_MAX until then */
+    int stop_fd;                 /* readable: no new operations */
+    int abort_fd;                /* readable: give up those in flight too */
+    atomic_uint next_process;
+    pthread_mutex_t lock;
+    struct workload_counts *counts;
+};
+
+static bool is_prober(const struct client_thread *self)
+{
+    return self->client.index >= self->workload->parameters.clients;
+}
+
+/* The client whose address and network it uses. A prober uses those of its node's first client. */
+static unsigned place_of(const struct client_thread *self)
+{
+    return is_prober(self) ? (unsigned)self->node : self->client.index;
+}
+
+/* operation: NULL if it was not sent. */
+static void count(struct workload *workload, size_t node, const struct history_operation *operation)
+{
+    pthread_mutex_lock(&workload->lock);
+    if (operation)
+        workload_count(&workload->counts[node], operation);
+    else
+        workload->counts[node].unsent++;
+    pthread_mutex_unlock(&workload->lock);
+}
+
+/* Where it has no list of its own, a driver reads as it does at the end. */
+static int read_list(struct client_thread *self, struct history_operation *operation,
+                     uint64_t deadline_ns)
+{
+    const struct driver *driver = self->workload->driver;
+    struct error error = {0};
+    int64_t *elements = NULL;
+    size_t count = 0;
+    int code;
+    if (driver->list) {
+        code = driver->list(self->connection, operation, &elements, &count, deadline_ns);
+    } else {
+        code = driver->read_set(self->connection, deadline_ns, &elements, &count, &error);
+        operation->outcome = code < 0 ? HISTORY_FAIL : HISTORY_OK;
+        const char *reason = error.message[0] ? error.message : strerror(-code);
+        if (code < 0)
+            driver_set_reason(operation, reason, strlen(reason));
+    }
+    if (operation->outcome == HISTORY_OK && operation->function == HISTORY_LIST)
+        reads_record(&self->history, operation, elements, count);
+    else if (operation->outcome == HISTORY_OK)
+        operation->expected = history_add_list(&self->history, elements, count);
+    free(elements);
+    return code;
+}
+
+static int ask(struct client_thread *self, struct history_operation *operation,
+               uint64_t deadline_ns)
+{
+    const struct driver *driver = self->workload->driver;
+    if (operation->function == HISTORY_TXN)
+        return driver->transact(self->connection, operation, self->history.txns, deadline_ns);
+    if (operation->function == HISTORY_LIST || operation->function == HISTORY_POLL)
+        return read_list(self, operation, deadline_ns);
+    return driver->operate(self->connection, operation, deadline_ns);
+}
+
+static int go_to_client(const struct workload_setup *setup, unsigned client, struct error *error)
+{
+    return setup->go_to_client ? setup->go_to_client(setup->context, client, error) : 0;
+}
+
+static const struct address *locate(const struct workload_setup *setup, size_t node)
+{
+    return setup->locate ? setup->locate(setup->context, node) : &setup->targets[node];
+}
+
+static void open_connection(struct client_thread *self)
+{
+    const struct workload_setup *setup = &self->workload->setup;
+    struct driver_place place = {
+        .target = self->target,
+        .source = setup->sources ? &setup->sources[place_of(self)] : NULL,
+        .abort_fd = self->workload->abort_fd,
+        .node_count = setup->node_count,
+        .sentinel_port = setup->sentinel_port,
+        .programs = setup->programs,
+        .prefix = setup->prefix,
+        .node = self->node,
+        .client = self->client.index + 1,
+    };
+    self->connection = self->workload->driver->open(&place);
+}
+
+static void follow_node(struct client_thread *self)
+{
+    const struct workload_setup *setup = &self->workload->setup;
+    const struct address *target = locate(setup, self->node);
+    if (target == self->target || go_to_client(setup, place_of(self), NULL) < 0)
+        return;
+    self->workload->driver->close(self->connection);
+    self->target = target;
+    open_connection(self);
+}
+
+static enum attempt_result operate(struct client_thread *self, uint32_t *process,
+                                   struct workload_attempt *attempt, uint64_t timeout_ns)
+{
+    struct workload *workload = self->workload;
+    struct history_operation operation = {.process = *process, .client = self->client.index};
+    unsigned key = 0;
+    follow_node(self);
+    (attempt->number > 1 ? workload_choose_again
+                         : workload_choose)(&self->client, &workload->parameters, &operation, &key);
+    snprintf(operation.node, sizeof(operation.node), "%s", workload->setup.nodes[self->node]);
+
+    operation.invoke_ns = attempt->begun_ns = monotonic_now_ns();
+    int code = ask(self, &operation, operation.invoke_ns + timeout_ns);
+    operation.settled_ns = attempt->ended_ns = monotonic_now_ns();
+    if (code == -ENOTCONN && workload->driver->await && operation.outcome == HISTORY_FAIL) {
+        count(workload, self->node, NULL);
+        return ATTEMPT_NOT_SENT;
+    }
+    operation.return_ns =
+        operation.outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation.settled_ns;
+    if (operation.outcome == HISTORY_UNKNOWN)
+        *process = atomic_fetch_add(&workload->next_process, 1);
+    workload_learn(&self->client, &workload->parameters, key, &self->history, &operation);
+    if (code == -ECANCELED && operation.outcome == HISTORY_FAIL)
+        return ATTEMPT_DONE; /* We gave it up before it did anything. */
+    history_add(&self->history, &operation);
+    count(workload, self->node, &operation);
+    if (operation.outcome != HISTORY_OK && operation.outcome != HISTORY_MISMATCH)
+        return ATTEMPT_FAILED;
+    atomic_store(&self->latency_ns, operation.settled_ns - operation.invoke_ns);
+    return ATTEMPT_DONE;
+}
+
+/* False when the workload stops first. */
+static bool wait_until(struct workload *workload, uint64_t due_ns)
+{
+    for (;;) {
+        uint64_t now = monotonic_now_ns();
+        if (atomic_load(&workload->stopping))
+            return false;
+        if (now >= due_ns)
+            return true;
+        struct timespec timeout = {.tv_sec = (time_t)((due_ns - now) / NS_PER_S),
+                                   .tv_nsec = (long)((due_ns - now) % NS_PER_S)};
+        struct pollfd stop = {.fd = workload->stop_fd, .events = POLLIN};
+        ppoll(&stop, 1, &timeout, NULL);
+    }
+}
+
+/* Does what is due in this slot, until it is answered where clients try again. */
+static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t slot)
+{
+    struct workload *workload = self->workload;
+    const struct experiment_retry *retry = &workload->parameters.retry;
+    struct workload_attempt attempt = {.slot = slot, .number = 1};
+    self->client.slot = slot;
+    self->waited_from_ns = monotonic_now_ns();
+    if (atomic_load(&self->busy_since_ns) == 0)
+        atomic_store(&self->busy_since_ns, self->waited_from_ns);
+    enum attempt_result result;
+    uint64_t unsent_ns = 0; /* From then on the client waited for itself, not for the cluster. */
+    for (;; attempt.number++) {
+        result = operate(self, process, &attempt, workload->parameters.timeout_ns);
+        if (result == ATTEMPT_NOT_SENT && !unsent_ns)
+            unsent_ns = attempt.begun_ns;
+        if (result == ATTEMPT_DONE || !retry->first_ns ||
+            !wait_until(workload,
+                        workload_retry_due(&self->client, retry, workload->setup.seed, &attempt)))
+            break;
+    }
+    self->waited_until_ns = unsent_ns ? unsent_ns : monotonic_now_ns();
+    if (result != ATTEMPT_NOT_SENT)
+        atomic_store(&self->busy_since_ns, 0);
+}
+
+/* The slot went by. */
+static void miss(struct client_thread *self, uint64_t due_ns)
+{
+    struct workload *workload = self->workload;
+    struct history_missed missed = {.due_ns = due_ns};
+    if (due_ns < self->waited_from_ns || due_ns >= self->waited_until_ns ||
+        due_ns >= atomic_load(&workload->stopped_ns))
+        return; /* it did not wait: this thread was late, or the end came first */
+    snprintf(missed.node, sizeof(missed.node), "%s", workload->setup.nodes[self->node]);
+    history_add_missed(&self->history, &missed);
+}
+
+/* Says that it is there, and waits for the others. */
+static void wait_at_gate(struct client_thread *self)
+{
+    struct workload *workload = self->workload;
+    struct error error = {0};
+    if (workload->driver->await)
+        workload->driver->await(self->connection,
+                                monotonic_now_ns() + workload->setup.start_within_ns, &error);
+    pthread_mutex_lock(&workload->lock);
+    if (error.code && !workload->trouble.code)
+        error_set(&workload->trouble, error.code, "client %u can't begin: %s",
+                  self->client.index + 1, error.message);
+    eventfd_write(workload->there_fd, 1);
+    while (!workload->gate_open)
+        pthread_cond_wait(&workload->hook, &workload->lock);
+    pthread_mutex_unlock(&workload->lock);
+}
+
+static void send_load(struct client_thread *self)
+{
+    struct workload *workload = self->workload;
+    const struct experiment_workload *parameters = &workload->parameters;
+    uint32_t process = self->client.index;
+    for (uint64_t slot = 0;; slot++) {
+        uint64_t due = workload->start_ns +
+                       workload_slot_due(&self->client, parameters, workload->setup.seed, slot);
+        uint64_t next = workload->start_ns + workload_slot_due(&self->client, parameters,
+                                                               workload->setup.seed, slot + 1);
+        if (monotonic_now_ns() >= next) {
+            miss(self, due);
+            continue;
+        }
+        if (!wait_until(workload, due)) {
+            miss(self, due);
+            break;
+        }
+        serve_slot(self, &process, slot);
+    }
+}
+
+static void send_probes(struct client_thread *self)
+{
+    struct workload *workload = self->workload;
+    struct probe probe =
+        probe_begin(&workload->parameters, workload->setup.node_count, self->client.index);
+    uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
+    while (wait_until(workload, monotonic_now_ns() + PROBE_INTERVAL_NS)) {
+        struct probe_view view = {0};
+        for (size_t i = self->node; i < probe_watched(&workload->parameters, self->node);
+             i += workload->setup.node_count)
+            probe_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
+                           atomic_load(&workload->clients[i].latency_ns));
+        uint64_t timeout_ns = probe_plan(&probe, &view, &workload->parameters, workload->start_ns,
+                                         monotonic_now_ns(), &self->client);
+        if (timeout_ns == 0)
+            continue;
+        if (process == UINT32_MAX)
+            process = atomic_fetch_add(&workload->next_process, 1);
+        struct workload_attempt attempt = {.number = 1};
+        enum attempt_result result = operate(self, &process, &attempt, timeout_ns);
+        if (result != ATTEMPT_NOT_SENT)
+            probe_note(&probe, &self->client, result == ATTEMPT_DONE, attempt.ended_ns);
+    }
+}
+
+static void *client_main(void *context)
+{
+    struct client_thread *self = context;
+    open_connection(self);
+    wait_at_gate(self);
+    if (is_prober(self))
+        send_probes(self);
+    else
+        send_load(self);
+    self->workload->driver->close(self->connection);
+    return NULL;
+}
+
+static void raise_flag(int fd)
+{
+    uint64_t one = 1;
+    ssize_t n = write(fd, &one, sizeof(one));
+    (void)n; /* an eventfd that is already raised stays so */
+}
+
+static void destroy(struct workload *workload)
+{
+    for (size_t i = 0; i < workload->count; i++) {
+        workload_client_free(&workload->clients[i].client);
+        history_free(&workload->clients[i].history);
+    }
+    free(workload->clients);
+    free(workload->counts);
+    if (workload->stop_fd >= 0)
+        close(workload->stop_fd);
+    if (workload->abort_fd >= 0)
+        close(workload->abort_fd);
+    if (workload->there_fd >= 0)
+        close(workload->there_fd);
+    pthread_cond_destroy(&workload->hook);
+    pthread_mutex_destroy(&workload->lock);
+    free(workload);
+}
+
+static struct workload *create(const struct workload_setup *setup)
+{
+    struct workload *workload = memory_allocate_zeroed(1, sizeof(*workload));
+    workload->setup = *setup;
+    workload->driver = driver_of(setup->system);
+    workload->parameters = *setup->workload;
+    workload->setup.workload = &workload->parameters;
+    workload->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    workload->abort_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    workload->there_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
+    pthread_cond_init(&workload->hook, NULL);
+    pthread_mutex_init(&workload->lock, NULL);
+    workload->counts = memory_allocate_zeroed(setup->node_count, sizeof(*workload->counts));
+    workload->count =
+        workload->parameters.clients + probe_count(&workload->parameters, setup->node_count);
+    workload->clients = memory_allocate_zeroed(workload->count, sizeof(*workload->clients));
+    atomic_init(&workload->stopped_ns, UINT64_MAX);
+    atomic_init(&workload->next_process, workload->parameters.clients);
+    for (unsigned i = 0; i < workload->count; i++) {
+        struct client_thread *client = &workload->clients[i];
+        client->workload = workload;
+        client->node = i % setup->node_count;
+        client->target = locate(setup, client->node);
+        workload_client_init(&client->client, i, setup->seed, workload->parameters.keys);
+        if (workload_type_of(workload->parameters.kind)->transactions)
+            client->client.txns = client->history.txns =
+                memory_allocate_zeroed(1, sizeof(*client->history.txns));
+    }
+    return workload;
+}
+
+/* The next one. */
+static int start_client(struct workload *workload, const pthread_attr_t *attributes,
+                        struct error *error)
+{
+    struct client_thread *client = &workload->clients[workload->started];
+    int code = go_to_client(&workload->setup, place_of(client), error);
+    if (code < 0)
+        return code;
+    code = -pthread_create(&client->thread, attributes, client_main, client);
+    if (code < 0)
+        error_set(error, code,
+                  "can't start client %zu of %zu: %s; write fewer clients, or allow more threads "
+                  "(ulimit -u, or the container's limit of processes)",
+                  workload->started + 1, workload->count, strerror(-code));
+    return code;
+}
+
+/* Until each client is there: 0, or why one never will, or -ECANCELED. */
+static int await_clients(struct workload *workload, struct error *error)
+{
+    struct pollfd wait[] = {{.fd = workload->there_fd, .events = POLLIN},
+                            {.fd = workload->setup.abort_fd, .events = POLLIN}};
+    for (size_t there = 0; there < workload->started;) {
+        eventfd_t one;
+        if (poll(wait, 2, -1) < 0)
+            continue;
+        if (wait[1].revents)
+            return error_set(error, -ECANCELED, "interrupted");
+        there += eventfd_read(workload->there_fd, &one) == 0;
+    }
+    pthread_mutex_lock(&workload->lock);
+    if (workload->trouble.code)
+        *error = workload->trouble;
+    pthread_mutex_unlock(&workload->lock);
+    return workload->trouble.code;
+}
+
+static void open_gate(struct workload *workload)
+{
+    pthread_mutex_lock(&workload->lock);
+    workload->start_ns = monotonic_now_ns();
+    workload->gate_open = true;
+    pthread_cond_broadcast(&workload->hook);
+    pthread_mutex_unlock(&workload->lock);
+}
+
+int workload_start(const struct workload_setup *setup, struct workload **out, uint64_t *start_ns,
+                   struct error *error)
+{
+    struct workload *workload = create(setup);
+    if (workload->stop_fd < 0 || workload->abort_fd < 0 || workload->there_fd < 0) {
+        int code = error_set(error, -errno, "can't make an eventfd: %s", strerror(errno));
+        destroy(workload);
+        return code;
+    }
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    int code = 0;
+    while (workload->started < workload->count && code == 0) {
+        code = start_client(workload, &attributes, error);
+        workload->started += code == 0;
+    }
+    pthread_attr_destroy(&attributes);
+    if (code == 0)
+        code = await_clients(workload, error);
+    if (code == 0) {
+        open_gate(workload);
+        *start_ns = workload->start_ns;
+    } else {
+        struct history nothing = {0};
+        workload_stop(workload, true, &nothing);
+        history_free(&nothing);
+        return code;
+    }
+    *out = workload;
+    return 0;
+}
+
+void workload_read_counts(struct workload *workload, struct workload_counts *counts)
+{
+    pthread_mutex_lock(&workload->lock);
+    memcpy(counts, workload->counts, workload->setup.node_count * sizeof(*counts));
+    pthread_mutex_unlock(&workload->lock);
+}
+
+void workload_stop(struct workload *workload, bool abandon, struct history *history)
+{
+    atomic_store(&workload->stopped_ns, monotonic_now_ns());
+    atomic_store(&workload->stopping, true);
+    raise_flag(workload->stop_fd);
+    if (abandon)
+        raise_flag(workload->abort_fd);
+    if (!workload->gate_open)
+        open_gate(workload); /* to find that it is over */
+    const struct history **histories =
+        memory_allocate_zeroed(workload->started + 1, sizeof(*histories));
+    for (size_t i = 0; i < workload->started; i++) {
+        struct client_thread *client = &workload->clients[i];
+        pthread_join(client->thread, NULL);
+        histories[i] = &client->history;
+    }
+    workload_gather(&workload->parameters, histories, workload->started, history);
+    free(histories);
+    destroy(workload);
+}

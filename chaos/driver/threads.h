@@ -1,0 +1,78 @@
+/* The workloads: clients that read, write and compare-and-set keys, add unique elements to a set,
+ * run transactions and more, one thread each.
+ *
+ * Client k (from 0) talks to node k mod nodes only, through severd, from its own address, and has
+ * one operation in flight. The k-th operation of a client (what it does, to which key) depends on
+ * the seed and the client alone; when it runs, what it finds, and how often it must be tried where
+ * clients try again, is up to the cluster. While all clients of a node hang, one more thread
+ * probes it (chaos/workload/probe.h). */
+#ifndef SEVER_CHAOS_DRIVER_THREADS_H
+#define SEVER_CHAOS_DRIVER_THREADS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/history/history.h"
+#include "chaos/workload/workload.h"
+#include "proxy/base/address.h"
+
+struct workload_setup {
+    enum experiment_system system;
+    const struct experiment_workload *workload;
+    const char *leader_line;   /* of the cluster; NULL: none */
+    const char *prefix;        /* of the cluster; NULL: none */
+    uint16_t sentinel_port;    /* 0: none */
+    struct programs *programs; /* of system: client; NULL: none */
+    uint64_t seed;
+    const char (*nodes)[RULESET_NAME_MAX];
+    size_t node_count;
+    const struct address *targets; /* per node: where clients reach it, with port */
+    const struct address *sources; /* per client: its address; NULL: any */
+    /* Brings the calling thread to where this client is, before it starts the client's thread,
+     * which is then there too; NULL: clients are where everybody is. */
+    int (*go_to_client)(const void *context, unsigned client, struct error *error);
+    /* Per node: where it is reached from its own place, and how the calling thread gets there.
+     * NULL: as clients reach it. */
+    const struct address *direct;
+    int (*go_to_node)(const void *context, size_t node, struct error *error);
+    /* Where nodes move, instead of `targets` and `direct`; else NULL. Any thread. It is another
+     * pointer after each move: the node's clients then go there again, and connect anew. */
+    const struct address *(*locate)(const void *context, size_t node);
+    const void *context;
+    /* Every two seconds while workload_prepare or workload_read_final waits: what for. Or NULL. */
+    void (*tell)(void *teller, const struct error *waiting);
+    void *teller;
+    int abort_fd; /* readable: workload_start gives up. -1: none */
+    uint64_t start_within_ns;
+};
+
+struct workload;
+
+/* Starts the threads, each where its client is, and waits until all could ask something; the
+ * workload's time 0 is then: *start_ns (monotonic), set here. setup is copied but for the arrays it
+ * points to, which must outlive the workload. */
+int workload_start(const struct workload_setup *setup, struct workload **workload,
+                   uint64_t *start_ns, struct error *error);
+/* Any thread. counts: node_count entries. */
+void workload_read_counts(struct workload *workload, struct workload_counts *counts);
+/* No new operations; those in flight end or time out. abandon: they are given up at once. Joins
+ * the threads and hands over the history, sorted; the caller frees it. The workload is freed. */
+void workload_stop(struct workload *workload, bool abandon, struct history *history);
+
+/* Has the nodes asked, one after the other, until one has made what the workload needs and says
+ * that there is nothing yet, or the deadline is over. -EEXIST when something is there, -ETIMEDOUT.
+ */
+int workload_prepare(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
+                     struct error *error);
+
+/* Reads the elements of a set where the experiment says, or on the node that leads: the only one
+ * that shows the leader line, and whom the sentinel of every node that answers names; where
+ * programs answer that tell no roles, on whoever does. Waits for that until the deadline;
+ * -ETIMEDOUT says what was in the way. The history's final is filled; nothing else has it. */
+int workload_read_final(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
+                        struct history_final *final, struct error *error);
+
+#endif

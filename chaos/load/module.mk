@@ -1,2 +1,0 @@
-$(eval $(call module,chaos/load,proxy/base chaos/experiment chaos/history,))
-$(eval $(call tests,unit,chaos/load,chaos/load,))

@@ -1,0 +1,136 @@
+#include "chaos/nemesis/periods.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/text.h"
+
+static bool is_partitioned(const struct periods_state *state)
+{
+    bool partitioned = false;
+    for (size_t i = 0; i < state->count * state->count; i++)
+        partitioned |= state->cut[i];
+    return partitioned;
+}
+
+void periods_state_sides(const struct periods_state *state, uint8_t *side)
+{
+    memset(side, CHECK_SIDE_NONE, state->count);
+    if (!is_partitioned(state))
+        return;
+    check_sides(state->cut, state->alive, state->count, side);
+    for (size_t i = 0; i < state->count; i++) {
+        if (state->quit[i] && !state->alive[i])
+            side[i] = CHECK_SIDE_MINORITY;
+    }
+}
+
+void periods_state_exit(struct periods_state *state, size_t node, uint8_t side, bool excused)
+{
+    state->alive[node] = state->restarting[node] = false;
+    state->quit[node] = side == CHECK_SIDE_MINORITY;
+    state->exit[node] = excused ? CHECK_EXIT_SHUTDOWN : CHECK_EXIT_UNEXPECTED;
+}
+
+static void find_cut_off(const struct periods_state *state, bool *cut_off)
+{
+    bool all[EXPERIMENT_NODES_MAX];
+    uint8_t side[EXPERIMENT_NODES_MAX];
+    memset(all, true, sizeof(all));
+    check_sides(state->cut, all, state->count, side);
+    for (size_t i = 0; i < state->count; i++)
+        cut_off[i] = side[i] == CHECK_SIDE_MINORITY;
+}
+
+static struct check_period describe(uint64_t at_ns, const struct periods_state *state)
+{
+    struct check_period period = {.begin_ns = at_ns, .end_ns = at_ns};
+    period.partitioned = is_partitioned(state);
+    period.changing = state->changing;
+    period.faulty = period.partitioned || state->faults > 0 || state->changing;
+    bool restarting = false, otherwise = period.faulty;
+    for (size_t i = 0; i < state->count; i++) {
+        period.alive[i] = state->alive[i];
+        period.restarting[i] = state->restarting[i] && !state->alive[i];
+        restarting |= period.restarting[i];
+        period.exit[i] = state->exit[i];
+        bool down = !state->alive[i] && !state->restarting[i];
+        otherwise |= (down && state->exit[i] != CHECK_EXIT_SHUTDOWN) || state->shifted[i];
+    }
+    period.faulty = otherwise || restarting;
+    period.only_restarting = restarting && !otherwise;
+    periods_state_sides(state, period.side);
+    if (period.partitioned)
+        find_cut_off(state, period.cut_off);
+    return period;
+}
+
+static bool looks_the_same(const struct check_period *a, const struct check_period *b)
+{
+    return a->faulty == b->faulty && a->only_restarting == b->only_restarting &&
+           a->changing == b->changing &&
+           memcmp(a->restarting, b->restarting, sizeof(a->restarting)) == 0 &&
+           a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
+           memcmp(a->alive, b->alive, sizeof(a->alive)) == 0 &&
+           memcmp(a->cut_off, b->cut_off, sizeof(a->cut_off)) == 0 &&
+           memcmp(a->exit, b->exit, sizeof(a->exit)) == 0;
+}
+
+/* When the timeline restarts a node that had shut down, the restart ends the fault, and recovery
+ * counts from there. So the periods in which the node was down become faulty. */
+static void extend_fault_to_restart(struct periods *periods, const struct periods_state *state)
+{
+    for (size_t node = 0; node < state->count; node++) {
+        if (state->exit[node] != CHECK_EXIT_NONE)
+            continue;
+        for (size_t i = periods->count;
+             i-- > 0 && periods->items[i].exit[node] == CHECK_EXIT_SHUTDOWN;) {
+            periods->items[i].faulty = true;
+            periods->items[i].only_restarting = false;
+        }
+    }
+}
+
+static void change_cuts(struct periods *periods, uint64_t at_ns, const struct periods_state *state)
+{
+    struct periods_cuts *last = periods->cut_count ? &periods->cuts[periods->cut_count - 1] : NULL;
+    if (last && memcmp(last->cut, state->cut, sizeof(last->cut)) == 0)
+        return;
+    periods->cuts = memory_resize(periods->cuts, periods->cut_count + 1, sizeof(*periods->cuts));
+    struct periods_cuts *now = &periods->cuts[periods->cut_count++];
+    now->at_ns = at_ns;
+    memcpy(now->cut, state->cut, sizeof(now->cut));
+}
+
+void periods_change(struct periods *periods, uint64_t at_ns, const struct periods_state *state)
+{
+    change_cuts(periods, at_ns, state);
+    extend_fault_to_restart(periods, state);
+    struct check_period period = describe(at_ns, state);
+    struct check_period *last = periods->count ? &periods->items[periods->count - 1] : NULL;
+    if (last && looks_the_same(last, &period))
+        return;
+    if (last && at_ns <= last->begin_ns) {
+        period.begin_ns = period.end_ns = last->begin_ns;
+        *last = period;
+        return;
+    }
+    if (last)
+        last->end_ns = at_ns;
+    periods->items = memory_resize(periods->items, periods->count + 1, sizeof(*periods->items));
+    periods->items[periods->count++] = period;
+}
+
+void periods_end(struct periods *periods, uint64_t at_ns)
+{
+    struct check_period *last = periods->count ? &periods->items[periods->count - 1] : NULL;
+    if (last && at_ns > last->begin_ns)
+        last->end_ns = at_ns;
+}
+
+void periods_free(struct periods *periods)
+{
+    free(periods->items);
+    free(periods->cuts);
+    *periods = (struct periods){0};
+}

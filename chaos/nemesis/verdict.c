@@ -1,0 +1,50 @@
+#include "chaos/nemesis/verdict.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+bool verdict_is_leader(const struct experiment_cluster *cluster, const char *role)
+{
+    const char *line = cluster->leader_line;
+    return line && strncmp(line, "role:", 5) == 0 && strcmp(line + 5, role) == 0;
+}
+
+struct check_role *verdict_roles(const struct experiment_cluster *cluster,
+                                 const struct report_role_change *changes, size_t count)
+{
+    struct check_role *roles = memory_allocate_zeroed(count + 1, sizeof(*roles));
+    for (size_t i = 0; i < count; i++)
+        roles[i] = (struct check_role){.at_ns = changes[i].at_ns,
+                                       .node = changes[i].node,
+                                       .leads = verdict_is_leader(cluster, changes[i].role),
+                                       .term = strtoull(changes[i].term, NULL, 10)};
+    return roles;
+}
+
+struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
+                                       const struct periods *periods,
+                                       const struct check_role *roles, size_t role_count)
+{
+    return (struct check_timeline){
+        .periods = periods ? periods->items : NULL,
+        .count = periods ? periods->count : 0,
+        .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
+        .node_count = cluster->node_count,
+        .roles = roles,
+        .role_count = role_count,
+    };
+}
+
+void verdict_sum_up(const struct check_linearizable *found, unsigned keys, char *summary,
+                    size_t size)
+{
+    if (found->verdict == CHECK_PASS)
+        snprintf(summary, size, "%zu operations on %u key%s", found->checked, keys,
+                 keys == 1 ? "" : "s");
+    else if (found->verdict == CHECK_FAIL)
+        snprintf(summary, size, "no valid order exists for %zu operation%s on key %s",
+                 found->core_count, found->core_count == 1 ? "" : "s", found->key);
+    else
+        snprintf(summary, size, "%s", found->reason);
+}

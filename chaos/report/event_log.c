@@ -1,0 +1,61 @@
+#include "chaos/report/event_log.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+static const char *const colours[] = {
+    [EVENT_LOG_PLAIN] = "",        [EVENT_LOG_FAULT] = "\033[33m", [EVENT_LOG_HEAL] = "\033[36m",
+    [EVENT_LOG_ROLE] = "\033[35m", [EVENT_LOG_GOOD] = "\033[32m",  [EVENT_LOG_BAD] = "\033[31m",
+};
+
+void event_log_init(struct event_log *event_log, FILE *out)
+{
+    *event_log = (struct event_log){.out = out};
+    const char *no_colour = getenv("NO_COLOR");
+    event_log->colour = out && isatty(fileno(out)) && !(no_colour && *no_colour);
+    pthread_mutex_init(&event_log->lock, NULL);
+}
+
+void event_log_free(struct event_log *event_log)
+{
+    text_free(&event_log->told);
+    pthread_mutex_destroy(&event_log->lock);
+}
+
+void event_log_set_origin(struct event_log *event_log, uint64_t origin_ns)
+{
+    pthread_mutex_lock(&event_log->lock);
+    event_log->origin_ns = origin_ns;
+    pthread_mutex_unlock(&event_log->lock);
+}
+
+void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_kind kind,
+                   const char *format, ...)
+{
+    struct text said = {0}, line = {0};
+    va_list args;
+    va_start(args, format);
+    pthread_mutex_lock(&event_log->lock);
+    if (event_log->origin_ns) {
+        uint64_t since = at_ns > event_log->origin_ns ? at_ns - event_log->origin_ns : 0;
+        text_append(&line, "%8.3fs  ", (double)since / (double)NS_PER_S);
+    } else {
+        text_append(&line, "%11s", "");
+    }
+    text_append_va(&said, format, args);
+    plain_append(&line, text_get(&said), said.length, PLAIN_LINE);
+    text_append(&event_log->told, "%s\n", text_get(&line));
+    if (event_log->out) {
+        bool colour = event_log->colour && colours[kind][0];
+        fprintf(event_log->out, "%s%s%s\n", colour ? colours[kind] : "", text_get(&line),
+                colour ? "\033[0m" : "");
+        fflush(event_log->out);
+    }
+    pthread_mutex_unlock(&event_log->lock);
+    va_end(args);
+    text_free(&said);
+    text_free(&line);
+}

@@ -1,0 +1,37 @@
+/* What happens, told while it happens: lines with the time since the start of the workload. */
+#ifndef SEVER_CHAOS_REPORT_EVENT_LOG_H
+#define SEVER_CHAOS_REPORT_EVENT_LOG_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include "proxy/base/text.h"
+
+enum event_log_kind {
+    EVENT_LOG_PLAIN,
+    EVENT_LOG_FAULT,
+    EVENT_LOG_HEAL,
+    EVENT_LOG_ROLE,
+    EVENT_LOG_GOOD,
+    EVENT_LOG_BAD
+};
+
+struct event_log {
+    pthread_mutex_t lock;
+    FILE *out; /* NULL: nobody listens */
+    bool colour;
+    uint64_t origin_ns; /* 0: not started yet, lines have no time */
+    struct text told;   /* all of it, without colour */
+};
+
+/* out is borrowed. Colour only on a terminal, and not when NO_COLOR is set. */
+void event_log_init(struct event_log *event_log, FILE *out);
+void event_log_free(struct event_log *event_log);
+/* Any thread. at_ns: monotonic. */
+void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_kind kind,
+                   const char *format, ...) __attribute__((format(printf, 4, 5)));
+void event_log_set_origin(struct event_log *event_log, uint64_t origin_ns);
+
+#endif

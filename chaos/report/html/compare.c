@@ -1,0 +1,202 @@
+/* Compares two runs: their verdicts, throughput and latency. */
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/report/html/data.h"
+
+enum { BEFORE, DURING, AFTER, PHASES }; /* the faults */
+
+struct figures {
+    size_t count[HTML_OUTCOMES];
+    /* NAN: there was no such time. */
+    double rate[PHASES];       /* answers a second */
+    double recovery;           /* seconds from the last fault on; INFINITY: never */
+    double median_ms, slow_ms; /* of what was answered; slow: 99 of 100 are faster */
+    double silent;             /* longest time without an answer to anybody, in seconds */
+};
+
+static int compare_numbers(const void *left, const void *right)
+{
+    double a = *(const double *)left, b = *(const double *)right;
+    return (a > b) - (a < b);
+}
+
+/* How many of these are before that moment. */
+static size_t count_before(const double *ends, size_t count, double at)
+{
+    size_t low = 0;
+    while (low < count) {
+        size_t middle = low + (count - low) / 2;
+        if (ends[middle] < at)
+            low = middle + 1;
+        else
+            count = middle;
+    }
+    return low;
+}
+
+static double count_between(const double *ends, size_t count, double begin, double end)
+{
+    return (double)(count_before(ends, count, end) - count_before(ends, count, begin));
+}
+
+static double divide(double count, double seconds)
+{
+    return seconds > 0 ? count / seconds : NAN;
+}
+
+/* The first answer from which on there was no second with less than half of what was answered in
+ * one before the faults. */
+static double find_recovery(const double *ends, size_t count, double healed, double end,
+                            double before)
+{
+    const double step = 0.1;
+    double begin = end - 1;
+    if (!(before > 0) || begin < healed)
+        return NAN;
+    while (begin >= healed && count_between(ends, count, begin, begin + 1) >= before / 2)
+        begin -= step;
+    return begin < end - 1 ? ends[count_before(ends, count, begin + step)] - healed : INFINITY;
+}
+
+/* ends: of what was answered, in order. */
+static void measure_phases(const struct page *page, const double *ends, size_t count,
+                           struct figures *figures)
+{
+    double end = html_seconds(json_object_get(page->journal, "experiment"), "duration_ns");
+    double first = end, last = end, faulty = 0, during = 0;
+    for (size_t i = 0; i < page->span_count; i++) {
+        const struct html_span *span = &page->spans[i];
+        if (!span->faulty)
+            continue;
+        first = faulty > 0 ? first : span->begin;
+        last = span->end;
+        faulty += span->end - span->begin;
+        during += count_between(ends, count, span->begin, span->end);
+    }
+    figures->rate[BEFORE] = divide(count_between(ends, count, 0, first), first);
+    figures->rate[DURING] = divide(during, faulty);
+    figures->rate[AFTER] = divide(count_between(ends, count, last, end), end - last);
+    figures->recovery = find_recovery(ends, count, last, end, figures->rate[BEFORE]);
+}
+
+static struct figures measure(const struct page *page)
+{
+    struct figures figures = {0};
+    double *times = memory_allocate_zeroed(page->count + 1, sizeof(*times));
+    double *ends = memory_allocate_zeroed(page->count + 1, sizeof(*ends)), before = 0;
+    size_t answered = 0;
+    for (size_t i = 0; i < page->count; i++) {
+        const struct html_operation *operation = &page->operations[i];
+        figures.count[operation->outcome]++;
+        if (operation->outcome != HTML_OK)
+            continue;
+        times[answered] = 1e3 * (operation->end - operation->begin);
+        ends[answered++] = operation->end;
+    }
+    qsort(times, answered, sizeof(*times), compare_numbers);
+    qsort(ends, answered, sizeof(*ends), compare_numbers);
+    ends[answered] = html_seconds(json_object_get(page->journal, "experiment"), "duration_ns");
+    for (size_t i = 0; i <= answered; i++) {
+        figures.silent = ends[i] - before > figures.silent ? ends[i] - before : figures.silent;
+        before = ends[i];
+    }
+    measure_phases(page, ends, answered, &figures);
+    if (answered) {
+        figures.median_ms = times[answered / 2];
+        figures.slow_ms = times[(99 * answered + 99) / 100 - 1];
+    }
+    free(times);
+    free(ends);
+    return figures;
+}
+
+static void append_row(struct text *out, const char *name, const char *one, const char *other)
+{
+    text_append(out, "%s %-62.62s %-10s %s\n", strcmp(one, other) == 0 ? " " : "*", name, one,
+                other);
+}
+
+/* digits: of the number that tell something. */
+static const char *format(double value, int digits, const char *unit, char buffer[32])
+{
+    snprintf(buffer, 32, "%.*g%s", digits, value, unit);
+    return isnan(value) ? "-" : isinf(value) ? "never" : buffer;
+}
+
+static void append_number(struct text *out, const char *name, int digits, const char *unit,
+                          double one, double other)
+{
+    char a[32], b[32];
+    append_row(out, name, format(one, digits, unit, a), format(other, digits, unit, b));
+}
+
+static void append_phases(struct text *out, const struct figures *a, const struct figures *b)
+{
+    static const char *const names[PHASES] = {"completed per second before the faults",
+                                              "completed per second during the faults",
+                                              "completed per second after the faults"};
+    for (size_t i = 0; i < PHASES; i++)
+        append_number(out, names[i], 3, "", a->rate[i], b->rate[i]);
+    append_number(out, "time to recover half of the earlier throughput", 2, " s", a->recovery,
+                  b->recovery);
+}
+
+static const char *verdict_of(const struct page *page, const char *expectation)
+{
+    const json_t *item;
+    size_t i;
+    json_array_foreach(json_object_get(page->verdict, "expectations"), i, item)
+    {
+        if (strcmp(html_string(item, "expectation"), expectation) == 0)
+            return html_string(item, "verdict");
+    }
+    return "-"; /* was not expected there */
+}
+
+/* Those of the first run, then what only the second has. */
+static void append_expectations(const struct page *one, const struct page *other, struct text *out)
+{
+    const json_t *item;
+    size_t i;
+    json_array_foreach(json_object_get(one->verdict, "expectations"), i, item)
+    {
+        const char *name = html_string(item, "expectation");
+        append_row(out, name, html_string(item, "verdict"), verdict_of(other, name));
+    }
+    json_array_foreach(json_object_get(other->verdict, "expectations"), i, item)
+    {
+        const char *name = html_string(item, "expectation");
+        if (strcmp(verdict_of(one, name), "-") == 0)
+            append_row(out, name, "-", html_string(item, "verdict"));
+    }
+}
+
+int html_compare(const struct html_run runs[2], struct text *out, struct error *error)
+{
+    struct page pages[2] = {{.journal = runs[0].journal}, {.journal = runs[1].journal}};
+    int code = html_read(&pages[0], runs[0].history, runs[0].length, error);
+    if (code == 0)
+        code = html_read(&pages[1], runs[1].history, runs[1].length, error);
+    if (code == 0) {
+        struct figures a = measure(&pages[0]), b = measure(&pages[1]);
+        append_row(out, "verdict", html_string(pages[0].verdict, "verdict"),
+                   html_string(pages[1].verdict, "verdict"));
+        append_expectations(&pages[0], &pages[1], out);
+        append_number(out, "requests", 12, "", (double)pages[0].count, (double)pages[1].count);
+        append_number(out, "completed", 12, "", (double)a.count[HTML_OK], (double)b.count[HTML_OK]);
+        append_number(out, "refused or failed", 12, "", (double)a.count[HTML_REFUSED],
+                      (double)b.count[HTML_REFUSED]);
+        append_number(out, "unknown outcome", 12, "", (double)a.count[HTML_UNKNOWN],
+                      (double)b.count[HTML_UNKNOWN]);
+        append_phases(out, &a, &b);
+        append_number(out, "median latency", 3, " ms", a.median_ms, b.median_ms);
+        append_number(out, "p99 latency", 3, " ms", a.slow_ms, b.slow_ms);
+        append_number(out, "longest time without a completed request", 3, " s", a.silent, b.silent);
+    }
+    html_free(&pages[0]);
+    html_free(&pages[1]);
+    return code;
+}

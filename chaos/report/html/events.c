@@ -1,0 +1,79 @@
+/* What happened, moment by moment. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/report/html/data.h"
+
+struct event {
+    double at;
+    struct text what;
+    size_t order;
+};
+
+static int compare_events(const void *left, const void *right)
+{
+    const struct event *a = left, *b = right;
+    if (a->at != b->at)
+        return a->at < b->at ? -1 : 1;
+    return (a->order > b->order) - (a->order < b->order);
+}
+
+static struct event *add_event(struct event **events, size_t *count, double at)
+{
+    *events = memory_resize(*events, *count + 1, sizeof(**events));
+    (*events)[*count] = (struct event){.at = at, .order = *count};
+    return &(*events)[(*count)++];
+}
+
+static struct event *collect_events(const struct page *page, size_t *count)
+{
+    struct event *events = NULL;
+    const json_t *item;
+    size_t i;
+    json_array_foreach(json_object_get(page->journal, "timeline"), i, item)
+    {
+        const char *became = html_string(item, "became"), *proof = html_string(item, "proof");
+        if (!became[0])
+            continue;
+        struct event *event = add_event(&events, count, html_seconds(item, "began_ns"));
+        text_append(&event->what, "%s%s%s%s", became, html_string(item, "evidence")[0] ? ": " : "",
+                    html_string(item, "evidence"),
+                    strcmp(proof, "unproved") == 0 ? " (NO EFFECT was observed)" : "");
+    }
+    json_array_foreach(json_object_get(page->journal, "roles"), i, item)
+    {
+        const char *term = html_string(item, "term");
+        double at = html_seconds(item, "time_ns");
+        if (at < 0 || !html_string(item, "role")[0])
+            continue;
+        struct event *event = add_event(&events, count, at);
+        text_append(&event->what, "%s is %s%s%s", html_string(item, "node"),
+                    html_string(item, "role"), term[0] ? " in term " : "", term);
+    }
+    json_array_foreach(json_object_get(page->journal, "exits"), i, item)
+    {
+        struct event *event = add_event(&events, count, html_seconds(item, "time_ns"));
+        text_append(&event->what, "%s %s", html_string(item, "node"), html_string(item, "what"));
+    }
+    return events;
+}
+
+void html_append_events(const struct page *page)
+{
+    size_t count = 0;
+    struct event *events = collect_events(page, &count);
+    if (count > 0) {
+        qsort(events, count, sizeof(*events), compare_events);
+        text_append(page->out, "<table class=\"events\">\n");
+    }
+    for (size_t i = 0; i < count; i++) {
+        text_append(page->out, "<tr data-at=\"%.3f\"><td align=\"right\">%.2f s</td><td>",
+                    events[i].at, events[i].at);
+        html_append_text(page->out, text_get(&events[i].what));
+        text_append(page->out, "</td></tr>\n");
+        text_free(&events[i].what);
+    }
+    if (count > 0)
+        text_append(page->out, "</table>\n");
+    free(events);
+}

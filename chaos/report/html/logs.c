@@ -1,0 +1,178 @@
+/* Node logs, with the time of each line where that was noted. */
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/report/html/data.h"
+#include "proxy/base/plain.h"
+
+enum { LOG_MAX = 64 * 1024, END_MAX = 16 * 1024 /* of these, always */, STAMP = 11 };
+
+struct mark { /* the log had this length when it was looked at */
+    double at;
+    uint64_t length;
+};
+
+/* marks: [[time_ns, length], ...]; what is no such pair is a mark of nothing. */
+static struct mark mark_at(const json_t *marks, size_t i)
+{
+    const json_t *pair = json_array_get(marks, i);
+    json_int_t length = json_integer_value(json_array_get(pair, 1));
+    return (struct mark){json_number_value(json_array_get(pair, 0)) / 1e9,
+                         length > 0 ? (uint64_t)length : 0};
+}
+
+/* ---- which parts ----------------------------------------------------------------------------- */
+
+/* Where each hundredth of the run ends in the log; the first is what was there before. */
+static void find_bounds(const json_t *marks, uint64_t length, uint64_t *bounds)
+{
+    size_t count = json_array_size(marks), next = 1;
+    struct mark first = mark_at(marks, 0), last = mark_at(marks, count ? count - 1 : 0);
+    uint64_t here = first.length;
+    for (size_t i = 0; i <= HTML_HUNDREDTHS; i++) {
+        double until = first.at + (last.at - first.at) * (double)i / HTML_HUNDREDTHS;
+        for (; next < count && mark_at(marks, next).at <= until; next++)
+            here = mark_at(marks, next).length > here ? mark_at(marks, next).length : here;
+        bounds[i] = here < length ? here : length;
+    }
+}
+
+/* How much of each stretch there is room for: who says little is heard whole. */
+static uint64_t find_share(const uint64_t *bounds, uint64_t room)
+{
+    for (uint64_t share = room;; share -= share / 8) {
+        uint64_t sum = 0, begin = 0;
+        for (size_t i = 0; i <= HTML_HUNDREDTHS; begin = bounds[i++])
+            sum += bounds[i] - begin < share ? bounds[i] - begin : share;
+        if (sum <= room)
+            return share;
+    }
+}
+
+static void add_part(struct html_part *parts, size_t *count, uint64_t begin, uint64_t end)
+{
+    if (begin == end)
+        return;
+    if (*count && parts[*count - 1].end == begin)
+        parts[*count - 1].end = end;
+    else
+        parts[(*count)++] = (struct html_part){.begin = begin, .end = end};
+}
+
+size_t html_choose_parts(const json_t *marks, uint64_t length, struct html_part *parts)
+{
+    uint64_t bounds[HTML_HUNDREDTHS + 1], begin = 0;
+    uint64_t always = length <= LOG_MAX ? length : json_array_size(marks) ? END_MAX : LOG_MAX;
+    size_t count = 0;
+    find_bounds(marks, length - always, bounds);
+    uint64_t share = find_share(bounds, LOG_MAX - END_MAX);
+    for (size_t i = 0; i <= HTML_HUNDREDTHS; begin = bounds[i++])
+        add_part(parts, &count, bounds[i] - begin < share ? begin : bounds[i] - share, bounds[i]);
+    add_part(parts, &count, length - always, length);
+    return count;
+}
+
+/* ---- how they look --------------------------------------------------------------------------- */
+
+struct writer {
+    const struct page *page;
+    const json_t *marks;
+    size_t mark;     /* the first that can have the next line */
+    double at;       /* of the line before; NAN: there was none */
+    uint64_t offset; /* in the log, of what comes next */
+};
+
+/* When the line that ends at the offset was first seen: 0 before the run, INFINITY after it. */
+static double find_time(struct writer *writer)
+{
+    size_t count = json_array_size(writer->marks);
+    while (writer->mark < count && mark_at(writer->marks, writer->mark).length < writer->offset)
+        writer->mark++;
+    return writer->mark == 0       ? 0
+           : writer->mark == count ? INFINITY
+                                   : mark_at(writer->marks, writer->mark).at;
+}
+
+/* The script finds the lines of a moment by the elements that this begins. */
+static void append_stamp(struct writer *writer)
+{
+    struct text *out = writer->page->out;
+    double at = find_time(writer);
+    if (json_array_size(writer->marks) == 0)
+        return;
+    if (at != writer->at)
+        text_append(out, isinf(at) ? "%s<span data-at=\"Infinity\">" : "%s<span data-at=\"%.3f\">",
+                    isnan(writer->at) ? "" : "</span>", at);
+    writer->at = at;
+    if (isinf(at) || at <= 0)
+        text_append(out, "%*s  ", STAMP - 2, isinf(at) ? "after" : "before");
+    else
+        text_append(out, "%*.2f s  ", STAMP - 4, at);
+}
+
+static void append_line(struct writer *writer, const char *line, size_t length)
+{
+    writer->offset += length;
+    append_stamp(writer);
+    html_append_bytes(writer->page->out, line, length);
+    if (length == 0 || line[length - 1] != '\n')
+        text_append(writer->page->out, "\n");
+}
+
+/* Of a part that begins or ends within a line, what is whole: lines, or at least characters. */
+static void trim(const struct html_part *part, size_t *begin, size_t *end)
+{
+    size_t length = (size_t)(part->end - part->begin);
+    const char *line = part->begin ? memchr(part->text, '\n', length) : NULL;
+    *begin = line ? (size_t)(line - part->text) + 1 : 0;
+    while (part->begin && *begin < length && (part->text[*begin] & 0xc0) == 0x80)
+        ++*begin;
+    *end = html_whole_characters(part->text, length);
+}
+
+static void append_part(struct writer *writer, const struct html_part *part)
+{
+    size_t at, end;
+    trim(part, &at, &end);
+    if (part->begin + at > writer->offset) {
+        text_append(writer->page->out, "%s%*s[%llu bytes omitted]\n",
+                    isnan(writer->at) ? "" : "</span>", json_array_size(writer->marks) ? STAMP : 0,
+                    "", (unsigned long long)(part->begin + at - writer->offset));
+        writer->at = NAN;
+    }
+    writer->offset = part->begin + at;
+    while (at < end) {
+        const char *line = part->text + at, *last = memchr(line, '\n', end - at);
+        size_t length = last ? (size_t)(last - line) + 1 : end - at;
+        append_line(writer, line, length);
+        at += length;
+    }
+}
+
+static void append_log(const struct page *page, const struct html_log *log)
+{
+    struct writer writer = {.page = page, .marks = log->marks, .at = NAN};
+    text_append(page->out, "<details class=\"log\" data-node=\"");
+    html_append_text(page->out, log->node);
+    text_append(page->out, "\"%s><summary>Log of ",
+                page->count ? "" : " open"); /* without a load the reason is there */
+    html_append_text(page->out, log->node);
+    text_append(page->out, "</summary><pre>");
+    for (size_t i = 0; i < log->part_count; i++)
+        append_part(&writer, &log->parts[i]);
+    text_append(page->out, "%s</pre></details>\n", isnan(writer.at) ? "" : "</span>");
+}
+
+void html_append_logs(const struct page *page, const struct html_log *logs, size_t count)
+{
+    if (count == 0)
+        return;
+    text_append(page->out, "<section><h2>Node logs</h2>\n");
+    if (json_array_size(logs[0].marks))
+        text_append(page->out, "<p class=\"legend\">Each line shows the time at which Sever first "
+                               "saw it. The workload started at 0 s.</p>\n");
+    for (size_t i = 0; i < count; i++)
+        append_log(page, &logs[i]);
+    text_append(page->out, "</section>\n");
+}

@@ -1,0 +1,107 @@
+/* The operations that show a failure, larger, with what they saw and why that is wrong. */
+#include <string.h>
+
+#include "chaos/report/html/data.h"
+
+enum { EXPLAINED_MAX = 16, ALIKE_MAX = 6, BAR = 11, AXIS = 20 };
+
+/* With a scale of their own: from when the first was called to when the last had ended. */
+static struct page zoom(const struct page *page, const struct html_operation *const *shown,
+                        size_t count)
+{
+    struct page zoomed = *page;
+    double last = zoomed.begin = shown[0]->begin;
+    for (size_t i = 0; i < count; i++)
+        last = shown[i]->end > last ? shown[i]->end : last;
+    zoomed.duration = last > zoomed.begin ? last - zoomed.begin : 1e-3;
+    return zoomed;
+}
+
+/* A band is as high as a bar, and would be taken for one. */
+static void append_legend(const struct page *zoomed)
+{
+    bool faulty = false;
+    for (size_t i = 0; i < zoomed->span_count; i++) {
+        const struct html_span *span = &zoomed->spans[i];
+        faulty |= span->faulty && span->end > zoomed->begin &&
+                  span->begin < zoomed->begin + zoomed->duration;
+    }
+    text_append(zoomed->out, "<p class=\"legend\">");
+    html_append_key(zoomed, HTML_EVIDENCE, "bad", "duration of the operation");
+    if (faulty)
+        html_append_key(zoomed, HTML_BAND, "band", "a fault is active");
+    text_append(zoomed->out, "</p>\n");
+}
+
+/* The words stand over each bar, where they can be broken into lines. */
+static void append_operations(const struct page *page, const struct html_operation *const *shown,
+                              size_t count)
+{
+    struct page zoomed = zoom(page, shown, count);
+    for (size_t i = 0; i < count; i++) {
+        bool last = i + 1 == count;
+        text_append(page->out, "<div class=\"operation\" data-at=\"%.3f\">", shown[i]->begin);
+        html_append_label(shown[i], page->out);
+        text_append(page->out, " <small>at %.3f s%s</small><br>", shown[i]->begin,
+                    html_is_minority(page, shown[i]) ? ", on the minority side" : "");
+        html_begin_picture(&zoomed, "zoomed", "Time of the operation", last ? BAR + AXIS : BAR,
+                           BAR);
+        html_append_bar(&zoomed, shown[i], 1, BAR - 2, true);
+        if (last)
+            html_append_axis(&zoomed, BAR);
+        html_end_picture(&zoomed);
+        text_append(page->out, "</div>\n");
+    }
+    append_legend(&zoomed);
+}
+
+/* The reason, where a check ends with a sentence; before it is a picture for terminals, which the
+ * operations replace. Other checks explain in text. */
+static void append_explanation(const struct page *page, const char *explanation, bool drawn)
+{
+    static const char before[] = "  why: ";
+    const char *why = strstr(explanation, before);
+    size_t length = why ? (size_t)(why - explanation) : strlen(explanation);
+    if (why) {
+        why += strlen(before);
+        text_append(page->out, "<p>");
+        html_append_bytes(page->out, why,
+                          strlen(why) - (strlen(why) && why[strlen(why) - 1] == '\n'));
+        text_append(page->out, "</p>\n");
+    }
+    if (length == 0 || (why && drawn))
+        return;
+    text_append(page->out, why ? "<pre>" : "<pre class=\"text\">");
+    html_append_bytes(page->out, explanation, length);
+    text_append(page->out, "</pre>\n");
+}
+
+/* What explains a failure belongs together; else a few examples are enough. */
+void html_append_proof(const struct page *page)
+{
+    const struct html_operation *shown[EXPLAINED_MAX];
+    const char *explanation = html_string(page->journal, "explanation");
+    bool explained = json_is_true(json_object_get(page->proof, "explained"));
+    size_t count = 0, all = 0, most = explained ? EXPLAINED_MAX : ALIKE_MAX;
+    for (size_t i = 0; i < page->count; i++) {
+        if (!page->operations[i].proof)
+            continue;
+        if (count < most)
+            shown[count++] = &page->operations[i];
+        all++;
+    }
+    if (count == 0 && !explanation[0])
+        return;
+    text_append(page->out, "<section><h2>Counterexample</h2>\n");
+    if (count > 0 && !explained) {
+        text_append(page->out, "<p>These operations violate <b>");
+        html_append_text(page->out, html_string(page->proof, "expectation"));
+        text_append(page->out, "</b>:</p>\n");
+    }
+    append_explanation(page, explanation, count > 0);
+    if (count > 0)
+        append_operations(page, shown, count);
+    if (explained && all > count)
+        text_append(page->out, "<p>These are the first %zu of %zu.</p>\n", count, all);
+    text_append(page->out, "</section>\n");
+}

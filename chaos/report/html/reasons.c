@@ -1,0 +1,100 @@
+/* Why operations were refused or had no answer, and on which side; beneath the charts. */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/report/html/data.h"
+
+enum { SHOWN_MAX = 8, REASONS_MAX = 200 };
+
+struct reason {
+    const char *text; /* as the first of them says it */
+    uint64_t differ;  /* which of its numbers are others elsewhere: bits, the first is the lowest */
+    size_t count, minority;
+};
+#define DIGITS "0123456789"
+
+/* Whether they differ in nothing but numbers, and in which. */
+static bool are_alike(const char *a, const char *b, uint64_t *differ)
+{
+    uint64_t bit = 1;
+    while (*a && *b) {
+        size_t length = strspn(a, DIGITS);
+        if (length > 0 && isdigit((unsigned char)*b)) {
+            bool same = length == strspn(b, DIGITS) && memcmp(a, b, length) == 0;
+            *differ |= same ? 0 : bit;
+            bit <<= 1;
+            a += length;
+            b += strspn(b, DIGITS);
+        } else if (*a++ != *b++) {
+            return false;
+        }
+    }
+    return *a == *b;
+}
+
+/* With dots for the numbers that differ. */
+static void append_reason(const struct page *page, const struct reason *reason)
+{
+    uint64_t bit = 1;
+    for (const char *at = reason->text; *at;) {
+        size_t words = strcspn(at, DIGITS), digits = strspn(at + words, DIGITS);
+        bool differs = digits > 0 && reason->differ & bit;
+        html_append_bytes(page->out, at, differs ? words : words + digits);
+        text_append(page->out, "%s", differs ? "&#8230;" : "");
+        bit <<= 1;
+        at += words + digits;
+    }
+}
+
+/* The last one stands for all for which there is no room. */
+static struct reason *find_reason(struct reason *reasons, size_t *count, const char *text)
+{
+    for (size_t i = 0; i < *count; i++) {
+        uint64_t differ = reasons[i].differ;
+        if (!are_alike(reasons[i].text, text, &differ))
+            continue;
+        reasons[i].differ = differ;
+        return &reasons[i];
+    }
+    if (*count == REASONS_MAX)
+        return &reasons[REASONS_MAX - 1];
+    reasons[*count] = (struct reason){.text = *count + 1 < REASONS_MAX ? text : "other errors"};
+    return &reasons[(*count)++];
+}
+
+static int compare_reasons(const void *left, const void *right)
+{
+    const struct reason *a = left, *b = right;
+    return (a->count < b->count) - (a->count > b->count);
+}
+
+void html_append_reasons(const struct page *page)
+{
+    struct reason reasons[REASONS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < page->count; i++) {
+        const struct html_operation *operation = &page->operations[i];
+        if (operation->outcome == HTML_OK)
+            continue;
+        struct reason *reason = find_reason(
+            reasons, &count,
+            operation->reason[0] ? operation->reason : "no response by the end of the run");
+        reason->count++;
+        reason->minority += html_is_minority(page, operation);
+    }
+    qsort(reasons, count, sizeof(*reasons), compare_reasons);
+    if (count > 0)
+        text_append(page->out, "<table class=\"reasons\">\n");
+    for (size_t i = 0; i < count && i < SHOWN_MAX; i++) {
+        text_append(page->out, "<tr><td align=\"right\">%zu</td><td>", reasons[i].count);
+        append_reason(page, &reasons[i]);
+        if (reasons[i].minority)
+            text_append(page->out, " &#8212; %zu on the minority side", reasons[i].minority);
+        text_append(page->out, "</td></tr>\n");
+    }
+    if (count > 0)
+        text_append(page->out, "</table>\n");
+    if (count > SHOWN_MAX)
+        text_append(page->out, "<p>%zu more errors are not shown.</p>\n", count - SHOWN_MAX);
+}

@@ -1,0 +1,159 @@
+#include "chaos/report/html/series.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static double any(const struct html_operation *operation)
+{
+    (void)operation;
+    return 1;
+}
+
+static double unanswered(const struct html_operation *operation)
+{
+    return operation->outcome != HTML_OK ? 1 : NAN;
+}
+
+static double latency_ms(const struct html_operation *operation)
+{
+    double ms = 1e3 * (operation->end - operation->begin);
+    return operation->outcome == HTML_OK ? fmax(ms, 1e-3) : NAN;
+}
+
+static double counted(const struct html_operation *operation)
+{
+    return operation->found == HTML_FOUND_COUNTER ? operation->total : NAN;
+}
+
+static double elements(const struct html_operation *operation)
+{
+    return operation->found == HTML_FOUND_SET ? operation->total : NAN;
+}
+
+static double sum_of_accounts(const struct html_operation *operation)
+{
+    return operation->found == HTML_FOUND_ACCOUNTS ? operation->total : NAN;
+}
+
+static double lowest_account(const struct html_operation *operation)
+{
+    return operation->found == HTML_FOUND_ACCOUNTS ? operation->lowest : NAN;
+}
+
+const struct series_kind series_kinds[] = {
+    {"Counter value read", counted, {{"highest", 100}, {"lowest", 0}}, .optional = true},
+    {"Set size read", elements, {{"largest", 100}, {"smallest", 0}}, .optional = true},
+    {"Total balance", sum_of_accounts, {{"highest", 100}, {"lowest", 0}}, .optional = true},
+    {"Lowest balance", lowest_account, {{"", 0}}, .optional = true},
+    {"Requests per second, including retries", any, .asked = true},
+    {"Completed requests per second", .value = latency_ms},
+    {"Latency in ms", latency_ms, {{"median", 50}, {"p99", 99}}, .logarithmic = true},
+    {"Failed or unanswered requests per second", .value = unanswered},
+};
+const size_t series_kind_count = sizeof(series_kinds) / sizeof(series_kinds[0]);
+
+struct maker {
+    const struct page *page;
+    const struct series_kind *kind;
+    struct series *series;
+    enum series_side side;
+};
+
+/* Whether it has a value, and its node was on the side then. */
+static bool counts(const struct maker *maker, const struct html_operation *operation, double at)
+{
+    if (isnan(maker->kind->value(operation)))
+        return false;
+    bool minority = strcmp(html_side(maker->page, operation->node, at), "minority") == 0;
+    return minority == (maker->side == SERIES_MINORITY);
+}
+
+static size_t bucket_of(const struct maker *maker, double at)
+{
+    size_t buckets = maker->series->buckets;
+    double share = at / maker->page->duration;
+    return share <= 0 ? 0 : share >= 1 ? buckets - 1 : (size_t)(share * (double)buckets);
+}
+
+static struct series_line *add_line(const struct maker *maker, const char *name, double stroke)
+{
+    struct series_line *line = &maker->series->lines[maker->series->count++];
+    *line = (struct series_line){.side = maker->side, .name = name, .stroke = stroke};
+    return line;
+}
+
+/* For how much of a bucket there was load on the side: both come and go within one. */
+static double find_loaded(const struct maker *maker, double begin, double length)
+{
+    const struct page *page = maker->page;
+    double last = html_seconds(json_object_get(page->journal, "experiment"), "duration_ns");
+    double end = fmin(begin + length, last), sum = 0;
+    if (maker->side == SERIES_ALL)
+        return end - begin;
+    for (size_t i = 0; i < page->span_count; i++)
+        if (html_has_minority(&page->spans[i]))
+            sum += fmax(0, fmin(end, page->spans[i].end) - fmax(begin, page->spans[i].begin));
+    return sum;
+}
+
+/* How many ended so in each second: who answers late has not answered before. */
+static void add_rate(const struct maker *maker)
+{
+    const struct page *page = maker->page;
+    double length = page->duration / (double)maker->series->buckets;
+    double *values = add_line(maker, "", 2)->values;
+    for (size_t i = 0; i < page->count; i++) {
+        const struct html_operation *operation = &page->operations[i];
+        double at = maker->kind->asked ? operation->begin : operation->end;
+        if (counts(maker, operation, at))
+            values[bucket_of(maker, at)]++;
+    }
+    for (size_t i = 0; i < maker->series->buckets; i++) {
+        double loaded = find_loaded(maker, length * (double)i, length);
+        values[i] = loaded > length / 2 ? values[i] / loaded : NAN;
+    }
+}
+
+static int compare_numbers(const void *left, const void *right)
+{
+    double a = *(const double *)left, b = *(const double *)right;
+    return (a > b) - (a < b);
+}
+
+static double percentile(double *values, size_t count, size_t of_hundred)
+{
+    size_t rank = (of_hundred * count + 99) / 100;
+    qsort(values, count, sizeof(*values), compare_numbers);
+    return count ? values[rank ? rank - 1 : 0] : NAN;
+}
+
+/* Of the operations that began in each bucket. */
+static void add_percentile(const struct maker *maker, size_t which)
+{
+    const struct html_operation *next = maker->page->operations, *end = next + maker->page->count;
+    struct series_line *line =
+        add_line(maker, maker->kind->percentiles[which].name, which ? 1 : 2.5);
+    double *values = memory_allocate_zeroed(maker->page->count + 1, sizeof(*values));
+    for (size_t i = 0; i < maker->series->buckets; i++) {
+        size_t count = 0;
+        for (; next < end && bucket_of(maker, next->begin) <= i; next++)
+            if (counts(maker, next, next->begin))
+                values[count++] = maker->kind->value(next);
+        line->values[i] = percentile(values, count, maker->kind->percentiles[which].of_hundred);
+    }
+    free(values);
+}
+
+struct series *series_make(const struct page *page, const struct series_kind *kind, size_t buckets)
+{
+    struct maker maker = {page, kind, memory_allocate_zeroed(1, sizeof(struct series)), SERIES_ALL};
+    maker.series->buckets = buckets;
+    for (; maker.side < SERIES_SIDES; maker.side++) {
+        if (!kind->percentiles[0].name)
+            add_rate(&maker);
+        for (size_t i = 0; i < SERIES_PERCENTILES && kind->percentiles[i].name; i++)
+            add_percentile(&maker, i);
+    }
+    return maker.series;
+}

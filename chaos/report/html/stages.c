@@ -1,0 +1,353 @@
+/* Who could reach whom and who led, a picture for each stretch in which that stayed the same. */
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/report/html/data.h"
+
+enum { SHOWN_MAX = 12, STAGES_MAX = 300, LINKED_MAX = 16 /* nodes: more lines are no picture */ };
+#define BLINK 0.06 /* seconds */
+enum { RADIUS = 15 /* of a node */, MARGIN = 18, PLACE = 33 /* of a node on the circle */ };
+
+struct stage {
+    double begin, end;
+    const struct html_span *span;
+    const json_t *cuts; /* "n1->n2"; NULL: an older run did not note them */
+    json_t *leaders;    /* {name: true}; owned */
+};
+
+struct lead { /* a node said that it leads, or no longer */
+    double at;
+    const char *node;
+    bool leads;
+};
+
+struct past { /* what is asked for at each moment */
+    const struct page *page;
+    struct lead *leads;
+    size_t count;
+};
+
+/* ---- what was so at a moment ----------------------------------------------------------------- */
+
+static bool is_alive(const json_t *node)
+{
+    return !json_is_false(json_object_get(node, "alive"));
+}
+
+static bool is_leader(const char *role)
+{
+    return strcmp(role, "leader") == 0 || strcmp(role, "master") == 0 ||
+           strcmp(role, "primary") == 0;
+}
+
+static void collect_leads(struct past *past)
+{
+    const json_t *roles = json_object_get(past->page->journal, "roles"), *change;
+    json_t *leaders = json_object();
+    size_t i;
+    past->leads = memory_allocate_zeroed(json_array_size(roles) + 1, sizeof(*past->leads));
+    json_array_foreach(roles, i, change)
+    {
+        const char *node = html_string(change, "node");
+        bool leads = is_leader(html_string(change, "role"));
+        if (leads == json_is_true(json_object_get(leaders, node)))
+            continue;
+        json_object_set_new(leaders, node, json_boolean(leads));
+        past->leads[past->count++] = (struct lead){html_seconds(change, "time_ns"), node, leads};
+    }
+    json_decref(leaders);
+}
+
+/* Who said so last; one that is down says nothing. */
+static json_t *find_leaders(const struct past *past, const struct html_span *span, double at)
+{
+    json_t *leaders = json_object();
+    for (size_t i = 0; i < past->count && past->leads[i].at <= at; i++) {
+        const struct lead *lead = &past->leads[i];
+        if (lead->leads && is_alive(json_object_get(span->nodes, lead->node)))
+            json_object_set_new(leaders, lead->node, json_true());
+        else
+            json_object_del(leaders, lead->node);
+    }
+    return leaders;
+}
+
+static const json_t *find_cuts(const struct page *page, double at)
+{
+    const json_t *list = json_object_get(page->journal, "cuts"), *item, *cuts = NULL;
+    size_t i;
+    json_array_foreach(list, i, item)
+    {
+        if (html_seconds(item, "time_ns") <= at || i == 0)
+            cuts = json_object_get(item, "links");
+    }
+    return cuts;
+}
+
+static bool has_same_links(const struct stage *a, const struct stage *b)
+{
+    return a->span->faulty == b->span->faulty && json_equal(a->span->nodes, b->span->nodes) &&
+           (a->cuts == b->cuts || json_equal(a->cuts, b->cuts));
+}
+
+/* Nodes are asked who leads every 50 ms. What they said for less than that tells only who was asked
+ * first. */
+static bool is_blink(const struct stage *stage, const struct stage *next)
+{
+    return next->begin - stage->begin < BLINK && has_same_links(stage, next);
+}
+
+static int compare_numbers(const void *left, const void *right)
+{
+    double a = *(const double *)left, b = *(const double *)right;
+    return (a > b) - (a < b);
+}
+
+/* When anything may have changed, in order; the caller frees them. */
+static double *collect_times(const struct past *past, size_t *count)
+{
+    const struct page *page = past->page;
+    const json_t *cuts = json_object_get(page->journal, "cuts"), *cut;
+    size_t i;
+    double *times = memory_allocate_zeroed(
+        page->span_count + json_array_size(cuts) + past->count + 1, sizeof(*times));
+    for (*count = 0; *count < page->span_count; ++*count)
+        times[*count] = page->spans[*count].begin;
+    json_array_foreach(cuts, i, cut) times[(*count)++] = html_seconds(cut, "time_ns");
+    for (i = 0; i < past->count; i++)
+        times[(*count)++] = past->leads[i].at;
+    qsort(times, *count, sizeof(*times), compare_numbers);
+    return times;
+}
+
+static void add_stage(struct stage *stages, size_t *count, struct stage now)
+{
+    if (*count && is_blink(&stages[*count - 1], &now)) {
+        now.begin = stages[--*count].begin;
+        json_decref(stages[*count].leaders);
+    }
+    const struct stage *last = *count ? &stages[*count - 1] : NULL;
+    if (last && has_same_links(last, &now) && json_equal(last->leaders, now.leaders))
+        json_decref(now.leaders);
+    else
+        stages[(*count)++] = now;
+}
+
+/* The stages, whose leaders the caller frees. */
+static size_t collect_stages(const struct page *page, struct stage *stages)
+{
+    struct past past = {.page = page};
+    size_t time_count, count = 0;
+    collect_leads(&past);
+    double *times = collect_times(&past, &time_count);
+    const struct html_span *span = page->spans, *end = page->spans + page->span_count;
+    for (size_t i = 0; i < time_count && count <= STAGES_MAX && span < end; i++) {
+        while (span + 1 < end && span[1].begin <= times[i])
+            span++;
+        if (times[i] >= span->begin && times[i] < span->end)
+            add_stage(stages, &count,
+                      (struct stage){.begin = times[i],
+                                     .span = span,
+                                     .cuts = find_cuts(page, times[i]),
+                                     .leaders = find_leaders(&past, span, times[i])});
+    }
+    for (size_t i = 0; i < count; i++)
+        stages[i].end = i + 1 < count ? stages[i + 1].begin : end[-1].end;
+    free(times);
+    free(past.leads);
+    return count;
+}
+
+/* ---- the picture ----------------------------------------------------------------------------- */
+
+struct scene { /* where the nodes are */
+    const struct stage *stage;
+    size_t count;
+    double circle; /* its radius */
+};
+
+static double size_of(const struct scene *scene)
+{
+    return 2 * (scene->circle + MARGIN);
+}
+
+static void place(const struct scene *scene, size_t i, double *x, double *y)
+{
+    double angle = 2 * M_PI * (double)i / (double)scene->count - M_PI / 2;
+    *x = scene->circle + MARGIN + (scene->count > 1 ? scene->circle * cos(angle) : 0);
+    *y = scene->circle + MARGIN + (scene->count > 1 ? scene->circle * sin(angle) : 0);
+}
+
+static const char *colour_of(const json_t *node)
+{
+    const char *side = html_string(node, "side");
+    return !is_alive(node) ? "#888" : strcmp(side, "minority") == 0 ? "#d55e00" : "#0072b2";
+}
+
+/* An older run tells sides only. */
+static bool is_open(const struct stage *stage, const char *from, const char *to)
+{
+    char link[600];
+    const json_t *cut;
+    size_t i;
+    if (!stage->cuts)
+        return strcmp(html_string(json_object_get(stage->span->nodes, from), "side"),
+                      html_string(json_object_get(stage->span->nodes, to), "side")) == 0;
+    snprintf(link, sizeof(link), "%s->%s", from, to);
+    json_array_foreach(stage->cuts, i, cut)
+    {
+        if (strcmp(json_string_value(cut) ? json_string_value(cut) : "", link) == 0)
+            return false;
+    }
+    return true;
+}
+
+/* What is open one way only is half a line, from whom it is open. */
+static void append_link(const struct page *page, const struct scene *scene, size_t from, size_t to,
+                        bool there, bool back)
+{
+    double x1, y1, x2, y2;
+    place(scene, from, &x1, &y1);
+    place(scene, to, &x2, &y2);
+    if (!there && !back)
+        return;
+    double middle_x = (x1 + x2) / 2, middle_y = (y1 + y2) / 2;
+    text_append(page->out,
+                "<path class=\"link\" stroke=\"#666\" stroke-width=\"2\" d=\"M%.0f %.0fL%.0f "
+                "%.0f\"/>",
+                there ? x1 : middle_x, there ? y1 : middle_y, back ? x2 : middle_x,
+                back ? y2 : middle_y);
+}
+
+static void append_links(const struct page *page, const struct scene *scene)
+{
+    json_t *nodes = (json_t *)(uintptr_t)scene->stage->span->nodes, *a, *b;
+    const char *one, *other;
+    size_t i = 0;
+    json_object_foreach(nodes, one, a)
+    {
+        size_t k = 0;
+        json_object_foreach(nodes, other, b)
+        {
+            if (k > i && is_alive(a) && is_alive(b))
+                append_link(page, scene, i, k, is_open(scene->stage, one, other),
+                            is_open(scene->stage, other, one));
+            k++;
+        }
+        i++;
+    }
+}
+
+static void append_nodes(const struct page *page, const struct scene *scene)
+{
+    json_t *nodes = (json_t *)(uintptr_t)scene->stage->span->nodes, *node;
+    const char *name;
+    size_t i = 0;
+    json_object_foreach(nodes, name, node)
+    {
+        double x, y;
+        place(scene, i++, &x, &y);
+        text_append(page->out,
+                    "<circle class=\"node\" cx=\"%.0f\" cy=\"%.0f\" r=\"%d\" fill=\"%s\" "
+                    "stroke=\"#222\" stroke-width=\"%d\"/><text x=\"%.0f\" y=\"%.0f\" "
+                    "fill=\"#fff\" text-anchor=\"middle\">",
+                    x, y, RADIUS, colour_of(node),
+                    json_object_get(scene->stage->leaders, name) ? 4 : 0, x, y + 4);
+        html_append_text(page->out, name);
+        text_append(page->out, "</text>");
+    }
+}
+
+/* "n1 and n2" of those that are so. */
+static size_t append_names(struct text *out, const char *before, const struct stage *stage,
+                           bool (*is_so)(const struct stage *stage, const char *name))
+{
+    json_t *nodes = (json_t *)(uintptr_t)stage->span->nodes, *node;
+    const char *name;
+    size_t count = 0;
+    json_object_foreach(nodes, name, node)
+    {
+        if (!is_so(stage, name))
+            continue;
+        text_append(out, "%s%s", count ? " and " : out->length ? "; " : "", count ? "" : before);
+        text_append(out, "%s", name);
+        count++;
+    }
+    return count;
+}
+
+static bool is_missing(const struct stage *stage, const char *name)
+{
+    return !is_alive(json_object_get(stage->span->nodes, name));
+}
+
+static bool is_leading(const struct stage *stage, const char *name)
+{
+    return json_object_get(stage->leaders, name) != NULL;
+}
+
+/* "partitioned; unavailable: n1; n3 leads" */
+static void append_caption(const struct page *page, const struct stage *stage)
+{
+    struct text what = {0};
+    if (stage->span->partitioned)
+        text_append(&what, html_has_minority(stage->span) ? "partitioned" : "a link is cut");
+    append_names(&what, "unavailable: ", stage, is_missing);
+    if (!what.length && stage->span->faulty)
+        text_append(&what, "a fault is active");
+    size_t leaders = append_names(&what, "", stage, is_leading);
+    text_append(&what, leaders == 0 ? "" : leaders == 1 ? " leads" : " lead");
+    text_append(page->out, "<figcaption>%.2f to %.2f s<br><span>", stage->begin, stage->end);
+    html_append_text(page->out, text_get(&what));
+    text_append(page->out, "</span></figcaption>");
+    text_free(&what);
+}
+
+static void append_stage(const struct page *page, const struct stage *stage)
+{
+    size_t count = json_object_size(stage->span->nodes);
+    double least = count > 1 ? 50 : 5, needed = PLACE * (double)count / (2 * M_PI);
+    struct scene scene = {
+        .stage = stage, .count = count, .circle = needed > least ? needed : least};
+    text_append(page->out,
+                "<figure class=\"stage\" data-begin=\"%.3f\" data-end=\"%.3f\">"
+                "<svg viewBox=\"0 0 %.0f %.0f\" width=\"%.0f\" role=\"img\" "
+                "font-family=\"sans-serif\" font-size=\"12\">",
+                stage->begin, stage->end, size_of(&scene), size_of(&scene), size_of(&scene));
+    if (count <= LINKED_MAX)
+        append_links(page, &scene);
+    append_nodes(page, &scene);
+    text_append(page->out, "</svg>");
+    append_caption(page, stage);
+    text_append(page->out, "</figure>\n");
+}
+
+void html_append_stages(const struct page *page)
+{
+    struct stage stages[STAGES_MAX + 1];
+    size_t count = collect_stages(page, stages);
+    if (count > 0)
+        text_append(page->out,
+                    "<p class=\"legend\">A line joins nodes that can reach each other. Half a line "
+                    "means that only the node that it touches can send. A thick border marks a "
+                    "node that claims to be the leader. Orange nodes are in the minority, and grey "
+                    "nodes are down or paused.</p>\n<div class=\"stages\">\n");
+    for (size_t i = 0; i < count && i < STAGES_MAX; i++) {
+        if (i == SHOWN_MAX)
+            text_append(page->out,
+                        "</div><details><summary>%zu more</summary>"
+                        "<div class=\"stages\">\n",
+                        count - SHOWN_MAX);
+        append_stage(page, &stages[i]);
+    }
+    if (count > 0)
+        text_append(page->out, "</div>%s\n", count > SHOWN_MAX ? "</details>" : "");
+    if (count > STAGES_MAX)
+        text_append(page->out,
+                    "<p>Only the first %d states are drawn. The table lists all events.</p>\n",
+                    STAGES_MAX);
+    for (size_t i = 0; i < count; i++)
+        json_decref(stages[i].leaders);
+}

@@ -1,0 +1,175 @@
+#include "chaos/run/directory.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proxy/base/plain.h"
+#include "proxy/base/safe_path.h"
+#include "proxy/base/text.h"
+
+#define ELSEWHERE "; use --out DIR to write elsewhere"
+
+enum { FRESH_ATTEMPTS = 10000, DISCARD_DEPTH_MAX = 64 };
+
+static bool is_empty(const char *path)
+{
+    DIR *directory = opendir(path);
+    bool empty = directory != NULL;
+    for (struct dirent *entry; directory && (entry = readdir(directory));)
+        empty &= strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
+    if (directory)
+        closedir(directory);
+    return empty;
+}
+
+/* The folder as this process alone names it: the same one, whoever renames what is above it. */
+static const char *own_path(int folder, char buffer[64])
+{
+    snprintf(buffer, 64, "/proc/self/fd/%d/.", folder);
+    return buffer;
+}
+
+static int make_given(const char *wanted, char **told, struct error *error)
+{
+    bool made;
+    char own[64];
+    *told = memory_copy_text(wanted);
+    int folder = safe_path_make_directory(wanted, &made, error);
+    if (folder != -ENOTDIR && (folder < 0 || is_empty(own_path(folder, own))))
+        return folder;
+    if (folder >= 0)
+        close(folder);
+    return error_set_at(error, -EEXIST, wanted, "already exists: choose a new or empty directory");
+}
+
+/* ./sever-results, which must be ours: in a shared folder anybody can have made it. */
+static int open_above(struct error *error)
+{
+    struct error cause = {0};
+    if (mkdir(DIRECTORY_FRESH, 0755) < 0 && errno != EEXIST)
+        return error_set_at(error, -errno, DIRECTORY_FRESH, "%s" ELSEWHERE, strerror(errno));
+    int above = safe_path_open_directory(AT_FDCWD, DIRECTORY_FRESH, &cause);
+    return above < 0 ? error_set_at(error, above, cause.place, "%s" ELSEWHERE, cause.message)
+                     : above;
+}
+
+static int make_fresh(const char *name, char **told, struct error *error)
+{
+    int above = open_above(error);
+    int code = above < 0 ? above : -EEXIST;
+    for (int attempt = 1; attempt < FRESH_ATTEMPTS && code == -EEXIST; attempt++) {
+        struct text path = {0};
+        const size_t skipped = strlen(DIRECTORY_FRESH "/");
+        text_append(&path, DIRECTORY_FRESH "/%s", name);
+        if (attempt > 1)
+            text_append(&path, ".%d", attempt);
+        const char *own = text_get(&path) + skipped;
+        code = mkdirat(above, own, 0755) < 0 ? -errno : safe_path_open_directory(above, own, error);
+        if (code >= 0)
+            *told = memory_copy_text(text_get(&path));
+        else if (code != -EEXIST)
+            error_set_at(error, code, text_get(&path), "%s" ELSEWHERE, strerror(-code));
+        text_free(&path);
+    }
+    if (above >= 0)
+        close(above);
+    return code == -EEXIST
+               ? error_set_at(error, code, DIRECTORY_FRESH,
+                              "has no unused name left for this run: remove old results")
+               : code;
+}
+
+int directory_make(const char *wanted, const char *name, char **told, char **absolute,
+                   struct error *error)
+{
+    char own[64];
+    int folder = wanted ? make_given(wanted, told, error) : make_fresh(name, told, error);
+    if (folder < 0)
+        return folder;
+    *absolute = realpath(own_path(folder, own), NULL);
+    if (*absolute)
+        return folder;
+    close(folder);
+    return error_set_at(error, -errno, *told, "%s", strerror(errno));
+}
+
+/* Works on descriptors, because a directory of the nodes' user could become a link meanwhile. */
+static void remove_contents(int parent, const char *name, int depth)
+{
+    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *directory = fd < 0 ? NULL : memory_must(fdopendir(fd));
+    for (struct dirent *entry; directory && (entry = readdir(directory));) {
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+            unlinkat(fd, entry->d_name, 0) == 0 || depth == DISCARD_DEPTH_MAX)
+            continue;
+        remove_contents(fd, entry->d_name, depth + 1);
+        unlinkat(fd, entry->d_name, AT_REMOVEDIR);
+    }
+    if (directory)
+        closedir(directory);
+}
+
+/* Above a fresh folder is ./sever-results, which goes with the last one in it. */
+void directory_discard(int folder, const char *absolute, bool keep)
+{
+    const char *slash = strrchr(absolute, '/');
+    struct text above = {0};
+    remove_contents(folder, ".", 0);
+    if (keep || rmdir(absolute) < 0)
+        return;
+    text_append(&above, "%.*s", (int)(slash - absolute), absolute);
+    slash = strrchr(text_get(&above), '/');
+    if (slash && strcmp(slash, strchr(DIRECTORY_FRESH, '/')) == 0)
+        rmdir(text_get(&above));
+    text_free(&above);
+}
+
+static bool is_closed_to(const char *path, const struct passwd *user)
+{
+    struct stat folder;
+    return stat(path, &folder) == 0 &&
+           !(folder.st_mode & (folder.st_uid == user->pw_uid   ? S_IXUSR
+                               : folder.st_gid == user->pw_gid ? S_IXGRP
+                                                               : S_IXOTH));
+}
+
+void directory_print_if_closed(const char *absolute, const char *user)
+{
+    char room[4096];
+    struct passwd entry, *found = NULL;
+    if (geteuid() != 0 || getpwnam_r(user, &entry, room, sizeof(room), &found) || !found ||
+        found->pw_uid == 0)
+        return;
+    bool closed = false;
+    for (const char *end = absolute; *end && !closed;) {
+        end = strchrnul(end + 1, '/');
+        char *above = memory_must(strndup(absolute, (size_t)(end - absolute)));
+        char *shown = plain_copy(above, PLAIN_LINE);
+        if ((closed = is_closed_to(above, found)))
+            fprintf(stderr,
+                    "sever: the nodes run as %s, who has no permission to enter %s: run sever in a "
+                    "directory that everyone can enter, such as /tmp\n",
+                    found->pw_name, shown);
+        free(shown);
+        free(above);
+    }
+}
+
+int directory_of_file(const char *file, char **folder, struct error *error)
+{
+    char *path = realpath(file, NULL);
+    if (!path)
+        return error_set_at(error, -errno, file, "%s", strerror(errno));
+    char *slash = strrchr(path, '/');
+    slash[slash == path] = '\0';
+    *folder = path;
+    return 0;
+}

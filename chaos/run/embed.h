@@ -1,9 +1,0 @@
-/* Examples that are in the program. */
-#ifndef SEVER_CHAOS_RUN_EMBED_H
-#define SEVER_CHAOS_RUN_EMBED_H
-
-#include "proxy/base/embed.h"
-
-#define EMBED(symbol, path) EMBED_FILE(symbol, "examples/" path)
-
-#endif

@@ -1,0 +1,157 @@
+/* Theory of operation
+ *
+ * All that happened becomes a list of moments in the order of time, and each tells its line or
+ * none: an answer is only counted, until a tick says that the sides are to be told. */
+#include "chaos/run/sim_events.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/monotonic.h"
+
+#define TICK_NS (20 * NS_PER_MS) /* as in chaos/player */
+
+struct tale {
+    struct teller *teller;
+    const struct sim_result *result;
+    struct workload_counts counts[EXPERIMENT_NODES_MAX];
+    const char *roles[EXPERIMENT_NODES_MAX]; /* that the nodes had; NULL: none yet */
+    size_t period;                           /* in which the last tick was */
+};
+
+struct moment {
+    uint64_t at_ns;
+    void (*tell)(struct tale *tale, const struct moment *moment);
+    size_t order; /* in which it was noted, for what happens at the same time */
+    size_t index; /* of what happened */
+};
+
+struct moments {
+    struct moment *items;
+    size_t count, capacity;
+};
+
+static void add(struct moments *moments, uint64_t at_ns,
+                void (*tell)(struct tale *tale, const struct moment *moment), size_t index)
+{
+    if (moments->count == moments->capacity) {
+        moments->capacity = 2 * moments->capacity + 64;
+        moments->items = memory_resize(moments->items, moments->capacity, sizeof(*moments->items));
+    }
+    moments->items[moments->count] = (struct moment){at_ns, tell, moments->count, index};
+    moments->count++;
+}
+
+static int compare(const void *left, const void *right)
+{
+    const struct moment *a = left, *b = right;
+    return a->at_ns != b->at_ns ? (a->at_ns > b->at_ns) - (a->at_ns < b->at_ns)
+                                : (a->order > b->order) - (a->order < b->order);
+}
+
+/* ---- what each tells ------------------------------------------------------------------------- */
+
+static void begin_load(struct tale *tale, const struct moment *moment)
+{
+    print_load(tale->teller, moment->at_ns);
+}
+
+static void count_response(struct tale *tale, const struct moment *moment)
+{
+    const struct history_operation *operation = &tale->result->history.operations[moment->index];
+    const struct experiment_cluster *cluster = &tale->teller->experiment->cluster;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (strcmp(cluster->nodes[i], operation->node) == 0)
+            workload_count(&tale->counts[i], operation);
+}
+
+static void print_change(struct tale *tale, const struct moment *moment)
+{
+    const struct report_role_change *now = &tale->result->roles[moment->index];
+    const char *before = tale->roles[now->node];
+    print_role(tale->teller, before ? before : "", now);
+    tale->roles[now->node] = now->role;
+}
+
+/* It was known only after the step: its line doesn't have it, and another one tells it. */
+static bool is_proved_later(const struct nemesis_record *record)
+{
+    return record->proof == NEMESIS_UNPROVED ||
+           (record->proof == NEMESIS_PROVED && record->proved_ns > record->done_ns);
+}
+
+static void print_done(struct tale *tale, const struct moment *moment)
+{
+    const struct nemesis_record *record = &tale->result->records[moment->index];
+    print_step(tale->teller, record, is_proved_later(record) ? NULL : record->evidence);
+}
+
+static void print_proved(struct tale *tale, const struct moment *moment)
+{
+    print_proof(tale->teller, moment->at_ns, &tale->result->records[moment->index]);
+}
+
+static void print_end(struct tale *tale, const struct moment *moment)
+{
+    print_exit(tale->teller, &tale->result->exits[moment->index]);
+}
+
+static void tick(struct tale *tale, const struct moment *moment)
+{
+    const struct periods *periods = &tale->result->periods;
+    while (tale->period + 1 < periods->count &&
+           periods->items[tale->period + 1].begin_ns <= moment->at_ns)
+        tale->period++;
+    if (tale->period < periods->count)
+        print_sides(tale->teller, moment->at_ns, periods->items[tale->period].side, tale->counts);
+}
+
+static void print_elements(struct tale *tale, const struct moment *moment)
+{
+    (void)moment;
+    print_final(tale->teller, &tale->result->history.final, tale->result->end_ns);
+}
+
+/* ---- all of it ------------------------------------------------------------------------------- */
+
+static void add_steps(const struct sim_result *result, struct moments *moments)
+{
+    for (size_t i = 0; i < result->record_count; i++) {
+        const struct nemesis_record *record = &result->records[i];
+        if (!record->done_ns)
+            continue;
+        add(moments, record->done_ns, print_done, i);
+        if (is_proved_later(record))
+            add(moments, record->proof == NEMESIS_PROVED ? record->proved_ns : result->end_ns,
+                print_proved, i);
+    }
+}
+
+static void collect(const struct sim_result *result, struct moments *moments)
+{
+    if (result->start_ns)
+        add(moments, result->start_ns, begin_load, 0);
+    for (size_t i = 0; i < result->history.count; i++)
+        add(moments, result->history.operations[i].settled_ns, count_response, i);
+    for (size_t i = 0; i < result->exit_count; i++)
+        add(moments, result->exits[i].at_ns, print_end, i);
+    for (size_t i = 0; i < result->role_count; i++)
+        add(moments, result->roles[i].at_ns, print_change, i);
+    add_steps(result, moments);
+    for (uint64_t at_ns = result->start_ns; at_ns < result->end_ns; at_ns += TICK_NS)
+        add(moments, at_ns, tick, 0);
+    if (result->history.final.read)
+        add(moments, result->history.final.at_ns, print_elements, 0);
+}
+
+void sim_events_print(struct teller *teller, const struct sim_result *result)
+{
+    struct tale tale = {.teller = teller, .result = result};
+    struct moments moments = {0};
+    collect(result, &moments);
+    if (moments.count)
+        qsort(moments.items, moments.count, sizeof(*moments.items), compare);
+    for (size_t i = 0; i < moments.count; i++)
+        moments.items[i].tell(&tale, &moments.items[i]);
+    free(moments.items);
+}

@@ -1,0 +1,78 @@
+// What all parts of the page follow: the stretch of the run that is shown, and a moment in it.
+import {all} from 'chaos/web/shared/dom';
+
+/** From and to, in seconds. */
+export type Range = [number, number];
+
+/** Where time is drawn, in per cent of a picture's width: as in data.h. */
+export const LEFT = 8, WIDE = 91;
+const ZOOM_MAX = 500;
+
+function clamp(value: number, least: number, most: number): number {
+  return Math.min(Math.max(value, least), most);
+}
+
+function readBands(picture: Element, duration: number): Range[] {
+  const time = (percent: number) => (percent - LEFT) / WIDE * duration;
+  return all<SVGRectElement>('.band', picture).map(({x, width}) => {
+    const left = x.baseVal.valueInSpecifiedUnits;
+    return [time(left), time(left + width.baseVal.valueInSpecifiedUnits)];
+  });
+}
+
+export class View {
+  readonly duration: number;
+  readonly faults: Range[];
+  at = 0;
+  range: Range;
+  private readonly watchers: (() => void)[] = [];
+
+  /** Of the run that a picture shows. */
+  constructor(picture: SVGSVGElement) {
+    this.duration = Number(picture.dataset.duration);
+    this.faults = readBands(picture, this.duration);
+    this.range = [0, this.duration];
+  }
+
+  get length(): number {
+    return this.range[1] - this.range[0];
+  }
+
+  get magnification(): number {
+    return this.duration / this.length;
+  }
+
+  watch(watcher: () => void): void {
+    this.watchers.push(watcher);
+  }
+
+  move(to: number): void {
+    this.at = clamp(to, ...this.range);
+    for (const watcher of this.watchers) watcher();
+  }
+
+  /** Shows so many seconds around a time, as far as the run has them. */
+  zoom(middle: number, seconds: number): void {
+    const length = clamp(seconds, this.duration / ZOOM_MAX, this.duration);
+    const begin = clamp(middle - length / 2, 0, this.duration - length);
+    this.range = [begin, begin + length];
+    this.move(this.at);
+  }
+
+  /** The time under the pointer. */
+  timeAt(event: MouseEvent, picture: Element): number {
+    const box = picture.getBoundingClientRect();
+    const share = ((event.clientX - box.left) / box.width * 100 - LEFT) / WIDE;
+    return this.range[0] + clamp(share, 0, 1) * this.length;
+  }
+
+  /** Three to seven round times, with their labels: they fit on a phone. */
+  ticks(): {v: number, label: string}[] {
+    const power = 10 ** Math.floor(Math.log10(this.length / 3));
+    const step = power * ([5, 2].find((factor) => 3 * factor * power <= this.length) ?? 1);
+    const ticks = [];
+    for (let i = Math.ceil(this.range[0] / step); i * step <= this.range[1]; i++)
+      ticks.push({v: i * step, label: `${Number((i * step).toPrecision(9))} s`});
+    return ticks;
+  }
+}

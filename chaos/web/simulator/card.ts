@@ -1,0 +1,40 @@
+// The lower part of a server's card: its log as a strip, what it holds, and its client.
+import {offset, seconds} from 'chaos/web/cluster/units';
+import {type Child, html, svg} from 'chaos/web/shared/dom';
+import {MARKS} from './clients';
+import {logLength, type SimulatedServer} from './view';
+
+const CELLS_MIN = 32;
+const CELLS_MAX = 48;
+const TERM_COLOURS = 4;
+
+/** A cell is one entry, or several once the longest log has outgrown the strip. */
+function drawLog({node, longest}: SimulatedServer): SVGElement {
+  const perCell = Math.max(1, Math.ceil(longest / CELLS_MAX));
+  const width = 100 / Math.max(CELLS_MIN / perCell, Math.ceil(longest / perCell));
+  const length = logLength(node);
+  const termOf = (entry: number) => node.log.find(({count}) => (entry -= count) <= 0)?.term ?? 0;
+  return svg('svg', {'class': 'log', 'aria-hidden': 'true'},
+    ...Array.from({length: Math.ceil(length / perCell)}, (_, cell) => {
+      const entry = Math.min((cell + 1) * perCell, length);
+      return svg('rect', {
+        class: `term-${termOf(entry) % TERM_COLOURS} ${entry > node.commit ? 'pending' : ''}`,
+        x: `${cell * width}%`, width: `${0.75 * width}%`, height: '100%', rx: 1,
+      }, svg('title', {}, `entry ${entry}, from term ${termOf(entry)}`));
+    }));
+}
+
+export function drawDetails(server: SimulatedServer): Child[] {
+  const {node, told} = server;
+  const values = Object.values(node.values).filter((value) => value !== null);
+  const note = (text: string) => html('p', {class: 'quiet'}, text);
+  return [
+    ...node.role === 'replica' ? []
+      : [drawLog(server), note(`log: ${node.commit} of ${logLength(node)} committed`)],
+    ...values.length > 1 ? [note(`accounts: ${values.join(', ')}`)] : [],
+    ...node.clock ? [note(`clock ${offset(node.clock)}`)] : [],
+    ...told ? [html('p', {class: `told ${told.past ? 'past' : ''}`, title: told.reason},
+      html('b', {class: told.fate}, MARKS[told.fate]), ` ${told.words}`,
+      html('time', {}, told.at === undefined ? '' : seconds(told.at)))] : [],
+  ];
+}

@@ -1,0 +1,90 @@
+// Describes the requests and responses of clients in words.
+import {count} from 'chaos/web/cluster/units';
+import type {Run} from '../wasm/engine';
+import type {Operation} from '../wasm/types';
+
+export const MARKS = {ok: '✓', refused: '✕', unknown: '?', open: '…'};
+export type Fate = keyof typeof MARKS;
+
+export interface Told {
+  fate: Fate;
+  words: string;
+  /** The server's own words. */
+  reason?: string;
+  at?: number;
+  /** Another client has written since. */
+  past?: boolean;
+  /** Of many clients. */
+  waiting?: number;
+}
+
+const RECENT_MS = 1000;
+/** A shorter wait would only flicker. */
+const WAIT_MS = 30;
+
+/** A history calls a read that timed out failed, for it changed nothing; but nobody refused it. */
+export function fateOf({outcome, reason}: Operation): Fate {
+  if (outcome === 'fail') return reason.endsWith('timed out') ? 'unknown' : 'refused';
+  return outcome === 'unknown' ? 'unknown' : 'ok';
+}
+
+function bankDeed(parts: NonNullable<Operation['parts']>): string {
+  if (parts.some(([f]) => f !== 'r')) return 'moved money';
+  if (parts.length <= 2) return 'found too little money'; // a transfer that ended with its reads
+  return `read a total of ${parts.reduce((sum, [, , balance]) => sum + Number(balance), 0)}`;
+}
+
+function deed(run: Run, {f, value, parts}: Operation): string {
+  const {kind} = run.experiment.workload;
+  if (parts) return bankDeed(parts);
+  if (f === 'read' && kind === 'set') return `saw ${count(value ?? 0, 'item')}`;
+  const verb = {write: 'wrote', cas: 'swapped in', add: 'added', remove: 'removed'}[f] ?? f;
+  return `${verb} ${kind === 'set' ? '#' : ''}${value ?? 'nothing'}`;
+}
+
+/** Follows the word "client". */
+export function describeOperation(run: Run, operation: Operation): string {
+  const {f, value, outcome} = operation;
+  if (fateOf(operation) === 'refused') return 'was refused';
+  if (outcome === 'mismatch') return 'found another value';
+  if (outcome === 'ok') return deed(run, operation);
+  return f === 'write' ? `may have written ${value}` : 'got no response';
+}
+
+export function tally(operations: Operation[]): string {
+  const [ok, refused, unknown] = ['ok', 'refused', 'unknown'].map(
+    (fate) => operations.filter((operation) => fateOf(operation) === fate).length);
+  return `${ok} served, ${refused} refused${unknown ? `, ${unknown} unknown` : ''}`;
+}
+
+function toldOne(run: Run, recent: Operation[], all: Operation[], at: number): Told {
+  const last = recent.filter(({began, ended}) => ended <= at || at - began > WAIT_MS).at(-1);
+  if (!last) return {fate: 'open', words: 'Client is idle'};
+  if (last.ended > at) return {fate: 'open', words: 'Client is waiting'};
+  if (last.outcome === 'unknown')
+    return {fate: 'unknown', words: 'Outcome is unknown', reason: last.reason};
+  const hasNumber = last.outcome === 'ok' && run.experiment.workload.kind === 'register';
+  // Beside a newer write, an answer that was right in its time would look like a wrong one.
+  const past = hasNumber && all.some(({f, outcome, ended}) =>
+    f === 'write' && outcome === 'ok' && ended > last.ended && ended <= at);
+  return {fate: fateOf(last), past, reason: last.reason, at: hasNumber ? last.ended : undefined,
+    words: `${past ? 'Earlier:' : 'Client'} ${describeOperation(run, last)}`};
+}
+
+function toldMany(clients: number, recent: Operation[], at: number): Told {
+  const over = recent.filter(({ended}) => ended <= at);
+  const served = over.filter((operation) => fateOf(operation) === 'ok').length;
+  return {fate: served * 2 >= over.length ? 'ok' : 'refused', waiting: recent.length - over.length,
+    words: `${clients} clients: ${served} of ${over.length} requests served in the last second`};
+}
+
+/** For each server; undefined for one without clients. */
+export function toldAt(run: Run, at: number): (Told | undefined)[] {
+  const recent = run.operations(at - RECENT_MS, at).sort((a, b) => a.began - b.began);
+  return run.summary.nodes.map((_, i) => {
+    const clients = run.summary.clients.filter((node) => node === i).length;
+    const own = recent.filter(({node}) => node === i);
+    if (clients === 0) return undefined;
+    return clients === 1 ? toldOne(run, own, recent, at) : toldMany(clients, own, at);
+  });
+}

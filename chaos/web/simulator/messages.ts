@@ -1,0 +1,69 @@
+// The messages of a moment as dots.
+//
+// A message crosses a cable in a fraction of a millisecond, so its way is stretched for the eye: a
+// request sets out early and arrives on time, an answer leaves on time and arrives late. An answer
+// is thus never seen before its request has arrived.
+import {has} from 'chaos/web/cluster/links';
+import type {Dot} from 'chaos/web/cluster/view';
+import type {Run} from '../wasm/engine';
+import type {Message} from '../wasm/types';
+import {cutsOf} from './view';
+
+/** How much of its way a message gets that does not arrive. */
+const LOST_AT = 0.42;
+
+const KINDS: Record<string, [Dot['look'], string] | undefined> = {
+  'heartbeat': ['routine', 'heartbeat'],
+  'append': ['data', 'store this'],
+  'append-yes': ['routine', 'ok'],
+  'append-no': ['routine', 'my log differs'],
+  'propose': ['data', 'please write this'],
+  'propose-yes': ['routine', 'accepted'],
+  'propose-no': ['routine', 'rejected'],
+  'read-yes': ['routine', 'you may'],
+  'connect': ['routine', 'anybody there?'],
+  'read': ['routine', 'may I read?'],
+  'gossip': ['data', 'my updates'],
+  'pre-vote': ['vote', 'could I win?'],
+  'pre-vote-yes': ['vote', 'you could'],
+  'pre-vote-no': ['vote', 'no'],
+  'vote': ['vote', 'vote for me'],
+  'vote-yes': ['vote', 'you have my vote'],
+  'vote-no': ['vote', 'no'],
+};
+
+function dotOf(run: Run, {from, to, kind, fate}: Message, part: number, named: boolean): Dot {
+  const [look, label] = KINDS[kind] ?? ['routine', kind.replaceAll('-', ' ')];
+  const progress = fate === 'cut' || fate === 'lost' ? Math.min(part, LOST_AT) : part;
+  return {link: [run.summary.nodes[from], run.summary.nodes[to]], progress,
+    look: progress < part ? 'lost' : look,
+    label: named ? `${run.summary.nodes[from]}: ${label}` : ''};
+}
+
+function firstOfEach<T>(items: T[], keyOf: (item: T) => string): T[] {
+  return [...new Map(items.map((item) => [keyOf(item), item] as const).reverse()).values()];
+}
+
+/** Those that are really under way, with what they say. */
+export function exactDots(run: Run, at: number): Dot[] {
+  return run.messages(at, at).map((message) => {
+    const part = message.ended > at ? (at - message.sent) / (message.ended - message.sent) : 1;
+    return dotOf(run, message, 0.2 + 0.6 * part, true);
+  });
+}
+
+/** Of like messages on a link, one is drawn for each `stretch` milliseconds. */
+export function stretchedDots(run: Run, at: number, stretch: number, named: boolean): Dot[] {
+  const messages = firstOfEach(run.messages(at - 2 * stretch, at + stretch),
+    ({from, to, kind, sent, fate}) =>
+      [from, to, KINDS[kind]?.[0] ?? 'routine', fate, Math.floor(sent / stretch)].join());
+  const cuts = cutsOf(run, run.state(at));
+  return messages.flatMap((message) => {
+    const early = message.fate === 'arrived' && !/-(yes|no)$/.test(message.kind);
+    const part = (at - message.sent + (early ? stretch : 0)) /
+      (message.ended - message.sent + stretch);
+    const dot = dotOf(run, message, part, named);
+    const wouldCrossCut = message.fate !== 'cut' && has(cuts, dot.link); // only by its stretching
+    return part >= 0 && part <= 1 && !wouldCrossCut ? [dot] : [];
+  });
+}

@@ -1,0 +1,75 @@
+// From a moment of a run to what the picture shows.
+import {pairs} from 'chaos/web/cluster/links';
+import {count} from 'chaos/web/cluster/units';
+import type {Link, Server, View} from 'chaos/web/cluster/view';
+import type {Run} from '../wasm/engine';
+import type {NodeState, State} from '../wasm/types';
+import {type Told, toldAt} from './clients';
+import {describeRole} from './roles';
+
+export interface SimulatedServer extends Server {
+  node: NodeState;
+  /** The longest log of all, so that strips can be compared. */
+  longest: number;
+  told?: Told;
+}
+
+export interface NamedFault {
+  name: string;
+  type: string;
+  links: Link[];
+  label: string;
+}
+
+const EXITED = {badge: 'exited', words: 'It lost its quorum and shut itself down.'};
+
+export function faultsOf({summary: {nodes}, experiment}: Run, state: State): NamedFault[] {
+  return state.faults.map(({name, type, links, step}) => {
+    const {delay, loss} = experiment.timeline?.[step] as Record<string, {by: string} | undefined>;
+    return {name, type, links: links.map(([from, to]) => [nodes[from], nodes[to]]),
+      label: delay ? `${delay.by} latency` : loss ? `${loss.by} loss` : type};
+  });
+}
+
+export function cutsOf(run: Run, state: State): Link[] {
+  return faultsOf(run, state).flatMap(({type, links}) => type === 'cut' ? links : []);
+}
+
+/** A server that is down has exited by itself, unless the last step that hit it was a kill. */
+export function hasExited({summary: {nodes, steps}}: Run, state: State, node: number, at: number):
+    boolean {
+  const hits = [`kill ${nodes[node]}`, `restart ${nodes[node]}`];
+  const last = steps.filter((step) => (step.at ?? Infinity) <= at && hits.includes(step.became));
+  return state.nodes[node].state === 'down' && last.at(-1)?.became !== hits[0];
+}
+
+export function logLength({log}: NodeState): number {
+  return log.reduce((sum, entries) => sum + entries.count, 0);
+}
+
+/** What its own copy holds; of a bank, the sum. */
+function holdings(run: Run, {values}: NodeState): string {
+  const held = Object.values(values).filter((value) => value !== null);
+  if (held.length === 0) return 'empty';
+  const sum = held.reduce((a, b) => a + b);
+  return run.experiment.workload.kind === 'set' ? count(sum, 'item') : String(sum);
+}
+
+export function viewOf(run: Run, at: number): View<SimulatedServer> {
+  const state = run.state(at);
+  const names = run.summary.nodes;
+  const cuts = cutsOf(run, state);
+  const longest = Math.max(...state.nodes.map(logLength));
+  const told = toldAt(run, at);
+  return {
+    servers: state.nodes.map((node, i) => ({
+      name: names[i], ...describeRole({names, nodes: state.nodes, cuts}, i),
+      ...hasExited(run, state, i, at) ? EXITED : {},
+      node, longest, told: told[i], crowd: names.length === 1 ? told[i]?.waiting : 0,
+      caption: node.state === 'down' ? undefined : holdings(run, node),
+    })),
+    cables: pairs(names),
+    cuts,
+    faults: faultsOf(run, state).filter(({type}) => type !== 'cut'),
+  };
+}

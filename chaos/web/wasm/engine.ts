@@ -1,0 +1,170 @@
+// The simulator in a browser: exports.c with types. A run is played to its end at once, and can
+// then be asked about any moment.
+import type {Experiment, Finding, Message, Operation, State, Summary, Value}
+  from 'chaos/web/wasm/types';
+
+type Pointer = number;
+
+interface Exports {
+  memory: WebAssembly.Memory;
+  _initialize(): void;
+  allocate(length: number): Pointer;
+  create(): Pointer;
+  addValue(run: Pointer, parent: Pointer, kind: number, text: Pointer): Pointer;
+  addArgument(run: Pointer, text: Pointer): void;
+  play(run: Pointer): Pointer;
+  destroy(run: Pointer): void;
+  bugs(): Pointer;
+  summary(run: Pointer): Pointer;
+  state(run: Pointer, at: number): Pointer;
+  messages(run: Pointer, from: number, until: number): Pointer;
+  operations(run: Pointer, from: number, until: number): Pointer;
+  verdict(run: Pointer, at: number): Pointer;
+  history(run: Pointer): Pointer;
+  seek(run: Pointer, at: number, forward: boolean, byMessage: boolean): number;
+}
+
+// TypeScript 4.8 does not know it yet.
+declare const DecompressionStream: new (format: 'gzip') => TransformStream<Uint8Array, Uint8Array>;
+
+// As in chaos/experiment/document.h.
+const SCALAR = 0;
+const LIST = 1;
+const MAP = 2;
+const DEPTH_MAX = 16;
+
+const WASI_BAD_DESCRIPTOR = 8;
+
+function readText(wasm: Exports, text: Pointer): string {
+  const bytes = new Uint8Array(wasm.memory.buffer, text);
+  return new TextDecoder().decode(bytes.subarray(0, bytes.indexOf(0)));
+}
+
+function readJson<T>(wasm: Exports, text: Pointer): T {
+  return JSON.parse(readText(wasm, text)) as T;
+}
+
+function writeText(wasm: Exports, text: string): Pointer {
+  if (/\p{Cc}/u.test(text)) throw new Error('the experiment contains a control character');
+  const bytes = new TextEncoder().encode(text);
+  const pointer = wasm.allocate(bytes.length);
+  new Uint8Array(wasm.memory.buffer).set(bytes, pointer);
+  return pointer;
+}
+
+function writeValue(wasm: Exports, run: Pointer, parent: Pointer, value: Value, depth = 0): void {
+  if (depth > DEPTH_MAX) throw new Error(`nested deeper than ${DEPTH_MAX} lists and maps`);
+  if (typeof value !== 'object') {
+    wasm.addValue(run, parent, SCALAR, writeText(wasm, String(value)));
+    return;
+  }
+  const list = Array.isArray(value);
+  const node = wasm.addValue(run, parent, list ? LIST : MAP, 0);
+  for (const [key, item] of Object.entries(value)) {
+    if (!list) writeValue(wasm, run, node, key);
+    writeValue(wasm, run, node, item, depth + 1);
+  }
+}
+
+/** How far a single step goes: to a message or operation, or to a change of who does what. */
+export type Stride = 'message' | 'change';
+
+export class Run {
+  readonly summary: Summary;
+
+  constructor(
+    private readonly wasm: Exports,
+    private pointer: Pointer,
+    readonly experiment: Experiment,
+    readonly args: readonly string[],
+  ) {
+    this.summary = readJson(wasm, wasm.summary(pointer));
+  }
+
+  private get run(): Pointer {
+    if (this.pointer === 0) throw new Error('this run was freed');
+    return this.pointer;
+  }
+
+  state(at: number): State {
+    return readJson(this.wasm, this.wasm.state(this.run, at));
+  }
+
+  /** Those that are under way at some moment of this span. */
+  messages(from: number, until: number): Message[] {
+    return readJson(this.wasm, this.wasm.messages(this.run, from, until));
+  }
+
+  operations(from: number, until: number): Operation[] {
+    return readJson(this.wasm, this.wasm.operations(this.run, from, until));
+  }
+
+  /** One for each expectation, by what clients knew at that moment. */
+  verdict(at: number): Finding[] {
+    return readJson(this.wasm, this.wasm.verdict(this.run, at));
+  }
+
+  next(at: number, stride: Stride): number {
+    return this.wasm.seek(this.run, at, true, stride === 'message');
+  }
+
+  previous(at: number, stride: Stride): number {
+    return this.wasm.seek(this.run, at, false, stride === 'message');
+  }
+
+  /** What `sever sim --out` writes to history.jsonl. */
+  history(): string {
+    return readText(this.wasm, this.wasm.history(this.run));
+  }
+
+  free(): void {
+    if (this.pointer !== 0) this.wasm.destroy(this.pointer);
+    this.pointer = 0;
+  }
+}
+
+export class Engine {
+  /** What raftkv's --bug takes. */
+  readonly bugs: string[];
+
+  private constructor(
+    private readonly wasm: Exports,
+    /** By their path below examples/: "split-brain/three". */
+    readonly examples: Readonly<Record<string, Experiment>>,
+  ) {
+    wasm._initialize();
+    this.bugs = readJson(wasm, wasm.bugs());
+  }
+
+  static async load(bytes: BufferSource, examples: string): Promise<Engine> {
+    // The C library wants a system to print to. There is none: each call fails.
+    const system = new Proxy({}, {get: () => () => WASI_BAD_DESCRIPTOR});
+    const made = await WebAssembly.instantiate(bytes, {wasi_snapshot_preview1: system});
+    const wasm = made.instance.exports as unknown as Exports;
+    return new Engine(wasm, JSON.parse(examples) as Record<string, Experiment>);
+  }
+
+  /** From the elements that page.sh has put into the page. */
+  static async fromPage(): Promise<Engine> {
+    const data = (id: string): string => document.getElementById(id)?.textContent ?? '';
+    const packed = Uint8Array.from(atob(data('sim-module')), (byte) => byte.charCodeAt(0));
+    const stream = new Response(packed).body?.pipeThrough(new DecompressionStream('gzip'));
+    return Engine.load(await new Response(stream).arrayBuffer(), data('sim-examples'));
+  }
+
+  /** args: for each node's command. Throws what `sever sim` says of what can't be played. */
+  play(experiment: Experiment, args: readonly string[] = []): Run {
+    const wasm = this.wasm;
+    const run = wasm.create();
+    try {
+      writeValue(wasm, run, 0, experiment);
+      for (const argument of args) wasm.addArgument(run, writeText(wasm, argument));
+      const refusal = readText(wasm, wasm.play(run));
+      if (refusal !== '') throw new Error(refusal);
+    } catch (error) {
+      wasm.destroy(run);
+      throw error;
+    }
+    return new Run(wasm, run, experiment, args);
+  }
+}

@@ -1,0 +1,49 @@
+# The simulator as WebAssembly, and the page around it. Plain `make` needs nothing of this.
+$(eval $(call module,chaos/web/wasm,pure proxy/base chaos/experiment chaos/sim examples/raftkv/core/raft.h,))
+WASM_CC ?= clang
+WASM := $(BUILD)/wasm
+SIM_PAGE := $(BUILD)/share/sever/page.html
+
+# chaos/sim and all that it may use, but for what reads files, needs a kernel or checks strings.
+WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register experiment) proxy/fault \
+    examples/apkv/core examples/raftkv/core examples/raftkv/node
+WASM_SOURCES := $(filter-out chaos/experiment/document.c,$(wildcard $(WASM_DIRECTORIES:=/*.c))) \
+    $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c error log plain random text units) \
+    $(patsubst %,chaos/history/%.c,history reads tally txn) chaos/web/wasm/exports.c chaos/web/wasm/sort.c
+WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
+WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto
+OBJECTS += $(WASM_OBJECTS) $(BUILD)/obj/chaos/web/wasm/examples.o
+
+# Small, but for the files that each message passes through.
+WASM_OPT := -Oz
+$(patsubst %,$(WASM)/%.o,$(addprefix chaos/sim/,events network connection node recording) chaos/web/wasm/sort \
+    examples/raftkv/node/frame examples/raftkv/node/bytes proxy/base/crc32c): WASM_OPT := -Os
+
+$(WASM)/%.o: %.c $(STAMP)
+	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) $(WASM_OPT) -std=c11 -Wall $(WERROR_FLAG) \
+	    $(OWN_CPPFLAGS) -include chaos/web/wasm/sort.h -MMD -MP -c $< -o $@
+
+# With the stack first, its overflow is a trap and spoils no data.
+$(WASM)/sim.wasm: $(WASM_OBJECTS)
+	$(call say,LINK,$@)$(WASM_CC) $(WASM_FLAGS) -mexec-model=reactor $^ -o $@ \
+	    -Wl,--strip-all,--compress-relocations,--stack-first,-z,stack-size=1048576,--max-memory=2147483648
+
+$(WASM)/list-examples: MODULE = chaos/sim
+$(WASM)/list-examples: $(BUILD)/obj/chaos/web/wasm/examples.o $$(call all_archives,chaos/sim)
+	$(call say,LINK,$@)$(call link)
+$(WASM)/examples.json: $(WASM)/list-examples $(sort $(filter-out examples/ci/% examples/compose/%,$(wildcard examples/*/*.yaml)))
+	$(call say,LIST,$@)$^ >$@
+
+$(SIM_PAGE): chaos/web/wasm/page.sh chaos/web/simulator/index.html \
+    $(addprefix $(BUILD)/web/chaos/web/simulator/main.,css js) $(WASM)/sim.wasm $(WASM)/examples.json
+	$(call say,PAGE,$@)mkdir -p $(@D) && $^ >$@
+
+$(addprefix $(BUILD)/tests/browser/,test_wasm test_links): | $(WASM)/sim.wasm $(WASM)/examples.json
+$(addprefix $(BUILD)/tests/browser/,test_scene test_page_command): | $(SIM_PAGE)
+
+$(BUILD)/bench/wasm.js: tests/bench/wasm.ts $(WEB_SOURCES) | $(WASM)/sim.wasm $(WASM)/examples.json
+	$(call say,BUNDLE,$<)$(call bundle,--platform=node)
+# Who has built the page has it measured, too.
+ifneq ($(wildcard $(SIM_PAGE)),)
+bench: $(BUILD)/bench/wasm.js
+endif

@@ -1,0 +1,12 @@
+/* WASI's C library lacks qsort_r. This is put in front of each file that is compiled for it. */
+#ifndef SEVER_CHAOS_WEB_WASM_SORT_H
+#define SEVER_CHAOS_WEB_WASM_SORT_H
+
+#include <stddef.h>
+
+#ifdef __wasi__
+void qsort_r(void *base, size_t count, size_t size,
+             int (*compare)(const void *, const void *, void *), void *context);
+#endif
+
+#endif

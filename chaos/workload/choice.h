@@ -1,0 +1,48 @@
+/* How the clients of one workload choose what they do: a file for each, NAME.c. Pure. */
+#ifndef SEVER_CHAOS_WORKLOAD_CHOICE_H
+#define SEVER_CHAOS_WORKLOAD_CHOICE_H
+
+#include "chaos/workload/workload.h"
+
+struct workload_choice {
+    /* As workload_choose; what it leaves is key 0, and no value. */
+    void (*choose)(struct workload_client *client, const struct experiment_workload *workload,
+                   struct history_operation *operation, unsigned *key_index);
+    /* As workload_learn; NULL: what it found makes no difference. */
+    void (*learn)(struct workload_client *client, unsigned key_index, const struct history *history,
+                  const struct history_operation *operation);
+};
+
+#define CHOICE(NAME, name) workload_choice_##name
+extern const struct workload_choice EXPERIMENT_WORKLOAD_LIST(CHOICE);
+#undef CHOICE
+
+/* Returns a value that is unique in the run, and small enough to compare by eye. */
+static inline int64_t choice_next_value(struct workload_client *client)
+{
+    return (int64_t)(client->values++ * client->stride + client->index + 1);
+}
+
+/* Which part of its mix is next, by weight. */
+static inline unsigned choice_pick(struct workload_client *client,
+                                   const struct experiment_workload *workload)
+{
+    uint64_t total = 0, pick;
+    unsigned part = 0;
+    for (unsigned i = 0; i < EXPERIMENT_MIX_MAX; i++)
+        total += workload->weights[i];
+    pick = random_below(random_next(&client->stream), total ? total : 1);
+    while (part + 1 < EXPERIMENT_MIX_MAX && pick >= workload->weights[part])
+        pick -= workload->weights[part++];
+    return part;
+}
+
+/* A transaction without steps, the last of client->txns; and one step more. */
+void choice_begin_transaction(struct workload_client *client, struct history_operation *operation);
+void choice_add_step(struct workload_client *client, unsigned key, bool writes, int64_t value);
+/* One of steps that read or write. */
+void choice_read_or_write(struct workload_client *client,
+                          const struct experiment_workload *workload,
+                          struct history_operation *operation);
+
+#endif

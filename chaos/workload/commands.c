@@ -1,0 +1,50 @@
+/* Whether the cluster knows what it was asked for. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/workload/outcome.h"
+
+/* Whether not one transaction was more than an unknown command. */
+static bool knows_no_transactions(const struct history *history, const char *unknown)
+{
+    for (size_t i = 0; i < history->count; i++)
+        if (history->operations[i].function != HISTORY_TXN ||
+            strncmp(history->operations[i].reason, unknown, strlen(unknown)) != 0)
+            return false;
+    return history->count > 0;
+}
+
+int driver_check_commands(const struct history *history, struct error *error)
+{
+    static const struct {
+        const char *command, *part; /* of the mix */
+        const char *mix;            /* that does without */
+    } words[HISTORY_FUNCTIONS] = {
+        [HISTORY_READ] = {"GET", "read", "..."},
+        [HISTORY_WRITE] = {"SET", "write", "..."},
+        [HISTORY_CAS] = {"CAS", "cas", "read: 60, write: 40"},
+        [HISTORY_GET] = {"GET", "read", "..."},
+        [HISTORY_PUT] = {"SET", "write", "..."},
+        [HISTORY_APPEND] = {"APPEND", "append", "read: 60, write: 40"},
+    };
+    static const char unknown[] = "ERR unknown command";
+    size_t not_known[HISTORY_FUNCTIONS] = {0}, known[HISTORY_FUNCTIONS] = {0};
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        if (strncmp(operation->reason, unknown, strlen(unknown)) == 0)
+            not_known[operation->function]++;
+        else if (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH)
+            known[operation->function]++;
+    }
+    if (knows_no_transactions(history, unknown))
+        return error_set(
+            error, -EOPNOTSUPP,
+            "the cluster does not support WATCH, MULTI and EXEC: every response was '%s'", unknown);
+    for (size_t f = 0; f < HISTORY_FUNCTIONS; f++)
+        if (words[f].command && not_known[f] > 0 && known[f] == 0)
+            return error_set(error, -EOPNOTSUPP,
+                             "the cluster does not support %s: every response was '%s'; remove "
+                             "'%s' from the workload's mix, as in mix: {%s}",
+                             words[f].command, unknown, words[f].part, words[f].mix);
+    return 0;
+}

@@ -1,0 +1,104 @@
+/* What a transaction does to the text under a key, for servers that get all of it at once: its
+ * steps are played here, on what was read before. A list is "3 7 9", a register or an account "7".
+ * Pure. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/workload/outcome.h"
+
+/* A whole number as clients write them, from `least`. */
+static int64_t read_number(const char *text, size_t length, int64_t least)
+{
+    char digits[24], again[24];
+    if (length == 0 || length >= sizeof(digits))
+        return DRIVER_STRANGE;
+    memcpy(digits, text, length);
+    digits[length] = '\0';
+    long long value = strtoll(digits, NULL, 10);
+    snprintf(again, sizeof(again), "%lld", value);
+    return strcmp(digits, again) == 0 && value >= least ? value : DRIVER_STRANGE;
+}
+
+void driver_take_read(struct txn_history *txns, struct txn_operation *read, const char *text)
+{
+    if (!txns->lists) {
+        bool there = text[0] != '\0';
+        read->length = txns->balances || there;
+        read->value = there ? read_number(text, strlen(text), !txns->balances) : TXN_BALANCE;
+        return;
+    }
+    read->first = txns->element_count;
+    for (read->length = 0; *text; read->length++) {
+        size_t length = strcspn(text, " ");
+        int64_t element = read_number(text, length, 1);
+        txn_add_elements(txns, &element, 1);
+        text += length + (text[length] == ' ');
+    }
+}
+
+int driver_new_value(const struct txn_history *txns, const struct txn_operation *write,
+                     const char *text, int64_t *value)
+{
+    *value = write->value;
+    if (!txns->balances)
+        return 1;
+    *value += text[0] ? read_number(text, strlen(text), 0) : TXN_BALANCE;
+    return *value < 0 ? -ERANGE : 1;
+}
+
+static int write_step(const struct txn_history *txns, const struct txn_operation *write,
+                      struct text *now)
+{
+    int64_t value;
+    int code = driver_new_value(txns, write, text_get(now), &value);
+    if (txns->lists && now->length > 0)
+        text_append(now, " ");
+    else if (!txns->lists)
+        text_clear(now);
+    text_append(now, "%" PRId64, value);
+    return code;
+}
+
+int driver_play(struct txn_history *txns, uint32_t key, const char *text, size_t length,
+                struct text *now)
+{
+    const struct txn *txn = &txns->txns[txns->count - 1];
+    int changes = 0;
+    text_clear(now);
+    text_append_bytes(now, text, length);
+    for (uint32_t i = 0; i < txn->count && changes >= 0; i++) {
+        struct txn_operation *step = &txns->operations[txn->operation + i];
+        if (step->key != key)
+            continue;
+        if (step->length == TXN_WRITES)
+            changes = write_step(txns, step, now);
+        else
+            driver_take_read(txns, step, text_get(now));
+    }
+    return changes;
+}
+
+bool driver_is_first(const struct txn_history *txns, uint32_t step)
+{
+    const struct txn *txn = &txns->txns[txns->count - 1];
+    const struct txn_operation *steps = &txns->operations[txn->operation];
+    for (uint32_t i = 0; i < step; i++)
+        if (steps[i].key == steps[step].key)
+            return false;
+    return true;
+}
+
+void driver_refuse(struct history_operation *operation, const char *reason)
+{
+    operation->outcome = HISTORY_FAIL;
+    driver_set_reason(operation, reason, strlen(reason));
+}
+
+void driver_decline(struct history_operation *operation)
+{
+    driver_refuse(operation, DRIVER_DECLINED);
+    operation->outcome = HISTORY_MISMATCH;
+}

@@ -1,0 +1,45 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/workload/workload.h"
+
+/* Of a refusal: a code such as NOQUORUM says it all, ERR and ERROR do not. */
+static size_t telling_length(const char *reason)
+{
+    size_t word = strspn(reason, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+    bool code = word > 1 && reason[word] == ' ' && strncmp(reason, "ERR", 3) != 0;
+    return code ? word : strlen(reason);
+}
+
+bool workload_timed_out(const struct history_operation *operation)
+{
+    static const char read[] = "timed out", connect[] = "connect timed out";
+    return operation->outcome == HISTORY_FAIL &&
+           (strncmp(operation->reason, read, strlen(read)) == 0 ||
+            strncmp(operation->reason, connect, strlen(connect)) == 0);
+}
+
+void workload_count(struct workload_counts *counts, const struct history_operation *operation)
+{
+    if (workload_timed_out(operation)) {
+        counts->timed_out++;
+        return;
+    }
+    switch (operation->outcome) {
+    case HISTORY_OK:
+    case HISTORY_MISMATCH:
+        counts->ok++;
+        break;
+    case HISTORY_FAIL:
+        counts->refused++;
+        break;
+    case HISTORY_UNKNOWN:
+        counts->unknown++;
+        break;
+    }
+    if (operation->reason[0] &&
+        (operation->outcome == HISTORY_FAIL || operation->outcome == HISTORY_UNKNOWN)) {
+        snprintf(counts->reason, sizeof(counts->reason), "%.*s",
+                 (int)telling_length(operation->reason), operation->reason);
+    }
+}

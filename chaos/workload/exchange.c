@@ -1,0 +1,173 @@
+/* Operations of one question, and which have more. */
+#include "chaos/workload/exchange.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef void interpret_fn(struct history_operation *operation, int code, bool sent,
+                          const struct resp_reply *reply, const char *message);
+
+static void interpret_removal(struct history_operation *operation, int code, bool sent,
+                              const struct resp_reply *reply, const char *message)
+{
+    driver_interpret_add(operation, code, sent, reply, message);
+    if (code == 0 && reply->kind == RESP_INTEGER && reply->integer == 0) {
+        operation->outcome = HISTORY_MISMATCH;
+        operation->reason[0] = '\0';
+    }
+}
+
+static const struct {
+    const char *command;
+    interpret_fn *judge;
+} known[HISTORY_FUNCTIONS] = {
+    [HISTORY_READ] = {"GET", driver_interpret_register},
+    [HISTORY_WRITE] = {"SET", driver_interpret_register},
+    [HISTORY_CAS] = {"CAS", driver_interpret_register},
+    [HISTORY_ADD] = {"SADD", driver_interpret_add},
+    [HISTORY_REMOVE] = {"SREM", interpret_removal},
+    [HISTORY_GET] = {"GET", driver_interpret_string},
+    [HISTORY_PUT] = {"SET", driver_interpret_string},
+    [HISTORY_APPEND] = {"APPEND", driver_interpret_string},
+};
+
+/* A command's key is its first argument; WATCH has nothing but keys. */
+void exchange_ask(struct talk *talk, const char *const *words, size_t count)
+{
+    size_t keys = strcmp(words[0], "WATCH") == 0 ? count : 1;
+    text_clear(&talk->question);
+    resp_append_prefixed(&talk->question, words, count, talk->prefix, keys);
+}
+
+static bool counts(const struct history_operation *operation)
+{
+    return strcmp(operation->key, HISTORY_COUNTER_KEY) == 0;
+}
+
+static bool take_one(struct talk *talk, const struct exchange_response *answer)
+{
+    struct history_operation *operation = talk->operation;
+    interpret_fn *judge =
+        counts(operation) ? driver_interpret_count : known[operation->function].judge;
+    judge(operation, answer->code, answer->sent, answer->reply, answer->message);
+    return false;
+}
+
+static void ask_one(struct talk *talk)
+{
+    const struct history_operation *operation = talk->operation;
+    char value[HISTORY_PIECE_MAX], expected[24];
+    const char *command = known[operation->function].command;
+    bool reads = history_reads(operation->function), swaps = operation->function == HISTORY_CAS;
+    if (history_has_strings(operation->function))
+        history_piece(operation->value, value);
+    else if (!reads)
+        text_format_decimal(operation->value, value);
+    if (swaps)
+        text_format_decimal(operation->expected, expected);
+    if (counts(operation) && !reads)
+        command = "INCRBY";
+    const char *words[] = {command, operation->key, swaps ? expected : value, value};
+    exchange_ask(talk, words, reads ? 2 : swaps ? 4 : 3);
+    talk->take = take_one;
+}
+
+/* ---- all elements of a set ------------------------------------------------------------------- */
+
+static bool read_members(struct talk *talk, const struct resp_reply *reply)
+{
+    const char *at = reply->text, *end = reply->text + reply->length;
+    if (reply->kind != RESP_ARRAY)
+        return false;
+    talk->elements = memory_allocate_zeroed((size_t)reply->integer + 1, sizeof(*talk->elements));
+    while (at < end) {
+        struct resp_reply element;
+        char digits[24];
+        long used = resp_parse_reply(at, (size_t)(end - at), &element);
+        if (used <= 0 || element.kind != RESP_BULK || element.length >= sizeof(digits))
+            return false;
+        memcpy(digits, element.text, element.length);
+        digits[element.length] = '\0';
+        talk->elements[talk->count++] = strtoll(digits, NULL, 10);
+        at += used;
+    }
+    return true;
+}
+
+/* raftkv has them as a list under one key. */
+static bool read_list(struct talk *talk, const struct resp_reply *reply)
+{
+    struct txn_history txns = {.lists = true};
+    struct txn_operation list = {0};
+    struct text text = {0};
+    if (reply->kind != RESP_BULK && reply->kind != RESP_NIL)
+        return false;
+    text_append_bytes(&text, reply->text, reply->kind == RESP_BULK ? reply->length : 0);
+    driver_take_read(&txns, &list, text_get(&text));
+    text_free(&text);
+    talk->count = list.length;
+    talk->elements = memory_allocate_zeroed(list.length + 1, sizeof(*talk->elements));
+    if (list.length)
+        memcpy(talk->elements, txns.elements, list.length * sizeof(*talk->elements));
+    txn_history_free(&txns);
+    return true;
+}
+
+static bool take_elements(struct talk *talk, const struct exchange_response *answer,
+                          bool (*read)(struct talk *talk, const struct resp_reply *reply))
+{
+    const struct resp_reply *reply = answer->reply;
+    bool error = answer->code == 0 && reply->kind == RESP_ERROR;
+    const char *why = answer->code < 0 ? answer->message : error ? reply->text : "unexpected reply";
+    talk->operation->reason[0] = '\0';
+    talk->operation->outcome = HISTORY_OK;
+    if (answer->code == 0 && read(talk, reply))
+        return false;
+    talk->operation->outcome = HISTORY_FAIL;
+    driver_set_reason(talk->operation, why, error ? reply->length : strlen(why));
+    free(talk->elements);
+    talk->elements = NULL;
+    talk->count = 0;
+    return false;
+}
+
+static bool take_members(struct talk *talk, const struct exchange_response *answer)
+{
+    return take_elements(talk, answer, read_members);
+}
+
+static bool take_list(struct talk *talk, const struct exchange_response *answer)
+{
+    return take_elements(talk, answer, read_list);
+}
+
+static void ask_elements(struct talk *talk, bool listed)
+{
+    const char *words[] = {listed ? "GET" : "SMEMBERS", HISTORY_SET_KEY};
+    exchange_ask(talk, words, 2);
+    talk->take = listed ? take_list : take_members;
+}
+
+/* ---- all ------------------------------------------------------------------------------------- */
+
+void exchange_begin(struct talk *talk, enum experiment_system system, const char *prefix,
+                    struct history_operation *operation, struct txn_history *txns)
+{
+    *talk = (struct talk){.prefix = prefix, .operation = operation, .txns = txns};
+    if (operation->function == HISTORY_TXN)
+        (system == EXPERIMENT_APKV ? exchange_begin_bank : exchange_begin_transaction)(talk);
+    else if (operation->function == HISTORY_LIST)
+        ask_elements(talk, system == EXPERIMENT_RAFTKV);
+    else if (operation->function == HISTORY_ADD && system == EXPERIMENT_RAFTKV)
+        exchange_begin_addition(talk);
+    else
+        ask_one(talk);
+}
+
+bool exchange_take(struct talk *talk, const struct exchange_response *answer)
+{
+    talk->code = answer->code;
+    return talk->take(talk, answer) || exchange_adds_again(talk);
+}

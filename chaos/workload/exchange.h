@@ -1,0 +1,59 @@
+/* What a client says to a server of the Redis protocol (raftkv, apkv, redis) to do one operation,
+ * and what it makes of the answers: one question or several, each after the answer to the last.
+ * Pure: whoever has the connection carries them, in real time or in virtual.
+ *
+ *   exchange_begin, then send `question` and give its answer to exchange_take, until that returns
+ * false. */
+#ifndef SEVER_CHAOS_WORKLOAD_EXCHANGE_H
+#define SEVER_CHAOS_WORKLOAD_EXCHANGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/workload/outcome.h"
+
+struct exchange_response {          /* as resp_call has it */
+    int code;                       /* 0, or the negative errno for which there is no reply */
+    bool sent;                      /* the server may have seen the question */
+    const struct resp_reply *reply; /* with code 0 */
+    const char *message;            /* without */
+};
+
+struct talk {
+    struct text question; /* to be sent now: a command */
+    bool bound;           /* on the connection of the last one only, which has what was begun */
+    /* When it is over: */
+    int code;          /* 0, or the negative errno for which there was no answer */
+    bool spoiled;      /* what was begun is still on the connection, which has to be closed */
+    int64_t *elements; /* of an ok list: the caller's to free */
+    size_t count;
+    /* Inside: */
+    const char *prefix;
+    struct history_operation *operation;
+    struct txn_history *txns, own;
+    bool (*take)(struct talk *talk, const struct exchange_response *answer);
+    uint32_t step;                   /* of the transaction, from 0 */
+    struct exchange_change *changes; /* that it makes */
+    uint32_t change_count, changing; /* those that were told */
+    bool changed;                    /* the server may have seen one of a bank's */
+};
+
+/* The operation's function, key, value and expected are set; exchange_take fills outcome, value and
+ * reason. txns: of a transaction, which is its last one; its reads are filled in. prefix: what the
+ * server has before each key. All must outlive the talk. */
+void exchange_begin(struct talk *talk, enum experiment_system system, const char *prefix,
+                    struct history_operation *operation, struct txn_history *txns);
+/* True: there is another question. */
+bool exchange_take(struct talk *talk, const struct exchange_response *answer);
+void exchange_end(struct talk *talk); /* at any time */
+
+/* For the files of conversations: makes these words the next question; and begins one. */
+void exchange_ask(struct talk *talk, const char *const *words, size_t count);
+void exchange_begin_transaction(struct talk *talk); /* talk_txn.c */
+void exchange_begin_addition(struct talk *talk);    /* to a list, by a transaction */
+bool exchange_adds_again(struct talk *talk);        /* for another one was quicker */
+void exchange_begin_bank(struct talk *talk);        /* talk_bank.c */
+
+#endif

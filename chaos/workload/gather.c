@@ -1,0 +1,32 @@
+#include "chaos/experiment/type.h"
+#include "chaos/workload/workload.h"
+
+/* Those that are in the history, in its order, with what came of them. */
+static void gather_txns(const struct history *const *histories, struct history *history)
+{
+    history->txns = memory_allocate_zeroed(1, sizeof(*history->txns));
+    for (size_t i = 0; i < history->count; i++) {
+        struct history_operation *operation = &history->operations[i];
+        txn_copy(history->txns, histories[operation->client]->txns, (size_t)operation->value);
+        operation->value = (int64_t)i;
+        struct txn *txn = &history->txns->txns[i];
+        txn->invoke = operation->invoke_ns;
+        txn->end = operation->return_ns;
+        txn->process = operation->process;
+        txn->outcome = operation->outcome == HISTORY_MISMATCH ? HISTORY_FAIL : operation->outcome;
+    }
+}
+
+void workload_gather(const struct experiment_workload *workload,
+                     const struct history *const *histories, size_t count, struct history *history)
+{
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < histories[i]->count; k++)
+            history_copy(history, histories[i], k);
+        for (size_t k = 0; k < histories[i]->missed_count; k++)
+            history_add_missed(history, &histories[i]->missed[k]);
+    }
+    history_sort(history);
+    if (workload_type_of(workload->kind)->transactions)
+        gather_txns(histories, history);
+}

@@ -1,0 +1,245 @@
+#include "chaos/workload/outcome.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+void driver_set_string(struct history_operation *operation, const char *text, size_t length)
+{
+    char *string = memory_allocate(length + 1);
+    for (size_t i = 0; i < length; i++)
+        string[i] = text[i] ? text[i] : '?';
+    string[length] = '\0';
+    free(operation->string);
+    operation->string = string;
+}
+
+void driver_set_reason(struct history_operation *operation, const char *text, size_t length)
+{
+    size_t room = sizeof(operation->reason) - 1;
+    while (length > 0 && (text[length - 1] == '\n' || text[length - 1] == ' '))
+        length--;
+    length = length < room ? length : room;
+    for (size_t i = 0; i < length; i++)
+        operation->reason[i] = text[i] >= ' ' && text[i] < 127 ? text[i] : '?';
+    operation->reason[length] = '\0';
+}
+
+/* ---- registers --- */
+
+static bool starts_with(const struct resp_reply *reply, const char *word)
+{
+    size_t length = strlen(word);
+    return reply->length >= length && memcmp(reply->text, word, length) == 0;
+}
+
+/* A value that clients can have written: a number from 1, as they write them. */
+static bool read_value(const struct resp_reply *reply, int64_t *value)
+{
+    char digits[24];
+    if (reply->kind != RESP_BULK || reply->length == 0 || reply->length >= sizeof(digits) ||
+        reply->text[0] == '0')
+        return false;
+    for (size_t i = 0; i < reply->length; i++)
+        if (reply->text[i] < '0' || reply->text[i] > '9')
+            return false;
+    memcpy(digits, reply->text, reply->length);
+    digits[reply->length] = '\0';
+    errno = 0;
+    *value = strtoll(digits, NULL, 10);
+    return errno == 0;
+}
+
+/* "unexpected reply 'text'", or ":5", "nil" for what is no text. */
+static void set_strange_reason(struct history_operation *operation, const struct resp_reply *reply)
+{
+    char reason[sizeof(operation->reason)];
+    int shown = reply->length < sizeof(reason) ? (int)reply->length : (int)sizeof(reason);
+    int length;
+    if (reply->kind == RESP_INTEGER)
+        length =
+            snprintf(reason, sizeof(reason), "unexpected reply :%lld", (long long)reply->integer);
+    else if (reply->kind == RESP_NIL)
+        length = snprintf(reason, sizeof(reason), "unexpected reply nil");
+    else
+        length = snprintf(reason, sizeof(reason), "unexpected reply '%.*s'", shown, reply->text);
+    driver_set_reason(operation, reason,
+                      (size_t)length < sizeof(reason) ? (size_t)length : sizeof(reason) - 1);
+}
+
+/* An answer that no client can have caused. To a read it is one all the same: of a value that
+ * nobody wrote. */
+static void interpret_strange(struct history_operation *operation, const struct resp_reply *reply)
+{
+    bool read = operation->function == HISTORY_READ;
+    operation->outcome = read ? HISTORY_OK : HISTORY_UNKNOWN;
+    if (read)
+        operation->value = DRIVER_STRANGE;
+    set_strange_reason(operation, reply);
+}
+
+static void interpret_register(struct history_operation *operation, const struct resp_reply *reply)
+{
+    bool one = reply->kind == RESP_INTEGER && reply->integer == 1;
+    bool zero = reply->kind == RESP_INTEGER && reply->integer == 0;
+    bool nil = reply->kind == RESP_NIL;
+    bool done = resp_reply_is(reply, "OK");
+    operation->outcome = HISTORY_OK;
+    switch (operation->function) {
+    case HISTORY_READ:
+        if (nil)
+            operation->value = HISTORY_NIL;
+        else if (!read_value(reply, &operation->value))
+            interpret_strange(operation, reply);
+        break;
+    case HISTORY_WRITE:
+        if (!done)
+            interpret_strange(operation, reply);
+        break;
+    default: /* cas */
+        if (zero || nil)
+            operation->outcome = HISTORY_MISMATCH;
+        else if (!done && !one)
+            interpret_strange(operation, reply);
+        break;
+    }
+}
+
+void driver_interpret_register(struct history_operation *operation, int code, bool sent,
+                               const struct resp_reply *reply, const char *message)
+{
+    operation->reason[0] = '\0';
+    if (code == 0 && reply->kind != RESP_ERROR) {
+        interpret_register(operation, reply);
+        return;
+    }
+    bool happened_not = operation->function == HISTORY_READ;
+    if (code == 0) {
+        driver_set_reason(operation, reply->text, reply->length);
+        happened_not |= starts_with(reply, "NOQUORUM") || starts_with(reply, "NOTDONE");
+    } else {
+        driver_set_reason(operation, message, strlen(message));
+        happened_not |= !sent;
+    }
+    operation->outcome = happened_not ? HISTORY_FAIL : HISTORY_UNKNOWN;
+}
+
+/* ---- sets, counters and strings --- */
+
+/* Errors that Redis, or raftkv (the last two), gives before it carries a command out. Another one
+ * (ERR ..., or a word of a proxy's) may come after. */
+static bool is_refusal(const struct resp_reply *reply)
+{
+    static const char *const words[] = {
+        "READONLY", "NOREPLICAS", "LOADING",  "MASTERDOWN", "OOM",       "MISCONF",
+        "NOAUTH",   "NOPERM",     "BUSY",     "DENIED",     "WRONGTYPE", "CLUSTERDOWN",
+        "MOVED",    "ASK",        "TRYAGAIN", "EXECABORT",  "NOQUORUM",  "NOTDONE"};
+    static const char *const texts[] = {"ERR unknown command", "ERR max number of clients reached"};
+    size_t word = 0;
+    while (word < reply->length && reply->text[word] != ' ')
+        word++;
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (word == strlen(words[i]) && memcmp(reply->text, words[i], word) == 0)
+            return true;
+    }
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        size_t length = strlen(texts[i]);
+        if (reply->length >= length && memcmp(reply->text, texts[i], length) == 0)
+            return true;
+    }
+    return false;
+}
+
+void driver_interpret_add(struct history_operation *operation, int code, bool sent,
+                          const struct resp_reply *reply, const char *message)
+{
+    operation->reason[0] = '\0';
+    operation->outcome = HISTORY_UNKNOWN;
+    if (code < 0) {
+        driver_set_reason(operation, message, strlen(message));
+        operation->outcome = sent ? HISTORY_UNKNOWN : HISTORY_FAIL;
+    } else if (reply->kind == RESP_INTEGER && reply->integer == 1) {
+        operation->outcome = HISTORY_OK;
+    } else if (reply->kind == RESP_ERROR) {
+        driver_set_reason(operation, reply->text, reply->length);
+        operation->outcome = is_refusal(reply) ? HISTORY_FAIL : HISTORY_UNKNOWN;
+    } else {
+        char reason[sizeof(operation->reason)];
+        int length =
+            snprintf(reason, sizeof(reason), "unexpected reply :%lld", (long long)reply->integer);
+        driver_set_reason(operation, reason, (size_t)length);
+    }
+}
+
+void driver_interpret_count(struct history_operation *operation, int code, bool sent,
+                            const struct resp_reply *reply, const char *message)
+{
+    if (operation->function == HISTORY_READ) {
+        driver_interpret_register(operation, code, sent, reply, message);
+        if (operation->outcome == HISTORY_OK && operation->value == DRIVER_STRANGE &&
+            resp_reply_is(reply, "0")) { /* a register has none, a counter may */
+            operation->value = 0;
+            operation->reason[0] = '\0';
+        }
+        return;
+    }
+    driver_interpret_add(operation, code, sent, reply, message);
+    if (code == 0 && reply->kind == RESP_INTEGER) { /* whatever the sum is */
+        operation->outcome = HISTORY_OK;
+        operation->reason[0] = '\0';
+    }
+}
+
+static void interpret_string(struct history_operation *operation, const struct resp_reply *reply)
+{
+    static const char strange[] = "unexpected reply";
+    bool string = reply->kind == RESP_BULK || reply->kind == RESP_STATUS;
+    bool nil = reply->kind == RESP_NIL;
+    operation->outcome = HISTORY_OK;
+    if (operation->function == HISTORY_GET)
+        driver_set_string(operation, string ? reply->text : strange, /* which nobody has written */
+                          string ? reply->length
+                          : nil  ? 0
+                                 : strlen(strange));
+    else if (operation->function == HISTORY_PUT ? !resp_reply_is(reply, "OK")
+                                                : reply->kind != RESP_INTEGER) {
+        operation->outcome = HISTORY_UNKNOWN;
+        driver_set_reason(operation, strange, strlen(strange));
+    }
+}
+
+void driver_interpret_string(struct history_operation *operation, int code, bool sent,
+                             const struct resp_reply *reply, const char *message)
+{
+    operation->reason[0] = '\0';
+    if (code == 0 && reply->kind != RESP_ERROR) {
+        interpret_string(operation, reply);
+        return;
+    }
+    driver_interpret_add(operation, code, sent, reply, message);
+    if (operation->function == HISTORY_GET)
+        operation->outcome = HISTORY_FAIL;
+}
+
+/* ---- the node -------------------------------------------------------------------------------- */
+
+void driver_describe_ready(const char *waiting, struct text *out)
+{
+    text_append(out, "ready:%d\r\n", !*waiting);
+    if (*waiting)
+        text_append(out, "waiting:%s\r\n", waiting);
+}
+
+/* At work: all others are reached, and have the same. */
+void driver_describe_apkv(size_t node_count, struct text *info)
+{
+    struct text missing = {0};
+    char equal[24];
+    resp_info_field(text_get(info), info->length, "peers_equal", equal, sizeof(equal));
+    if (strtoul(equal, NULL, 10) + 1 < node_count)
+        text_append(&missing, "its peers (%s of %zu have the same data)", *equal ? equal : "0",
+                    node_count - 1);
+    driver_describe_ready(text_get(&missing), info);
+    text_free(&missing);
+}

@@ -1,0 +1,48 @@
+/* Registers are read, written, and compared with what the client last saw there. */
+#include "chaos/workload/choice.h"
+#include "chaos/workload/outcome.h"
+#include "proxy/base/text.h"
+
+/* The functions stand in the order of the mix. */
+static enum history_function choose_function(const struct experiment_workload *workload,
+                                             uint64_t bits)
+{
+    const unsigned *weights = workload->weights;
+    uint64_t written = (uint64_t)weights[HISTORY_READ] + weights[HISTORY_WRITE];
+    uint64_t total = written + weights[HISTORY_CAS];
+    uint64_t pick = random_below(bits, total ? total : 1);
+    if (pick < weights[HISTORY_READ])
+        return HISTORY_READ;
+    return pick < written ? HISTORY_WRITE : HISTORY_CAS;
+}
+
+static void choose(struct workload_client *client, const struct experiment_workload *workload,
+                   struct history_operation *operation, unsigned *key_index)
+{
+    uint64_t function_bits = random_next(&client->stream);
+    uint64_t key_bits = random_next(&client->stream);
+    unsigned key = (unsigned)random_below(key_bits, workload->keys);
+    operation->function = choose_function(workload, function_bits);
+    if (operation->function == HISTORY_CAS && client->last_seen[key] == HISTORY_NIL)
+        operation->function = HISTORY_READ;
+    operation->key[0] = 'k';
+    text_format_decimal(key + 1, operation->key + 1);
+    if (operation->function != HISTORY_READ)
+        operation->value = choice_next_value(client);
+    if (operation->function == HISTORY_CAS)
+        operation->expected = client->last_seen[key];
+    *key_index = key;
+}
+
+static void learn(struct workload_client *client, unsigned key_index, const struct history *history,
+                  const struct history_operation *operation)
+{
+    (void)history;
+    bool known = operation->value != DRIVER_STRANGE;
+    if (operation->outcome == HISTORY_OK)
+        client->last_seen[key_index] = known ? operation->value : HISTORY_NIL;
+    else if (operation->outcome == HISTORY_MISMATCH || operation->outcome == HISTORY_UNKNOWN)
+        client->last_seen[key_index] = HISTORY_NIL;
+}
+
+const struct workload_choice workload_choice_register = {.choose = choose, .learn = learn};

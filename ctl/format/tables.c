@@ -1,0 +1,410 @@
+/* Whole answers as tables. */
+#include "ctl/format/format.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#include "ctl/format/table.h"
+#include "proxy/base/clock_rule.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/units.h"
+
+enum { LINKS_SHOWN = 6, ENDING_SHOWN = 6 };
+
+static void append_names(struct text *text, json_t *names)
+{
+    size_t index;
+    json_t *name;
+    json_array_foreach(names, index, name)
+        text_append(text, "%s%s", index ? "," : "", json_string_value(name));
+}
+
+/* One cell from a function that appends. */
+#define ADD_CELL(table, colour, call)                                                              \
+    do {                                                                                           \
+        struct text cell = {0};                                                                    \
+        call;                                                                                      \
+        table_add(table, colour, "%s", text_get(&cell));                                           \
+        text_free(&cell);                                                                          \
+    } while (0)
+
+static void append_cut_summary(struct text *text, json_t *status)
+{
+    json_t *partitions = json_object_get(status, "partitions");
+    json_t *cut = json_object_get(json_object_get(status, "mechanisms"), "cut");
+    if (json_array_size(partitions) == 0) {
+        text_append(text, "partitions   none: every link is open\n");
+    } else {
+        text_append(text, "partitions   ");
+        append_names(text, partitions);
+        text_append(text, ": ");
+        format_count(text, format_number(status, "cut_links"), "link");
+        text_append(text, " cut\n");
+    }
+    if (cut) {
+        text_append(text, "cut method   ");
+        if (json_object_get(cut, "lab"))
+            text_append(text, "the lab: %s; ", format_string(cut, "lab"));
+        if (json_object_get(cut, "adopted"))
+            text_append(text, "adopted nodes: %s; ", format_string(cut, "adopted"));
+        text_append(text, "TCP routes: %s; UDP routes: %s\n", format_string(cut, "tcp"),
+                    format_string(cut, "udp"));
+    }
+}
+
+/* "28.3s": nobody reads nanoseconds of what runs down. */
+static void append_left(struct text *text, json_t *thing)
+{
+    char buffer[UNITS_TEXT_MAX];
+    uint64_t left_ns = (uint64_t)format_number(thing, "left_ns"), step_ns = NS_PER_S / 10;
+    text_append(text, "%s",
+                units_format_duration((left_ns + step_ns - 1) / step_ns * step_ns, buffer));
+}
+
+static void append_ending(struct text *text, json_t *ending)
+{
+    size_t index, count = json_array_size(ending);
+    json_t *thing;
+    json_array_foreach(ending, index, thing)
+    {
+        if (index == ENDING_SHOWN) {
+            text_append(text, ", and %zu more", count - index);
+            break;
+        }
+        text_append(text, "%s%s in ", index ? ", " : "expires      ", format_string(thing, "name"));
+        append_left(text, thing);
+    }
+    if (count)
+        text_append(text, "\n");
+}
+
+static void append_lateness(struct text *text, json_t *lateness)
+{
+    static const struct {
+        const char *key, *name;
+    } points[] = {{"p50", "p50"}, {"p99", "p99"}, {"p999", "p99.9"}};
+    char buffer[UNITS_TEXT_MAX];
+    if (format_number(lateness, "count") == 0)
+        return;
+    text_append(text, "timer lag   ");
+    for (size_t i = 0; i < 3; i++)
+        text_append(
+            text, " %s %s", points[i].name,
+            units_format_duration((uint64_t)format_number(lateness, points[i].key), buffer));
+    text_append(text, " (of %" PRId64 ")\n", format_number(lateness, "count"));
+}
+
+void format_status(struct text *text, json_t *status, const char *url)
+{
+    json_t *connections = json_object_get(status, "connections");
+    json_t *sessions = json_object_get(status, "sessions");
+    text_append(text, "%s %s at %s, pid %" PRId64 ", ", format_string(status, "program"),
+                format_string(status, "program_version"), url, format_number(status, "pid"));
+    format_count(text, format_number(status, "workers"), "worker");
+    text_append(text, ", up ");
+    format_uptime(text, (uint64_t)format_number(status, "uptime_ns"));
+    json_t *lab = json_object_get(status, "lab");
+    if (lab) {
+        text_append(text, "\nlab          ");
+        format_count(text, format_number(lab, "nodes"), "node");
+        text_append(text, " (severctl lab status)");
+    }
+    text_append(text, "\nruleset      %" PRId64 ": ", format_number(status, "ruleset_version"));
+    format_count(text, format_number(status, "nodes"), "node");
+    text_append(text, ", ");
+    format_count(text, format_number(status, "routes"), "route");
+    text_append(text, ", ");
+    format_count(text, format_number(status, "faults"), "fault");
+    text_append(text, "\n");
+    append_cut_summary(text, status);
+    append_ending(text, json_object_get(status, "ending"));
+    text_append(text,
+                "connections  %" PRId64 " open of %" PRId64 "; UDP sessions %" PRId64
+                " open of %" PRId64 "\n",
+                format_number(connections, "open"), format_number(connections, "total"),
+                format_number(sessions, "open"), format_number(sessions, "total"));
+    append_lateness(text, json_object_get(status, "timer_lateness_ns"));
+}
+
+void format_nodes(struct text *text, json_t *answer, bool colour)
+{
+    json_t *nodes = json_object_get(answer, "nodes"), *node;
+    size_t index;
+    if (json_array_size(nodes) == 0) {
+        text_append(text, "no nodes: add one with severctl nodes add NAME\n");
+        return;
+    }
+    struct table table;
+    table_begin(&table, (const char *const[]){"NODE", "KIND", "ADDRESSES", NULL});
+    json_array_foreach(nodes, index, node)
+    {
+        table_add(&table, TABLE_PLAIN, "%s", format_string(node, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", format_string(node, "kind"));
+        ADD_CELL(&table, TABLE_PLAIN, append_names(&cell, json_object_get(node, "addresses")));
+    }
+    table_end(&table, colour, text);
+}
+
+static void add_link_state(struct table *table, json_t *link)
+{
+    bool open = format_true(link, "open");
+    bool slowed = json_array_size(json_object_get(link, "faults")) > 0;
+    enum table_colour colour = !open ? TABLE_RED : slowed ? TABLE_YELLOW : TABLE_GREEN;
+    table_add(table, TABLE_PLAIN, "%s", format_string(link, "link"));
+    table_add(table, colour, "%s", open ? "open" : "cut");
+    ADD_CELL(table, TABLE_PLAIN, append_names(&cell, json_object_get(link, "partitions")));
+    ADD_CELL(table, TABLE_PLAIN, append_names(&cell, json_object_get(link, "faults")));
+}
+
+static uint64_t dropped(json_t *link)
+{
+    json_t *causes = json_object_get(link, "dropped");
+    return (uint64_t)(format_number(causes, "cut") + format_number(causes, "loss") +
+                      format_number(causes, "queue") + format_number(causes, "reject") +
+                      format_number(causes, "discard"));
+}
+
+static bool links_are_empty(struct text *text, json_t *links)
+{
+    if (json_array_size(links) > 0)
+        return false;
+    text_append(text, "no links: add at least two nodes with severctl nodes add NAME\n");
+    return true;
+}
+
+void format_links(struct text *text, json_t *answer, bool colour)
+{
+    json_t *links = json_object_get(answer, "links"), *link;
+    size_t index;
+    if (links_are_empty(text, links))
+        return;
+    struct table table;
+    table_begin(&table,
+                (const char *const[]){"LINK", "STATE", "PARTITIONS", "FAULTS", ">CONNS", ">PACKETS",
+                                      ">BYTES", ">DROPPED", ">HELD", ">REFUSED", NULL});
+    json_array_foreach(links, index, link)
+    {
+        add_link_state(&table, link);
+        table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(link, "connections"));
+        table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(link, "units"));
+        ADD_CELL(&table, TABLE_PLAIN, format_size(&cell, (uint64_t)format_number(link, "bytes")));
+        table_add(&table, TABLE_PLAIN, "%" PRIu64, dropped(link));
+        ADD_CELL(&table, TABLE_PLAIN,
+                 format_size(&cell, (uint64_t)format_number(link, "held_bytes")));
+        table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(link, "refused"));
+    }
+    table_end(&table, colour, text);
+}
+
+static void add_route(struct table *table, json_t *route)
+{
+    const char *failure = format_string(route, "error");
+    const char *listening = format_string(route, "listening");
+    table_add(table, TABLE_PLAIN, "%s", format_string(route, "name"));
+    table_add(table, TABLE_PLAIN, "%s", format_string(route, "protocol"));
+    table_add(table, TABLE_PLAIN, "%s", listening[0] ? listening : format_string(route, "listen"));
+    table_add(table, TABLE_PLAIN, "%s", format_string(route, "upstream"));
+    const char *from = format_string(route, "from"), *to = format_string(route, "to");
+    table_add(table, TABLE_PLAIN, "%s", from[0] ? from : "by address");
+    table_add(table, TABLE_PLAIN, "%s", to[0] ? to : "-");
+    if (failure[0])
+        table_add(table, TABLE_RED, "%s", failure);
+    else if (!format_true(route, "enabled"))
+        table_add(table, TABLE_YELLOW, "disabled");
+    else
+        table_add(table, TABLE_GREEN, "%s", listening[0] ? "listening" : "enabled");
+}
+
+void format_routes(struct text *text, json_t *answer, bool colour)
+{
+    json_t *routes = json_object_get(answer, "routes"), *route;
+    size_t index;
+    if (json_array_size(routes) == 0) {
+        text_append(text, "no routes: add one with severctl routes add NAME LISTEN UPSTREAM\n");
+        return;
+    }
+    struct table table;
+    table_begin(&table, (const char *const[]){"ROUTE", "PROTOCOL", "LISTEN", "UPSTREAM", "FROM",
+                                              "TO", "STATE", NULL});
+    json_array_foreach(routes, index, route) add_route(&table, route);
+    table_end(&table, colour, text);
+}
+
+static void append_moment(struct text *text, json_t *thing)
+{
+    time_t seconds = (time_t)(format_number(thing, "set_at_ns") / (int64_t)NS_PER_S);
+    struct tm moment;
+    char buffer[32];
+    if (!seconds || !gmtime_r(&seconds, &moment))
+        return;
+    strftime(buffer, sizeof(buffer), "%Y-%m-%dT%H:%M:%SZ", &moment);
+    text_append(text, "%s", buffer);
+    if (json_object_get(thing, "left_ns")) {
+        text_append(text, ", ends in ");
+        append_left(text, thing);
+    }
+}
+
+void format_partitions(struct text *text, json_t *answer, bool colour)
+{
+    json_t *partitions = json_object_get(answer, "partitions"), *partition;
+    size_t index;
+    if (json_array_size(partitions) == 0) {
+        text_append(text, "no partitions: every link is open\n");
+        return;
+    }
+    struct table table;
+    table_begin(&table, (const char *const[]){"PARTITION", "SET BY", "SET AT", "LINKS CUT", NULL});
+    json_array_foreach(partitions, index, partition)
+    {
+        table_add(&table, TABLE_RED, "%s", format_string(partition, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", format_string(partition, "set_by"));
+        ADD_CELL(&table, TABLE_PLAIN, append_moment(&cell, partition));
+        ADD_CELL(&table, TABLE_PLAIN,
+                 format_links_short(&cell, json_object_get(partition, "links"), LINKS_SHOWN));
+    }
+    table_end(&table, colour, text);
+}
+
+void format_faults(struct text *text, json_t *answer, bool colour)
+{
+    json_t *faults = json_object_get(answer, "faults"), *fault;
+    size_t index;
+    if (json_array_size(faults) == 0) {
+        text_append(text, "no faults\n");
+        return;
+    }
+    struct table table;
+    table_begin(&table, (const char *const[]){"FAULT", "TYPE", "WHERE", "PARAMETERS", ">AFFECTED",
+                                              "SET BY", "SET AT", "APPLIES TO", NULL});
+    json_array_foreach(faults, index, fault)
+    {
+        table_add(&table, TABLE_YELLOW, "%s", format_string(fault, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", format_string(fault, "type"));
+        ADD_CELL(&table, TABLE_PLAIN, format_fault_place(&cell, fault));
+        ADD_CELL(&table, TABLE_PLAIN, format_fault_parameters(&cell, fault));
+        table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(fault, "touched"));
+        table_add(&table, TABLE_PLAIN, "%s", format_string(fault, "set_by"));
+        ADD_CELL(&table, TABLE_PLAIN, append_moment(&cell, fault));
+        table_add(&table, TABLE_PLAIN, "%s", format_string(fault, "applied"));
+    }
+    table_end(&table, colour, text);
+}
+
+static void add_means(struct table *table, json_t *process, const char *key, const char *none)
+{
+    const char *means = json_string_value(json_object_get(process, key));
+    table_add(table, means ? TABLE_GREEN : TABLE_RED, "%s", means ? means : none);
+}
+
+void format_clock_processes(struct text *text, json_t *answer, bool colour)
+{
+    json_t *clock, *process;
+    size_t index, k, count = 0;
+    struct table table;
+    json_array_foreach(json_object_get(answer, "clocks"), index, clock)
+    {
+        json_array_foreach(json_object_get(clock, "processes"), k, process)
+        {
+            if (count++ == 0)
+                table_begin(&table, (const char *const[]){"NODE", ">PID", "PROGRAM", "READS VIA",
+                                                          "WAITS VIA", "PROBLEM", NULL});
+            table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "node"));
+            table_add(&table, TABLE_PLAIN, "%d", (int)format_number(process, "pid"));
+            table_add(&table, TABLE_PLAIN, "%s", format_string(process, "name"));
+            add_means(&table, process, "readings", "NOTHING");
+            add_means(&table, process, "waits", "nothing");
+            table_add(&table, TABLE_PLAIN, "%s", format_string(process, "why"));
+        }
+    }
+    if (count == 0)
+        return;
+    text_append(text, "\n");
+    table_end(&table, colour, text);
+    text_append(
+        text,
+        "Monotonic clocks, file and socket timestamps, and raw system calls are never shifted.\n");
+}
+
+/* To the microsecond. */
+static void append_measured(struct text *text, json_t *clock)
+{
+    char buffer[UNITS_TEXT_MAX];
+    int64_t ahead_ns = format_number(clock, "measured_ns");
+    int64_t rounded_ns = clock_add(ahead_ns, ahead_ns < 0 ? -500 : 500) / 1000 * 1000;
+    text_append(text, "%s",
+                json_object_get(clock, "measured_ns") ? units_format_offset(rounded_ns, buffer)
+                                                      : "-");
+}
+
+void format_clocks(struct text *text, json_t *answer, bool colour)
+{
+    json_t *clocks = json_object_get(answer, "clocks"), *clock;
+    size_t index;
+    if (json_array_size(clocks) == 0) {
+        text_append(text, "no clocks: add a node with severctl nodes add NAME\n");
+        return;
+    }
+    struct table table;
+    table_begin(&table, (const char *const[]){"NODE", "CLOCK", "MEASURED", "PAGE", NULL});
+    json_array_foreach(clocks, index, clock)
+    {
+        bool shifted = format_clock_is_shifted(clock);
+        table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "node"));
+        ADD_CELL(&table, shifted ? TABLE_YELLOW : TABLE_GREEN, format_clock_shift(&cell, clock));
+        ADD_CELL(&table, TABLE_PLAIN, append_measured(&cell, clock));
+        table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "page"));
+    }
+    table_end(&table, colour, text);
+    format_clock_processes(text, answer, colour);
+}
+
+void format_tables(struct text *text, json_t *answer, bool colour)
+{
+    json_t *tables = json_object_get(answer, "tables"), *row;
+    size_t index;
+    if (json_array_size(tables) == 0) {
+        text_append(text, "no tables: add one with severctl tables add NAME FILE\n");
+        return;
+    }
+    struct table table;
+    table_begin(&table, (const char *const[]){"TABLE", ">VALUES", "USED BY", NULL});
+    json_array_foreach(tables, index, row)
+    {
+        table_add(&table, TABLE_PLAIN, "%s", format_string(row, "name"));
+        table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(row, "value_count"));
+        ADD_CELL(&table, TABLE_PLAIN, append_names(&cell, json_object_get(row, "used_by")));
+    }
+    table_end(&table, colour, text);
+}
+
+static void add_check(struct table *table, json_t *check)
+{
+    table_add(table, TABLE_PLAIN, "%s", format_string(check, "name"));
+    if (format_true(check, "ok"))
+        table_add(table, TABLE_GREEN, "ok");
+    else if (format_true(check, "needed"))
+        table_add(table, TABLE_RED, "MISSING");
+    else
+        table_add(table, TABLE_YELLOW, "no");
+    table_add(table, TABLE_PLAIN, "%s", format_string(check, "found"));
+    table_add(table, TABLE_PLAIN, "%s", format_string(check, "means"));
+}
+
+void format_doctor(struct text *text, json_t *answer, bool colour)
+{
+    json_t *checks = json_object_get(answer, "checks"), *check;
+    size_t index, advised = 0;
+    struct table table;
+    table_begin(&table, (const char *const[]){"CHECK", "STATE", "FOUND", "EFFECT", NULL});
+    json_array_foreach(checks, index, check) add_check(&table, check);
+    table_end(&table, colour, text);
+    json_array_foreach(checks, index, check)
+    {
+        if (format_true(check, "ok") || !format_string(check, "advice")[0])
+            continue;
+        text_append(text, "%s  %s: %s\n", advised++ ? "" : "\nWhat to do:\n",
+                    format_string(check, "name"), format_string(check, "advice"));
+    }
+}

@@ -1,0 +1,236 @@
+/* Theory of operation. A pid namespace is for children, so a helper of this process goes into the
+ * node's namespaces, makes the program a child of this process (CLONE_PARENT), tells its pid, and
+ * ends; the program drops what a node must not have before it is executed. This process stays where
+ * it is, and hands on what it is told: signals that somebody sent to it, and at the end the exit
+ * code. Both are in one process group, so what a terminal sends reaches the program without help,
+ * and stopping and continuing work as with any command. A shell in the node makes a group of its
+ * own and takes the terminal; it is taken back at the end. If this process is killed the program
+ * gets SIGTERM. It has standard input, output and error, and no other descriptor: one that whoever
+ * started severctl has left open may lead to where the node can't go. */
+#include "ctl/lab/exec.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "ctl/clock/environment.h"
+#include "ctl/lab/loopback.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/text.h"
+#include "proxy/clock/clock_tracer.h"
+#include "proxy/wire/lab.h"
+#include "proxy/wire/lab_entry.h"
+
+enum { EXEC_NOT_EXECUTABLE = 126, EXEC_NOT_FOUND = 127, EXIT_BY_SIGNAL = 128 };
+
+static const int forwarded[] = {SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH};
+enum { FORWARDED = sizeof(forwarded) / sizeof(forwarded[0]) };
+
+static volatile pid_t program_pid;
+
+struct program {
+    pid_t node; /* the first process of the one to run it in */
+    char **argv;
+    bool privileged;
+    bool on_host; /* the node has the host's network, and so its loopback */
+    struct lab_loopback loopback;
+    struct clock_launch clock;
+    int severctl; /* a pidfd of this process, which the program can't see as its parent; or negative
+                   */
+};
+
+/* What a terminal sends the program has had by itself. */
+static void forward_signal(int number, siginfo_t *info, void *context)
+{
+    int saved = errno;
+    (void)context;
+    if (info->si_code <= 0 && program_pid > 0)
+        kill(program_pid, number);
+    errno = saved;
+}
+
+/* Why not: it alone has ended, or the lab. */
+static int refuse_ended(struct session *session, const struct wire_lab *lab, const char *name)
+{
+    for (size_t i = 0; i < lab->node_count; i++)
+        if (lab->nodes[i].running)
+            return session_refuse(
+                session, "node %s has stopped: run severctl lab remove %s, and add it again", name,
+                name);
+    return session_refuse(
+        session,
+        "all nodes of the lab have stopped: run severctl lab down, and then severctl lab up");
+}
+
+static int find_node(struct session *session, const char *name, struct program *program)
+{
+    json_t *answer = NULL;
+    int code = session_request(session, "GET", "/v1/lab", NULL, &answer);
+    if (code)
+        return code;
+    struct wire_lab *lab = memory_allocate_zeroed(1, sizeof(*lab));
+    const struct wire_lab_node *node = NULL;
+    if (wire_decode_lab(answer, lab, &session->error))
+        code = SESSION_UNREACHABLE;
+    else if (!lab->up)
+        code = session_refuse(session, "there is no lab: severctl lab up 3 starts one");
+    else if (!(node = wire_lab_find_node(lab, name)))
+        code =
+            session_refuse(session, "there is no node '%s' in the lab (severctl lab status)", name);
+    else if (!node->running)
+        code = refuse_ended(session, lab, name);
+    if (node) {
+        program->node = node->pid;
+        program->on_host = node->host;
+    }
+    json_decref(answer);
+    free(lab);
+    return code;
+}
+
+/* Into the node, where the current directory is, if it is there. */
+static int enter(pid_t node, struct error *error)
+{
+    char *directory = getcwd(NULL, 0);
+    int result = lab_entry_join(node, error);
+    if (!result)
+        result = lab_entry_enter(node, error);
+    if (!result && (!directory || chdir(directory)) && chdir("/"))
+        result = error_set(error, -errno, "can't change to the directory / in the node: %s",
+                           strerror(errno));
+    free(directory);
+    return result;
+}
+
+static _Noreturn void become(const struct program *program, const sigset_t *mask)
+{
+    struct sigaction plain = {.sa_handler = SIG_DFL};
+    struct pollfd ended = {.fd = program->severctl, .events = POLLIN};
+    char **argv = program->argv;
+    for (int i = 0; i < FORWARDED; i++)
+        sigaction(forwarded[i], &plain, NULL);
+    int joined = clock_tracer_join(program->clock.tracer, program->clock.needed);
+    if (joined && program->clock.needed) {
+        fprintf(stderr, "severctl: can't replace the vDSO of %s: %s\n", argv[0], strerror(-joined));
+        _exit(EXEC_NOT_EXECUTABLE);
+    }
+    int result = lab_entry_limit(program->privileged);
+    prctl(PR_SET_PDEATHSIG, SIGTERM);
+    if (poll(&ended, 1, 0) == 1) /* before that line, so that nothing will come */
+        _exit(EXIT_BY_SIGNAL + SIGTERM);
+    sigprocmask(SIG_SETMASK, mask, NULL);
+    if (result == 0)
+        result = kernel_close_from_at_exec(STDERR_FILENO + 1);
+    if (result == 0)
+        execvp(argv[0], argv);
+    int code = result ? -result : errno;
+    fprintf(stderr, "severctl: can't run %s%s: %s%s\n", argv[0],
+            result ? " with a node's restricted privileges" : "", strerror(code),
+            code == EPERM && !program->privileged ? " (if it needs capabilities, add --privileged)"
+                                                  : "");
+    _exit(code == ENOENT ? EXEC_NOT_FOUND : EXEC_NOT_EXECUTABLE);
+}
+
+/* A shell in the node had it. */
+static void take_terminal_back(void)
+{
+    struct sigaction ignore = {.sa_handler = SIG_IGN};
+    sigaction(SIGTTOU, &ignore, NULL);
+    if (isatty(STDIN_FILENO))
+        tcsetpgrp(STDIN_FILENO, getpgrp());
+}
+
+static int wait_for_program(void)
+{
+    int status = 0;
+    while (waitpid(program_pid, &status, 0) < 0)
+        if (errno != EINTR)
+            return SESSION_REFUSED;
+    take_terminal_back();
+    return WIFSIGNALED(status) ? EXIT_BY_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+/* The helper: starts the program in the node and writes its pid. */
+static _Noreturn void help(const struct program *program, const sigset_t *mask, int report)
+{
+    struct error error = {0};
+    if (enter(program->node, &error)) {
+        fprintf(stderr, "severctl: %s\n", error.message);
+        _exit(SESSION_REFUSED);
+    }
+    pid_t pid = (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
+    if (pid == 0)
+        become(program, mask);
+    if (pid < 0)
+        fprintf(stderr, "severctl: can't start a process in the node: %s\n", strerror(errno));
+    _exit(pid > 0 && write(report, &pid, sizeof(pid)) == sizeof(pid) ? SESSION_DONE
+                                                                     : SESSION_REFUSED);
+}
+
+/* The program's pid; 0 when it was not started, the reason being on standard error. */
+static pid_t start_program(const struct program *program, const sigset_t *mask)
+{
+    int report[2], status;
+    pid_t pid = 0;
+    if (pipe2(report, O_CLOEXEC))
+        return 0;
+    fflush(NULL);
+    pid_t helper = fork();
+    if (helper == 0)
+        help(program, mask, report[1]);
+    close(report[1]);
+    if (read(report[0], &pid, sizeof(pid)) != sizeof(pid))
+        pid = 0;
+    close(report[0]);
+    while (helper > 0 && waitpid(helper, &status, 0) < 0 && errno == EINTR)
+        ;
+    return pid;
+}
+
+/* Signals that come before the program is there wait for it. */
+static int run_program(struct session *session, struct program *program)
+{
+    struct sigaction forward = {.sa_sigaction = forward_signal, .sa_flags = SA_SIGINFO};
+    sigset_t all, before;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, &before);
+    program_pid = start_program(program, &before);
+    for (int i = 0; program_pid > 0 && i < FORWARDED; i++)
+        sigaction(forwarded[i], &forward, NULL);
+    int code = program_pid > 0 ? lab_loopback_start(session, &program->loopback) : SESSION_REFUSED;
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    if (code)
+        return code;
+    code = wait_for_program();
+    program_pid = 0; /* the number may be another's soon */
+    lab_loopback_finish(&program->loopback);
+    return code;
+}
+
+int lab_exec(struct session *session, const struct arguments *arguments)
+{
+    struct program program = {.argv = arguments->rest,
+                              .privileged = arguments->given & OPTION_PRIVILEGED,
+                              .severctl = kernel_open_process(getpid())};
+    if (arguments->word_count != 3 || !arguments->rest || !arguments->rest[0])
+        return session_usage(session, "usage: severctl lab exec NODE -- COMMAND...");
+    const char *node = arguments->words[2];
+    int code = lab_loopback_parse(session, arguments->host_ports, &program.loopback);
+    if (!code)
+        code = find_node(session, node, &program);
+    if (!code)
+        code = clock_environment_offer(session, node, arguments->rest[0],
+                                       arguments->given & OPTION_ANYWAY, &program.clock);
+    if (!code && !program.on_host)
+        code = lab_loopback_listen(session, program.node, &program.loopback);
+    return code ? code : run_program(session, &program);
+}

@@ -1,0 +1,120 @@
+/* Which engines there are, and who may use them: engine.h. */
+#include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "proxy/adopt/runtime.h"
+#include "proxy/io/child.h"
+
+enum { GROUPS_MAX = 1024 };
+
+const char *runtime_socket_path(const char *runtime)
+{
+    return strncmp(runtime, RUNTIME_SOCKET, strlen(RUNTIME_SOCKET))
+               ? NULL
+               : runtime + strlen(RUNTIME_SOCKET);
+}
+
+/* A socket of another machine's engine is of no use here. False: the variable is not set. */
+static bool add_named(struct runtimes *runtimes, const char *variable)
+{
+    const char *value = getenv(variable), *path = value ? runtime_socket_path(value) : NULL;
+    if (path)
+        snprintf(runtimes->names[runtimes->count++], RUNTIME_NAME_MAX, RUNTIME_SOCKET "/%s",
+                 path + strspn(path, "/"));
+    return value && value[0];
+}
+
+static void add_usual(struct runtimes *runtimes, const char *file)
+{
+    const char *directories[] = {getenv("XDG_RUNTIME_DIR"), "/var/run"};
+    for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++) {
+        char *name = runtimes->names[runtimes->count];
+        if (!directories[i])
+            continue;
+        snprintf(name, RUNTIME_NAME_MAX, RUNTIME_SOCKET "%s/%s", directories[i], file);
+        runtimes->count += access(name + strlen(RUNTIME_SOCKET), F_OK) == 0;
+    }
+}
+
+static bool has_command(const char *command)
+{
+    char path[PATH_MAX];
+    for (const char *folder = getenv("PATH"); folder && *folder; folder += *folder == ':') {
+        int length = (int)strcspn(folder, ":");
+        snprintf(path, sizeof(path), "%.*s/%s", length, folder, command);
+        if (access(path, X_OK) == 0)
+            return true;
+        folder += length;
+    }
+    return false;
+}
+
+static struct runtimes find(bool commands)
+{
+    struct runtimes runtimes = {0};
+    if (!add_named(&runtimes, "DOCKER_HOST"))
+        add_usual(&runtimes, "docker.sock");
+    if (add_named(&runtimes, "CONTAINER_HOST"))
+        return runtimes;
+    if (commands && has_command("podman"))
+        snprintf(runtimes.names[runtimes.count++], RUNTIME_NAME_MAX, "podman");
+    else
+        add_usual(&runtimes, "podman/podman.sock");
+    return runtimes;
+}
+
+struct runtimes runtimes_find(void)
+{
+    return find(true);
+}
+
+struct trial {
+    const char *path;
+    uid_t user;
+    gid_t groups[GROUPS_MAX];
+    int group_count;
+};
+
+/* Only for files the child is that user, who can't stop or trace it then. setgroups is the system
+ * call: the C library's would change all threads of severd. */
+static int try_as_user(void *context)
+{
+    const struct trial *trial = context;
+    setfsgid(trial->groups[0]);
+    setfsuid(trial->user);
+    return syscall(SYS_setgroups, trial->group_count, trial->groups) ||
+           (uid_t)setfsuid((uid_t)-1) != trial->user ||
+           syscall(SYS_faccessat2, AT_FDCWD, trial->path, W_OK, AT_EACCESS);
+}
+
+static bool may_open(uid_t user, const char *path)
+{
+    char room[4096];
+    struct passwd entry, *found = NULL;
+    struct trial trial = {.path = path, .user = user, .group_count = GROUPS_MAX};
+    return getpwuid_r(user, &entry, room, sizeof(room), &found) == 0 && found &&
+           getgrouplist(entry.pw_name, entry.pw_gid, trial.groups, &trial.group_count) > 0 &&
+           child_call(0, try_as_user, &trial) == 0;
+}
+
+bool runtimes_admit(uid_t user)
+{
+    struct runtimes runtimes = find(false);
+    for (size_t i = 0; i < runtimes.count; i++) {
+        struct stat socket;
+        const char *path = runtime_socket_path(runtimes.names[i]);
+        if (path && lstat(path, &socket) == 0 && S_ISSOCK(socket.st_mode) && socket.st_uid == 0 &&
+            may_open(user, path))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,102 @@
+/* Theory of operation. /proc/net/tcp has owner and inode of each socket, but not the mark of those
+ * that a severd connects for its routes. So it is looked for who has that inode open.
+ * Tables that threads have for themselves are not searched: ctl/lab/relay.c counts on that. */
+#include "proxy/api/access/peer_files.h"
+
+#include <arpa/inet.h>
+#include <dirent.h>
+#include <limits.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { END_MAX = 48, LINE_MAX_BYTES = 512 };
+
+/* As the file writes it: 32 bits at a time, as they stand in memory. */
+static void format_end(const struct address *address, bool ipv6, char text[END_MAX])
+{
+    uint32_t words[4] = {0};
+    int length = 0;
+    if (ipv6)
+        address_get_ipv6(address, (uint8_t *)words);
+    else
+        address_get_ipv4(address, (uint8_t *)words);
+    for (int i = 0; i < (ipv6 ? 4 : 1); i++)
+        length += snprintf(text + length, (size_t)(END_MAX - length), "%08X", words[i]);
+    snprintf(text + length, (size_t)(END_MAX - length), ":%04X", address_port(address));
+}
+
+/* 0 when there is no such socket, or its process has closed it. */
+static unsigned long find_inode(const struct address *own, const struct address *peer, bool ipv6,
+                                uid_t *owner)
+{
+    char local[END_MAX], remote[END_MAX], line[LINE_MAX_BYTES], at[END_MAX], to[END_MAX];
+    unsigned long inode = 0, found;
+    format_end(peer, ipv6, local);
+    format_end(own, ipv6, remote);
+    FILE *file = fopen(ipv6 ? "/proc/net/tcp6" : "/proc/net/tcp", "re");
+    while (file && !inode && fgets(line, sizeof(line), file))
+        if (sscanf(line, "%*d: %47s %47s %*x %*x:%*x %*x:%*x %*x %u %*d %lu", at, to, owner,
+                   &found) == 4 &&
+            strcmp(at, local) == 0 && strcmp(to, remote) == 0)
+            inode = found;
+    if (file)
+        fclose(file);
+    return inode;
+}
+
+/* The name behind the last slash of what a link in /proc leads to; "" for none. */
+static const char *read_name(const char *path, char target[PATH_MAX])
+{
+    ssize_t length = readlink(path, target, PATH_MAX - 1);
+    target[length > 0 ? length : 0] = '\0';
+    const char *slash = strrchr(target, '/');
+    return slash ? slash + 1 : target;
+}
+
+static bool has_open(const char *process, const char *name)
+{
+    char path[PATH_MAX], target[PATH_MAX];
+    bool found = false;
+    snprintf(path, sizeof(path), "/proc/%s/fd", process);
+    DIR *folder = opendir(path);
+    for (const struct dirent *entry; folder && !found && (entry = readdir(folder));) {
+        snprintf(path, sizeof(path), "/proc/%s/fd/%s", process, entry->d_name);
+        found = strcmp(read_name(path, target), name) == 0;
+    }
+    if (folder)
+        closedir(folder);
+    return found;
+}
+
+/* Whether somebody has the socket, and no severd. */
+static bool is_direct(unsigned long inode)
+{
+    char name[32], path[PATH_MAX], target[PATH_MAX], own[PATH_MAX];
+    const char *program = read_name("/proc/self/exe", own);
+    bool found = false, relayed = false;
+    snprintf(name, sizeof(name), "socket:[%lu]", inode);
+    DIR *processes = opendir("/proc");
+    for (const struct dirent *entry; processes && !relayed && (entry = readdir(processes));) {
+        if (entry->d_name[0] < '1' || entry->d_name[0] > '9' || !has_open(entry->d_name, name))
+            continue;
+        found = true;
+        snprintf(path, sizeof(path), "/proc/%s/exe", entry->d_name);
+        relayed = strcmp(read_name(path, target), program) == 0;
+    }
+    if (processes)
+        closedir(processes);
+    return found && !relayed;
+}
+
+bool peer_files_owner(const struct address *own, const struct address *peer, uid_t *owner)
+{
+    uint8_t ignored[4];
+    unsigned long inode = 0;
+    if (address_get_ipv4(peer, ignored))
+        inode = find_inode(own, peer, false, owner);
+    if (!inode)
+        inode = find_inode(own, peer, true, owner);
+    return inode && is_direct(inode);
+}

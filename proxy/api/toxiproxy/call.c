@@ -1,0 +1,51 @@
+/* What handlers of the Toxiproxy API ask and say in the same way. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proxy/api/toxiproxy/http.h"
+#include "proxy/api/toxiproxy/toxiproxy.h"
+
+json_t *toxiproxy_body(struct toxiproxy_call *call)
+{
+    return toxiproxy_parse(call->body, call->body_length, &call->error);
+}
+
+const struct ruleset_route *toxiproxy_find_proxy(struct toxiproxy_call *call)
+{
+    const struct ruleset_route *route = ruleset_find_route(api_current(call->call), call->proxy);
+    if (route && route->protocol == RULESET_TCP)
+        return route;
+    error_set(&call->error, -ENOENT, "proxy not found");
+    return NULL;
+}
+
+/* "listen tcp 127.0.0.1:80: bind: address already in use", as clients know it. */
+static void reword_bind_error(struct toxiproxy_call *call, const char *listen)
+{
+    char why[64];
+    int code = call->error.code;
+    snprintf(why, sizeof(why), "%s", strerror(-code));
+    if (why[0] >= 'A' && why[0] <= 'Z')
+        why[0] = (char)(why[0] - 'A' + 'a');
+    error_set(&call->error, code, "listen tcp %s: bind: %s", listen, why);
+}
+
+unsigned toxiproxy_refuse_change(struct toxiproxy_call *call, const struct ruleset *next, int code)
+{
+    size_t index;
+    int end = 0;
+    if (code == -EPERM) /* of whoever asks: what the kernel refuses to severd is another code */
+        return MHD_HTTP_FORBIDDEN;
+    bool listen = sscanf(call->error.place, "routes[%zu].listen%n", &index, &end) == 1 && end > 0 &&
+                  index < next->route_count;
+    if (listen && code != -EINVAL)
+        reword_bind_error(call, next->routes[index].listen);
+    if (listen)
+        return MHD_HTTP_INTERNAL_SERVER_ERROR;
+    if (code == -EEXIST)
+        return MHD_HTTP_CONFLICT;
+    if (code == -ENOMEM || code == -EIO)
+        return MHD_HTTP_INTERNAL_SERVER_ERROR;
+    return MHD_HTTP_BAD_REQUEST;
+}

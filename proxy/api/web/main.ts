@@ -1,0 +1,109 @@
+// The page at severd's `/`. It asks for a snapshot every second, and at once after each event.
+// A page that nobody sees asks nothing and holds no connection.
+import {Picture} from 'chaos/web/cluster/picture';
+import {count} from 'chaos/web/cluster/units';
+import {notify, reducedMotion, setText} from 'chaos/web/cluster/widgets';
+import {html, one} from 'chaos/web/shared/dom';
+import {Refusal, request, setToken} from './api';
+import {capture} from './capture';
+import {listen, stopListening} from './events';
+import {Rates} from './rates';
+import {type Snapshot, takeSnapshot} from './snapshot';
+import {attempt, liveSource} from './source';
+import {showTables} from './tables';
+import {type LiveServer, viewOf} from './view';
+
+const POLL_MS = 1000;
+
+let labNodes: string[] = [];
+let frame = 0;
+let wake = () => {};
+const rates = new Rates();
+const picture = new Picture<LiveServer>(liveSource((node) => labNodes.includes(node)),
+  ({notes}) => notes.map((note) => html('p', {class: 'quiet'}, note)));
+
+function animate(): void {
+  const dots = reducedMotion.matches || one('main').inert ? [] : rates.dots(performance.now());
+  picture.fly(dots);
+  cancelAnimationFrame(frame);
+  if (dots.length > 0) frame = requestAnimationFrame(animate);
+}
+
+function hint({nodes, leftOut}: Snapshot): string {
+  if (nodes.length === 0) return 'There are no nodes yet. "severctl lab up 3" creates three.';
+  return 'These links carry real traffic. Draw across a link to cut it, drag a node out to ' +
+    'isolate it, or click either for more faults.' +
+    (leftOut > 0 ? ` This page does not draw, count or cut ${count(leftOut, 'more node')}.` : '');
+}
+
+function show(snapshot: Snapshot): void {
+  const {status, lab} = snapshot;
+  labNodes = lab.nodes?.map((node) => node.name) ?? [];
+  rates.add(snapshot);
+  one('main').hidden = one('main').inert = false;
+  one('#capture').hidden = !lab.up;
+  one('#clients').hidden = !snapshot.hasChoice;
+  one('#no-lab').hidden = lab.up;
+  one('#picture').hidden = snapshot.nodes.length === 0;
+  one<HTMLButtonElement>('#heal').disabled = snapshot.partitions.length === 0;
+  setText(one('#hint'), hint(snapshot));
+  setText(one('#status'), [location.host, `version ${status.program_version}`,
+    count(status.nodes, 'node'), `ruleset ${status.ruleset_version}`].join(' · '));
+  picture.show(viewOf(snapshot, rates));
+  showTables(snapshot, rates);
+  animate();
+}
+
+async function askForToken(): Promise<void> {
+  const [form, input] = [one('#login'), one<HTMLInputElement>('#login input')];
+  if (form.onsubmit) notify('severd did not accept this token.');
+  setText(one('#status'), location.host);
+  one('main').hidden = true;
+  form.hidden = false;
+  input.focus();
+  await new Promise<void>((resolve) => form.onsubmit = (event) => resolve(event.preventDefault()));
+  setToken(input.value);
+  input.value = '';
+  form.hidden = true;
+  notify();
+  wake();
+}
+
+/** Accepts "#token=..." and removes it from the address bar. The browser has already recorded that
+ * address in its history, which a page cannot change, so Sever itself never prints such a URL. */
+function takeTokenFromAddress(): void {
+  const token = /^#token=(.+)/.exec(location.hash)?.[1];
+  if (!token) return;
+  setToken(token);
+  history.replaceState(null, '', location.pathname);
+}
+
+async function refresh(): Promise<void> {
+  try {
+    show(await takeSnapshot(one<HTMLInputElement>('#clients input').checked));
+    listen(() => wake());
+  } catch (error) {
+    one('main').inert = true;
+    if (error instanceof Refusal && error.status === 401) await askForToken();
+    else setText(one('#status'),
+      error instanceof Refusal ? error.message : 'severd does not respond. Trying again…');
+  }
+}
+
+async function watch(): Promise<never> {
+  for (;;) {
+    const due = new Promise<void>((resolve) => setTimeout(wake = resolve, POLL_MS));
+    if (document.hidden) stopListening();
+    else await refresh();
+    await due;
+  }
+}
+
+one('#picture').append(picture.element);
+one('#clients').onchange = () => wake();
+one('#heal').onclick = () => attempt(request('DELETE', 'partitions'));
+one('#capture').onclick = () => attempt(capture('lab', ''));
+document.addEventListener('visibilitychange', () => wake());
+addEventListener('hashchange', () => location.reload());
+takeTokenFromAddress();
+void watch();

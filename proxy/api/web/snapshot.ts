@@ -1,0 +1,103 @@
+// All that the page knows of severd at one moment. The shapes are those of API.md.
+import type {Link} from 'chaos/web/cluster/view';
+import {get} from './api';
+
+/** More can't be told apart on a ring. */
+const NODES_MAX = 16;
+
+export interface Node {
+  name: string;
+  kind: 'member' | 'client';
+  addresses: string[];
+}
+
+export interface LinkState {
+  link: string;
+  open: boolean;
+  faults: string[];
+  bytes: number;
+  dropped: Record<string, number>;
+  held_bytes: number;
+  connections: number;
+}
+
+export interface Rule {
+  name: string;
+  set_by: string;
+  left_ns?: number;
+}
+
+export interface Partition extends Rule {
+  links: string[];
+}
+
+export interface Fault extends Rule {
+  type: string;
+  link?: string;
+  route?: string;
+  applied: string;
+  delay_ns?: number;
+  probability?: number;
+  bytes_per_s?: number;
+}
+
+export interface Clock {
+  node: string;
+  offset_ns: number;
+  drift_ppb: number;
+  strobe_ns?: number;
+  step_ns?: number;
+  slew_ppb?: number;
+}
+
+interface Lists {
+  nodes: Node[];
+  links: LinkState[];
+  partitions: Partition[];
+  faults: Fault[];
+  clocks: Clock[];
+  routes: {name: string; protocol: string; listening: string | null; upstream: string}[];
+}
+
+export interface Snapshot extends Lists {
+  status: {program_version: string; uptime_ns: number; ruleset_version: number; nodes: number};
+  lab: {up: boolean; nodes?: {name: string; running: boolean}[]};
+  /** Whether clients may be shown or not. */
+  hasChoice: boolean;
+  /** How many nodes found no room. */
+  leftOut: number;
+}
+
+export function parseLink(text: string): Link {
+  const [from, to] = text.split('->');
+  return [from, to];
+}
+
+export async function getList<K extends keyof Lists>(name: K, query = ''): Promise<Lists[K]> {
+  return (await get<Lists>(name + query))[name];
+}
+
+/** Of many nodes only the links that are drawn are asked for: all grow with the square. */
+async function getLinks(names: string[], areFew: boolean): Promise<LinkState[]> {
+  const from = async (name: string) => (await getList('links', `?node=${name}`))
+    .filter(({link}) => parseLink(link)[0] === name);
+  const links = areFew ? await getList('links') : (await Promise.all(names.map(from))).flat();
+  return links.filter(({link}) => parseLink(link).every((end) => names.includes(end)));
+}
+
+/** Where no two members have a cable, clients are all there is to cut. */
+export async function takeSnapshot(withClients: boolean): Promise<Snapshot> {
+  const all = await getList('nodes');
+  const [members, clients] =
+    ['member', 'client'].map((kind) => all.filter((node) => node.kind === kind));
+  const hasChoice = members.length > 1 && clients.length > 0;
+  const nodes = hasChoice && !withClients ? members : [...members, ...clients];
+  const leftOut = nodes.splice(NODES_MAX).length;
+  const [status, links, lab, partitions, faults, clocks, routes] = await Promise.all([
+    get<Snapshot['status']>('status'),
+    getLinks(nodes.map((node) => node.name), all.length <= NODES_MAX),
+    get<Snapshot['lab']>('lab'),
+    getList('partitions'), getList('faults'), getList('clocks'), getList('routes'),
+  ]);
+  return {status, lab, nodes, links, partitions, faults, clocks, routes, hasChoice, leftOut};
+}

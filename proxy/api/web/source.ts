@@ -1,0 +1,63 @@
+// What the picture's gestures and menus ask of a real severd.
+import {has, touches} from 'chaos/web/cluster/links';
+import type {Cable, Choices, Link, Source} from 'chaos/web/cluster/view';
+import {notify} from 'chaos/web/cluster/widgets';
+import {remove, request} from './api';
+import {capture} from './capture';
+import {getList, parseLink} from './snapshot';
+
+/** Shows a refusal. A success shows itself, by the event that severd sends. */
+export function attempt(change: Promise<unknown>): void {
+  notify();
+  change.catch(notify);
+}
+
+/** The rest of a partition is cut anew before it goes, so that it is never open in between. */
+async function mend(links: Link[]): Promise<void> {
+  for (const partition of await getList('partitions')) {
+    const rest = partition.links.filter((link) => !has(links, parseLink(link)));
+    if (rest.length === partition.links.length) continue;
+    if (rest.length > 0) {
+      const for_ns = partition.left_ns === 0 ? 1 : partition.left_ns; // 0 would mean for ever
+      await request('POST', 'partitions', {links: rest, for_ns});
+    }
+    await remove('partitions', partition.name);
+  }
+}
+
+/** A second choice from the menu changes the first; others' faults stay as they are. */
+async function setFault(cable: Cable, type: string, parameters: object): Promise<void> {
+  const link = cable.join('<->');
+  const own = (await getList('faults'))
+    .find((fault) => fault.set_by === 'page' && fault.type === type && fault.link === link);
+  if (own) await request('PATCH', `faults/${encodeURIComponent(own.name)}`, parameters);
+  else await request('POST', 'faults', {type, link, ...parameters});
+}
+
+function linkQuery(cable: Cable): string {
+  return `?link=${encodeURIComponent(cable.join('<->'))}`;
+}
+
+async function clear(cable: Cable): Promise<void> {
+  await request('DELETE', `faults${linkQuery(cable)}`);
+  const [left] = (await getList('links', `?node=${cable[0]}`))
+    .filter(({link}) => touches([parseLink(link)], cable)).flatMap((link) => link.faults);
+  if (left) throw new Error(`${left} also affects other links. Remove it under "Active faults".`);
+}
+
+export function liveSource(isInLab: (node: string) => boolean): Source {
+  const captures = (nodes: readonly string[], query: string): Choices[] => nodes.every(isInLab)
+    ? [{title: 'Packets', buttons: [['Capture', () => attempt(capture(nodes.join('-'), query))]]}]
+    : [];
+  return {
+    cut: (links) =>
+      attempt(request('POST', 'partitions', {links: links.map((link) => link.join('->'))})),
+    mend: (links) => attempt(mend(links)),
+    slow: (cable, ms) => attempt(setFault(cable, 'latency', {delay_ns: ms * 1e6})),
+    lose: (cable, percent) => attempt(setFault(cable, 'loss', {probability: percent / 100})),
+    clear: (cable) => attempt(clear(cable)),
+    setClock: (node, ms) => attempt(request('PUT', `clocks/${node}`, {offset_ns: ms * 1e6})),
+    serverChoices: (node) => captures([node], `?node=${node}`),
+    cableChoices: (cable) => captures(cable, linkQuery(cable)),
+  };
+}

@@ -1,0 +1,14 @@
+/* The files of the live page (page/), which are inside severd. They are the same for everybody:
+ * all that the page shows, it asks of /v1. */
+#ifndef SEVER_PROXY_API_WEB_UI_H
+#define SEVER_PROXY_API_WEB_UI_H
+
+#include <microhttpd.h>
+
+struct web_ui_file;
+
+/* NULL: the request is not for one of them. */
+const struct web_ui_file *web_ui_find(const char *method, const char *url);
+struct MHD_Response *web_ui_respond(const struct web_ui_file *file);
+
+#endif

@@ -1,0 +1,21 @@
+# The preload library: no sanitizer whatever CONFIG says, for it is loaded into other programs;
+# only what is marked as exported is visible; bound at load, so that no call runs the linker. Callers
+# may give NULL where libc's headers forbid it, and the kernel doesn't.
+# It is linked against an empty stand-in for libc, so that it has no symbol versions at all. It then
+# loads beside an older C library, and dlvsym, which sanitizers use, accepts its functions for every
+# version.
+CLOCK_LIBRARY := $(BUILD)/lib/libsever-clock.so
+CLOCK_LIBRARY_OBJECTS := $(patsubst %.c,$(BUILD)/obj/%.o,$(wildcard proxy/clock/preload/*.c))
+OBJECTS += $(CLOCK_LIBRARY_OBJECTS)
+EXTRA_OUTPUTS += $(CLOCK_LIBRARY)
+unsanitized = $(filter-out -fsanitize% -fprofile% --coverage,$(1))
+
+$(CLOCK_LIBRARY_OBJECTS): $(BUILD)/obj/%.o: %.c $(STAMP)
+	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(ALL_CPPFLAGS) -std=c11 $(WARNINGS) -O2 -g $(call unsanitized,$(CFLAGS)) -fPIC \
+	    -fvisibility=hidden -fno-delete-null-pointer-checks -MMD -MP -c $< -o $@
+CLOCK_EMPTY_LIBC := $(BUILD)/obj/proxy/clock/preload/empty-libc.so
+$(CLOCK_EMPTY_LIBC): $(STAMP)
+	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) -shared -nostdlib -Wl,-soname,libc.so.6 -x c /dev/null -o $@
+$(CLOCK_LIBRARY): $(CLOCK_LIBRARY_OBJECTS) $(CLOCK_EMPTY_LIBC)
+	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) $(call unsanitized,$(CFLAGS) $(LDFLAGS)) -shared -nostdlib \
+	    -Wl,-soname,$(@F) -Wl,-z,undefs -Wl,-z,now -Wl,-z,relro -Wl,--no-as-needed $^ -lgcc -o $@

@@ -1,0 +1,326 @@
+/* Theory of operation
+ *
+ * One thread, one loop: it waits for a request, for a holder to end, or for a node to bring its
+ * device up again. It lives as long as severd
+ * holds the other end of its control socket, and not longer than severd (PR_SET_PDEATHSIG, for the
+ * moments when it does not look at the socket). The terminal's signals are not for it: severd
+ * decides when a lab ends.
+ *
+ * Nodes are in the order in which they came, so that the hosts file only grows at its end. */
+#include "proxy/lab/supervisor.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/text.h"
+#include "proxy/lab/gateway.h"
+#include "proxy/lab/hosts.h"
+#include "proxy/lab/message.h"
+#include "proxy/lab/namespaces.h"
+#include "proxy/lab/node_init.h"
+#include "proxy/lab/view.h"
+
+/* How long it waits for dead processes of a node that is removed; of all when the lab ends. */
+#define REMOVE_NS (2 * NS_PER_S)
+#define END_NS (5 * NS_PER_S)
+
+struct node {
+    char name[LAB_NAME_MAX];
+    uint64_t serial;
+    struct device_spec device;
+    struct node_init node_init;
+    int index; /* of the outer device */
+    struct device_watch watch;
+};
+
+struct supervisor {
+    struct devices devices;
+    int hosts;        /* the file; -1 before SUPERVISOR_START */
+    int host_network; /* -1: it can't be entered */
+    struct directories directories;
+    struct node nodes[LAB_NODES_MAX];
+    size_t node_count;
+};
+
+static int write_hosts(const struct supervisor *supervisor, struct error *error)
+{
+    struct text text = {0};
+    hosts_append_local(&text);
+    for (size_t n = 0; n < supervisor->node_count; n++)
+        for (size_t a = 0; a < supervisor->nodes[n].device.address_count; a++)
+            hosts_append(&text, &supervisor->nodes[n].device.addresses[a],
+                         supervisor->nodes[n].name);
+    int result = hosts_write(supervisor->hosts, &text, error);
+    text_free(&text);
+    return result;
+}
+
+static void close_if_open(int fd)
+{
+    if (fd >= 0)
+        close(fd);
+}
+
+static int start(struct supervisor *supervisor, const struct directories *directories,
+                 struct supervisor_reply *reply)
+{
+    struct error *error = &reply->error;
+    supervisor->directories = *directories;
+    supervisor->host_network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+    int result = namespaces_enter(&reply->user_namespace, error);
+    prctl(PR_SET_PDEATHSIG, SIGKILL); /* a new user namespace had cleared it */
+    if (reply->user_namespace)
+        message_close_fds(&supervisor->host_network, 1);
+    if (result || (result = hosts_mount(&supervisor->hosts, error)) ||
+        (result = view_limit(error)) || (result = devices_open(&supervisor->devices, error)))
+        return result;
+    reply->ipv6 = supervisor->devices.ipv6;
+    return write_hosts(supervisor, error);
+}
+
+/* Device, sockets and settings of a node whose holder runs. fds: SUPERVISOR_NODE_FDS. */
+static int equip(struct supervisor *supervisor, struct node *node, uint64_t ring_bytes, int *fds,
+                 struct error *error)
+{
+    int result = devices_create(&supervisor->devices, &node->device, node->node_init.pid,
+                                &node->index, error);
+    if (result)
+        return result;
+    result = packet_sockets_open(node->index, ring_bytes, fds, error);
+    if (result) {
+        fds[0] = fds[1] = -1;
+    } else {
+        result = devices_configure(&supervisor->devices, &node->device, node->node_init.pidfd,
+                                   &fds[PACKET_RINGS], &node->watch, error);
+    }
+    if (result)
+        devices_delete(&supervisor->devices, node->index);
+    return result;
+}
+
+/* network: that the node is to be in, -1: one of its own. */
+static int add_to(struct supervisor *supervisor, const struct supervisor_request *request,
+                  int network, struct supervisor_reply *reply, int *fds)
+{
+    struct node *node = &supervisor->nodes[supervisor->node_count];
+    struct error *error = &reply->error;
+    *node = (struct node){.serial = request->serial, .device = request->device, .watch.fd = -1};
+    snprintf(node->name, sizeof(node->name), "%s", request->name);
+    if (network >= 0)
+        snprintf(node->device.host_name, sizeof(node->device.host_name), "sever%d", (int)getpid());
+    int result =
+        node_init_start(node->name, &supervisor->directories, network, &node->node_init, error);
+    if (result)
+        return result;
+    result = equip(supervisor, node, request->ring_bytes, fds, error);
+    if (result == 0) {
+        supervisor->node_count++;
+        result = write_hosts(supervisor, error);
+        if (result == 0) {
+            reply->pid = node->node_init.pid;
+            return 0;
+        }
+        supervisor->node_count--;
+        devices_delete(&supervisor->devices, node->index);
+    }
+    close_if_open(node->watch.fd);
+    node_init_kill(&node->node_init);
+    node_init_reap(&node->node_init, monotonic_now_ns() + REMOVE_NS);
+    return result;
+}
+
+static int add(struct supervisor *supervisor, const struct supervisor_request *request,
+               struct supervisor_reply *reply, int *fds)
+{
+    if (supervisor->node_count == LAB_NODES_MAX)
+        return error_set(&reply->error, -E2BIG, "a lab can have at most %d nodes", LAB_NODES_MAX);
+    if (request->on_host && supervisor->host_network < 0)
+        return error_set(
+            &reply->error, -EINVAL,
+            "the host can join a lab only if severd runs as root: run the host's programs in a "
+            "node instead, with severctl lab exec NODE --host-port PORTS -- COMMAND");
+    return add_to(supervisor, request, request->on_host ? supervisor->host_network : -1, reply,
+                  fds);
+}
+
+static struct node *find_node(struct supervisor *supervisor, const char *name)
+{
+    for (size_t i = 0; i < supervisor->node_count; i++)
+        if (strcmp(supervisor->nodes[i].name, name) == 0)
+            return &supervisor->nodes[i];
+    return NULL;
+}
+
+/* Its device goes at once: sockets that are still open somewhere would keep the namespace. */
+static void drop(struct supervisor *supervisor, struct node *node)
+{
+    close_if_open(node->watch.fd);
+    node_init_kill(&node->node_init);
+    devices_delete(&supervisor->devices, node->index);
+    node_init_reap(&node->node_init, monotonic_now_ns() + REMOVE_NS);
+    size_t after = (size_t)(&supervisor->nodes[supervisor->node_count] - (node + 1));
+    memmove(node, node + 1, after * sizeof(*node));
+    supervisor->node_count--;
+    write_hosts(supervisor, NULL); /* it only shrinks */
+}
+
+static int open_gateway(struct supervisor *supervisor, const char *name, int *fd,
+                        struct error *error)
+{
+    const struct node *node = find_node(supervisor, name);
+    if (!node)
+        return error_set(error, -ENOENT, "the lab has no node '%s'", name);
+    return gateway_start(&node->node_init, fd, error);
+}
+
+static int open_listener(struct supervisor *supervisor, const struct supervisor_request *request,
+                         int *fd, struct error *error)
+{
+    const struct node *node = find_node(supervisor, request->name);
+    if (!node)
+        return error_set(error, -ENOENT, "the lab has no node '%s'", request->name);
+    int result = devices_listen(&supervisor->devices, &node->device, node->node_init.pidfd,
+                                &request->listen, error);
+    if (result < 0)
+        return result;
+    *fd = result;
+    return 0;
+}
+
+static int serve(struct supervisor *supervisor, const struct supervisor_request *request,
+                 struct supervisor_reply *reply, int *fds)
+{
+    struct node *node;
+    switch (request->verb) {
+    case SUPERVISOR_START:
+        return start(supervisor, &request->directories, reply);
+    case SUPERVISOR_ADD:
+        return add(supervisor, request, reply, fds);
+    case SUPERVISOR_REMOVE:
+        node = find_node(supervisor, request->name);
+        if (node)
+            drop(supervisor, node);
+        return 0;
+    case SUPERVISOR_GATEWAY:
+        return open_gateway(supervisor, request->name, &fds[0], &reply->error);
+    case SUPERVISOR_LISTEN:
+        return open_listener(supervisor, request, &fds[0], &reply->error);
+    case SUPERVISOR_OUTLET:
+        gateway_main("lab-outlet", SUPERVISOR_CONTROL_FD);
+    }
+    return error_set(&reply->error, -EPROTO, "unknown request");
+}
+
+/* False: severd has gone. */
+static bool take_request(struct supervisor *supervisor)
+{
+    struct supervisor_request request;
+    struct supervisor_reply reply = {0};
+    int fds[SUPERVISOR_NODE_FDS] = {-1, -1, -1};
+    size_t count = 0;
+    int result = message_receive(SUPERVISOR_CONTROL_FD, &request, sizeof(request), NULL, 0, 0);
+    if (result == -ETIMEDOUT)
+        return true;
+    if (result)
+        return false;
+    reply.result = serve(supervisor, &request, &reply, fds);
+    while (reply.result == 0 && count < SUPERVISOR_NODE_FDS && fds[count] >= 0)
+        count++;
+    result = message_send(SUPERVISOR_CONTROL_FD, &reply, sizeof(reply), fds, count);
+    message_close_fds(fds, SUPERVISOR_NODE_FDS);
+    return result == 0;
+}
+
+/* The node whose holder has ended. severd reads its notes when it likes; if it has not for hundreds
+ * of them, the keeper gives up on it. */
+static bool print_end(struct supervisor *supervisor, struct node *node)
+{
+    struct supervisor_note note = {.serial = node->serial};
+    snprintf(note.name, sizeof(note.name), "%s", node->name);
+    drop(supervisor, node);
+    return message_send(SUPERVISOR_NOTES_FD, &note, sizeof(note), NULL, 0) == 0;
+}
+
+/* One turn; false: the lab ends. */
+static bool turn(struct supervisor *supervisor)
+{
+    struct pollfd polled[2 * LAB_NODES_MAX + 1];
+    size_t count = supervisor->node_count;
+    struct pollfd *watches = &polled[count + 1];
+    for (size_t i = 0; i < count; i++) {
+        polled[i] = (struct pollfd){.fd = supervisor->nodes[i].node_init.pidfd, .events = POLLIN};
+        watches[i] = (struct pollfd){.fd = supervisor->nodes[i].watch.fd, .events = POLLIN};
+    }
+    polled[count] = (struct pollfd){.fd = SUPERVISOR_CONTROL_FD, .events = POLLIN};
+    if (poll(polled, 2 * count + 1, -1) < 0)
+        return errno == EINTR;
+    for (size_t i = 0; i < count; i++) {
+        const struct node *node = &supervisor->nodes[i];
+        if (watches[i].revents)
+            devices_restore(&supervisor->devices, &node->device, node->node_init.pidfd,
+                            &node->watch);
+    }
+    for (size_t i = count; i-- > 0;) /* from the end: drop moves those behind */
+        if (polled[i].revents && !print_end(supervisor, &supervisor->nodes[i]))
+            return false;
+    return polled[count].revents == 0 || take_request(supervisor);
+}
+
+static void end_all(struct supervisor *supervisor)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + END_NS;
+    for (size_t i = 0; i < supervisor->node_count; i++)
+        node_init_kill(&supervisor->nodes[i].node_init);
+    for (size_t i = 0; i < supervisor->node_count; i++) {
+        if (supervisor->nodes[i].device.host_name[0]) /* others may go a moment later */
+            devices_delete(&supervisor->devices, supervisor->nodes[i].index);
+        node_init_reap(&supervisor->nodes[i].node_init, deadline_ns);
+    }
+}
+
+static void set_process(void)
+{
+    static const int ignored[] = {
+        SIGINT,  SIGTERM, SIGHUP,  SIGQUIT,
+        SIGPIPE, SIGTSTP, SIGUSR1, SIGCHLD /* children are reaped by the kernel */};
+    struct sigaction ignore = {.sa_handler = SIG_IGN};
+    sigset_t none;
+    for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++)
+        sigaction(ignored[i], &ignore, NULL);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    prctl(PR_SET_NAME, "lab-keeper");
+    setsid();
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    dup2(null, STDIN_FILENO);
+    dup2(null, STDOUT_FILENO);
+    close_if_open(null);
+    kernel_close_from(SUPERVISOR_NOTES_FD + 1);
+    fcntl(SUPERVISOR_CONTROL_FD, F_SETFD, FD_CLOEXEC);
+    fcntl(SUPERVISOR_NOTES_FD, F_SETFD, FD_CLOEXEC);
+    if (chdir("/"))
+        _exit(EXIT_FAILURE);
+}
+
+void lab_supervisor_main(int argc, char **argv)
+{
+    static struct supervisor supervisor = {
+        .hosts = -1, .host_network = -1, .devices.namespace = -1};
+    if (argc < 1 || strcmp(argv[0], SUPERVISOR_PROGRAM) != 0)
+        return;
+    set_process();
+    while (turn(&supervisor))
+        ;
+    end_all(&supervisor);
+    _exit(EXIT_SUCCESS);
+}

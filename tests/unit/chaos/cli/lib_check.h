@@ -1,0 +1,31 @@
+/* Runs `sever check` on a text, within the test's own process. */
+#ifndef SEVER_TESTS_UNIT_CHAOS_CLI_LIB_CHECK_H
+#define SEVER_TESTS_UNIT_CHAOS_CLI_LIB_CHECK_H
+
+#include "tests/lib/test.h"
+
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "chaos/cli/check_finding.h"
+
+/* The caller frees the finding. */
+static inline struct check_finding check_text(const char *text, struct check_options options)
+{
+    char path[64];
+    atomic_int phase = CHECK_READING;
+    struct check_finding finding = {0};
+    int fd = memfd_create("history", MFD_CLOEXEC);
+    assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+    snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    assert_int_equal(
+        txn_model_parse(options.model_name ? options.model_name : "strict-serializable",
+                        &options.model, NULL),
+        0);
+    check_file(&(struct check_job){.path = path, .options = &options, .phase = &phase}, &finding);
+    close(fd);
+    return finding;
+}
+
+#endif

@@ -1,0 +1,85 @@
+#include "tests/lib/test.h"
+
+#include <signal.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/crash.h"
+#include "proxy/base/monotonic.h"
+#include "tests/lib/kernel.h"
+
+static void only_faults_of_its_own_are_crashes(void **state)
+{
+    (void)state;
+    assert_true(crash_is_one(SIGSEGV));
+    assert_true(crash_is_one(SIGABRT | 0x80)); /* with a core */
+    assert_false(crash_is_one(SIGKILL));
+    assert_false(crash_is_one(SIGTERM));
+    assert_false(crash_is_one(SIGSEGV << 8)); /* exit status 11 */
+}
+
+/* A parent that starts a child, takes note of its end by this signal, and goes on. */
+static pid_t start_keeper(int signal)
+{
+    static const struct rlimit none = {0};
+    pid_t supervisor = fork();
+    if (supervisor != 0)
+        return supervisor;
+    setrlimit(RLIMIT_CORE, &none);
+    sigaction(signal, &(struct sigaction){.sa_handler = SIG_DFL}, NULL); /* not cmocka's */
+    if (fork() > 0)
+        wait(NULL);
+    for (;;)
+        pause();
+}
+
+static bool find_crash(int signal, struct crash_process *found, int *status)
+{
+    static struct crash_watch watch;
+    static const size_t owners[] = {7};
+    struct proc_tree tree = {0};
+    bool crashed = false;
+    pid_t supervisor = start_keeper(signal);
+    const uint64_t began_ns = monotonic_now_ns();
+    while (watch.count == 0 && monotonic_now_ns() - began_ns < 10 * NS_PER_S) {
+        proc_tree_free(&tree);
+        proc_read_tree(&supervisor, 1, &tree);
+        crash_watch_look(&watch, &tree, owners);
+    }
+    assert_int_equal(watch.count, 1);
+    kill(watch.items[0].stat.pid, signal);
+    while (watch.count > 0 && !crashed && monotonic_now_ns() - began_ns < 10 * NS_PER_S)
+        crashed = crash_watch_poll(&watch, found, status);
+    assert_int_equal(watch.count, 0);
+    proc_tree_free(&tree);
+    crash_watch_free(&watch);
+    kill(supervisor, SIGKILL);
+    waitpid(supervisor, NULL, 0);
+    return crashed;
+}
+
+static void a_crash_that_its_parent_keeps_to_itself_is_found(void **state)
+{
+    (void)state;
+    struct crash_process found;
+    int status;
+    bool told = kernel_is_from(6, 15);
+    assert_int_equal(find_crash(SIGSEGV, &found, &status), told);
+    if (told) {
+        assert_int_equal(WTERMSIG(status), SIGSEGV);
+        assert_int_equal(found.owner, 7);
+        assert_string_equal(found.stat.name, "test_crash");
+    }
+    assert_false(find_crash(SIGKILL, &found, &status));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_faults_of_its_own_are_crashes),
+        cmocka_unit_test(a_crash_that_its_parent_keeps_to_itself_is_found),
+    };
+    return cmocka_run_group_tests_name("crash", tests, NULL, NULL);
+}

@@ -1,0 +1,301 @@
+/* What operations are to a program, and what its answers mean. */
+#include "tests/lib/test.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/driver/driver.h"
+
+static struct history_operation operation_of(enum history_function function)
+{
+    return (struct history_operation){
+        .function = function, .key = "k3", .value = 17, .expected = 4};
+}
+
+/* ' stands for ". */
+static json_t *read_quoted(const char *text)
+{
+    char *copy = memory_copy_text(text);
+    for (char *at = copy; (at = strchr(at, '\'')); at++)
+        *at = '"';
+    json_t *json = json_loads(copy, 0, NULL);
+    assert_non_null(json);
+    free(copy);
+    return json;
+}
+
+static void questions_are_those_of_maelstrom(void **state)
+{
+    (void)state;
+    static const char *const expected[] = {
+        [HISTORY_READ] = "{\"key\":3,\"type\":\"read\"}",
+        [HISTORY_WRITE] = "{\"key\":3,\"type\":\"write\",\"value\":17}",
+        [HISTORY_CAS] = "{\"from\":4,\"key\":3,\"to\":17,\"type\":\"cas\"}",
+        [HISTORY_ADD] = "{\"element\":17,\"type\":\"add\"}",
+        [HISTORY_REMOVE] = "{\"element\":17,\"type\":\"remove\"}",
+    };
+    for (unsigned i = 0; i < sizeof(expected) / sizeof(expected[0]); i++) {
+        if (!expected[i])
+            continue;
+        struct history_operation operation = operation_of((enum history_function)i);
+        json_t *body = driver_build_request(&operation);
+        char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
+        assert_string_equal(text, expected[i]);
+        free(text);
+        json_decref(body);
+    }
+}
+
+static void a_counter_is_asked_without_a_key(void **state)
+{
+    (void)state;
+    struct history_operation add = {
+        .function = HISTORY_ADD, .key = HISTORY_COUNTER_KEY, .value = 3};
+    struct history_operation read = {.function = HISTORY_READ, .key = HISTORY_COUNTER_KEY};
+    json_t *body = driver_build_request(&add),
+           *answer = json_pack("{s:s, s:i}", "type", "read_ok", "value", 0);
+    assert_int_equal(json_integer_value(json_object_get(body, "delta")), 3);
+    driver_interpret_response(&read, true, answer, "");
+    assert_int_equal(read.outcome, HISTORY_OK);
+    assert_int_equal(read.value, 0);
+    json_decref(body);
+    json_decref(answer);
+}
+
+static const struct {
+    enum history_function function;
+    const char *answer;
+    enum history_outcome outcome;
+    int64_t value;
+    const char *reason;
+} samples[] = {
+    {HISTORY_READ, "{\"type\":\"read_ok\",\"value\":5}", HISTORY_OK, 5, ""},
+    {HISTORY_READ, "{\"type\":\"read_ok\",\"value\":\"5\"}", HISTORY_OK, 5, ""},
+    {HISTORY_READ, "{\"type\":\"read_ok\",\"value\":null}", HISTORY_OK, HISTORY_NIL, ""},
+    {HISTORY_READ, "{\"type\":\"error\",\"code\":20}", HISTORY_OK, HISTORY_NIL, ""},
+    {HISTORY_READ, "{\"type\":\"read_ok\",\"value\":\"x\"}", HISTORY_OK, DRIVER_STRANGE,
+     "unexpected answer \"x\""},
+    {HISTORY_READ, "{\"type\":\"read_ok\"}", HISTORY_OK, DRIVER_STRANGE,
+     "unexpected answer {\"type\":\"read_ok\"}"},
+    {HISTORY_READ, "{\"type\":\"error\",\"code\":0}", HISTORY_FAIL, 17, "error 0"},
+    {HISTORY_WRITE, "{\"type\":\"write_ok\"}", HISTORY_OK, 17, ""},
+    {HISTORY_WRITE, "{\"type\":\"error\",\"code\":11}", HISTORY_FAIL, 17,
+     "temporarily-unavailable"},
+    {HISTORY_WRITE, "{\"type\":\"error\",\"code\":11,\"text\":\"no quorum\"}", HISTORY_FAIL, 17,
+     "no quorum"},
+    {HISTORY_WRITE, "{\"type\":\"error\",\"code\":13}", HISTORY_UNKNOWN, 17, "error 13"},
+    {HISTORY_WRITE, "{\"type\":\"error\",\"code\":1001}", HISTORY_UNKNOWN, 17, "error 1001"},
+    {HISTORY_WRITE, "{\"type\":\"read_ok\",\"value\":1}", HISTORY_UNKNOWN, 17,
+     "unexpected answer {\"type\":\"read_ok\",\"value\":1}"},
+    {HISTORY_CAS, "{\"type\":\"cas_ok\"}", HISTORY_OK, 17, ""},
+    {HISTORY_CAS, "{\"type\":\"cas_ok\",\"swapped\":false}", HISTORY_MISMATCH, 17, ""},
+    {HISTORY_CAS, "{\"type\":\"error\",\"code\":22}", HISTORY_FAIL, 17, "precondition-failed"},
+    {HISTORY_ADD, "{\"type\":\"add_ok\"}", HISTORY_OK, 17, ""},
+    {HISTORY_REMOVE, "{\"type\":\"remove_ok\"}", HISTORY_OK, 17, ""},
+    {HISTORY_REMOVE, "{\"type\":\"error\",\"code\":20}", HISTORY_MISMATCH, 17, ""},
+    {HISTORY_REMOVE, "{\"type\":\"error\",\"code\":13,\"text\":\"?\"}", HISTORY_UNKNOWN, 17, "?"},
+};
+
+static void answers_say_what_happened_what_did_not_and_what_nobody_knows(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
+        struct history_operation operation = operation_of(samples[i].function);
+        json_t *answer = json_loads(samples[i].answer, 0, NULL);
+        driver_interpret_response(&operation, true, answer, "");
+        assert_int_equal(operation.outcome, samples[i].outcome);
+        assert_int_equal(operation.value, samples[i].value);
+        assert_string_equal(operation.reason, samples[i].reason);
+        json_decref(answer);
+    }
+}
+
+static void without_an_answer_a_write_that_was_sent_is_unknown(void **state)
+{
+    (void)state;
+    struct history_operation operation = operation_of(HISTORY_WRITE);
+    driver_interpret_response(&operation, true, NULL, "timed out");
+    assert_int_equal(operation.outcome, HISTORY_UNKNOWN);
+    driver_interpret_response(&operation, false, NULL, "its program ended");
+    assert_int_equal(operation.outcome, HISTORY_FAIL);
+    assert_string_equal(operation.reason, "its program ended");
+}
+
+static void transactions_are_those_of_maelstrom(void **state)
+{
+    (void)state;
+    struct txn_history txns = {.lists = true};
+    struct history_operation operation = operation_of(HISTORY_TXN);
+    txn_begin(&txns, &(struct txn){0});
+    txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k2")});
+    txn_add(&txns,
+            &(struct txn_operation){.key = txn_key(&txns, "k3"), .length = TXN_WRITES, .value = 7});
+    json_t *body = driver_build_txn(&txns, 0);
+    char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
+    assert_string_equal(text, "{\"txn\":[[\"r\",2,null],[\"append\",3,7]],\"type\":\"txn\"}");
+    json_t *answer =
+        json_loads("{\"type\":\"txn_ok\",\"txn\":[[\"r\",2,[5,6]],[\"append\",3,7]]}", 0, NULL);
+    driver_interpret_txn(&operation, true, answer, "", &txns);
+    assert_int_equal(operation.outcome, HISTORY_OK);
+    assert_int_equal(txns.operations[0].length, 2);
+    assert_int_equal(txns.elements[txns.operations[0].first + 1], 6);
+    json_t *wrong = json_loads("{\"type\":\"txn_ok\",\"txn\":[]}", 0, NULL);
+    driver_interpret_txn(&operation, true, wrong, "", &txns);
+    assert_int_equal(operation.outcome, HISTORY_UNKNOWN);
+    free(text);
+    json_decref(body);
+    json_decref(answer);
+    json_decref(wrong);
+    txn_history_free(&txns);
+}
+
+/* Answers to a transaction that reads k1 and k2: what nobody can have written is seen, not passed
+ * over. */
+static void strange_reads_are_of_what_nobody_writes(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *answer;
+        bool bank;
+        enum history_outcome outcome;
+        uint32_t length;
+        int64_t value; /* of the second */
+    } cases[] = {
+        {"{'type':'txn_ok','txn':[['r',1,null],['r',2,'x']]}", false, HISTORY_OK, 1, -1},
+        {"{'type':'txn_ok','txn':[['r',1,null],['r',2]]}", false, HISTORY_OK, 1, -1},
+        {"{'type':'txn_ok','txn':[['r',1,null]]}", false, HISTORY_UNKNOWN, 0, 0},
+        {"{'type':'read_ok','value':[100,90]}", true, HISTORY_OK, 1, 90},
+        {"{'type':'read_ok','value':[100,'x']}", true, HISTORY_OK, 1, -1},
+        {"{'type':'read_ok','value':[100]}", true, HISTORY_OK, 0, 0},
+        {"{'type':'read_ok','value':[100,100,100]}", true, HISTORY_UNKNOWN, 0, 0},
+        {"{'type':'error','code':11}", true, HISTORY_FAIL, 0, 0},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct txn_history txns = {.balances = cases[i].bank};
+        struct history_operation operation = operation_of(HISTORY_TXN);
+        txn_begin(&txns, &(struct txn){0});
+        txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k1")});
+        txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k2")});
+        json_t *answer = read_quoted(cases[i].answer);
+        driver_interpret_txn(&operation, true, answer, "", &txns);
+        assert_int_equal(operation.outcome, cases[i].outcome);
+        assert_int_equal(txns.operations[1].length, cases[i].length);
+        assert_int_equal(txns.operations[1].value, cases[i].value);
+        json_decref(answer);
+        txn_history_free(&txns);
+    }
+}
+
+static void a_declined_transfer_is_answered(void **state)
+{
+    (void)state;
+    struct txn_history txns = {.balances = true};
+    struct history_operation operation = operation_of(HISTORY_TXN);
+    json_t *declined = read_quoted("{'type':'error','code':22,'text':'too little'}"),
+           *refused = read_quoted("{'type':'error','code':11}");
+    txn_begin(&txns, &(struct txn){0});
+    for (int i = 0; i < 2; i++)
+        txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, i ? "k2" : "k1"),
+                                               .length = TXN_WRITES,
+                                               .value = i ? 5 : -5});
+    driver_interpret_txn(&operation, true, declined, "", &txns);
+    assert_int_equal(operation.outcome, HISTORY_MISMATCH);
+    driver_interpret_txn(&operation, true, refused, "", &txns);
+    assert_int_equal(operation.outcome, HISTORY_FAIL);
+    json_decref(declined);
+    json_decref(refused);
+    txn_history_free(&txns);
+}
+
+/* Of k3, from 17 on. */
+static void a_poll_is_of_the_log_that_was_asked_for(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *answer;
+        enum history_outcome outcome;
+        size_t count;
+    } cases[] = {
+        {"{'type':'poll_ok','msgs':{'3':[[17,5],[18,6]]}}", HISTORY_OK, 4},
+        {"{'type':'poll_ok','msgs':{'2':[[1,1]],'3':[[17,5]]}}", HISTORY_OK, 2},
+        {"{'type':'poll_ok','msgs':{'2':[[1,1]]}}", HISTORY_OK, 0},
+        {"{'type':'poll_ok','msgs':{}}", HISTORY_OK, 0},
+        {"{'type':'error','code':20}", HISTORY_OK, 0},
+        {"{'type':'poll_ok','value':[17,5]}", HISTORY_OK, 2}, /* of the shell */
+        {"{'type':'poll_ok'}", HISTORY_FAIL, 0},
+        {"{'type':'poll_ok','msgs':{'3':[[17,-9223372036854775808]]}}", HISTORY_FAIL, 0},
+        {"{'type':'error','code':11}", HISTORY_FAIL, 0},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct history_operation poll = operation_of(HISTORY_POLL);
+        int64_t *elements;
+        size_t count;
+        json_t *answer = read_quoted(cases[i].answer);
+        driver_interpret_list(&poll, answer, "", &elements, &count);
+        assert_int_equal(poll.outcome, cases[i].outcome);
+        assert_int_equal(poll.value, 17);
+        if (poll.outcome == HISTORY_OK)
+            assert_int_equal(count, cases[i].count);
+        free(elements);
+        json_decref(answer);
+    }
+}
+
+static void a_client_that_never_does_what_it_is_asked(void **state)
+{
+    (void)state;
+    struct history history = {0};
+    struct error error = {0};
+    struct history_operation add = {
+        .function = HISTORY_ADD, .outcome = HISTORY_FAIL, .reason = "./ask.sh: not found"};
+    assert_int_equal(driver_check_client(&history, &error), 0);
+    history_add(&history, &add);
+    history_add(&history, &add);
+    assert_compare(driver_check_client(&history, &error), <, 0);
+    assert_string_equal(error.message, "every 'add' was answered with './ask.sh: not found'");
+    add.outcome = HISTORY_OK;
+    history_add(&history, &add);
+    add.outcome = HISTORY_FAIL;
+    history_add(&history, &add);
+    assert_int_equal(driver_check_client(&history, &error), 0);
+    struct history_operation late = {
+        .function = HISTORY_READ, .outcome = HISTORY_FAIL, .reason = "timed out"};
+    history_add(&history, &late);
+    assert_compare(driver_check_client(&history, &error), <, 0);
+    assert_string_equal(error.message, "every 'read' was answered with 'timed out': increase the "
+                                       "workload's 'timeout', for example to 10s");
+    history_free(&history);
+}
+
+static void elements_are_a_list_of_numbers(void **state)
+{
+    (void)state;
+    int64_t *values;
+    size_t count;
+    json_t *good = json_loads("{\"value\":[3,\"1\"]}", 0, NULL);
+    json_t *bad = json_loads("{\"value\":[3,\"x\"]}", 0, NULL);
+    assert_int_equal(driver_read_elements(good, &values, &count), 0);
+    assert_int_equal(count, 2);
+    assert_int_equal(values[1], 1);
+    free(values);
+    assert_compare(driver_read_elements(bad, &values, &count), <, 0);
+    json_decref(good);
+    json_decref(bad);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(questions_are_those_of_maelstrom),
+        cmocka_unit_test(answers_say_what_happened_what_did_not_and_what_nobody_knows),
+        cmocka_unit_test(without_an_answer_a_write_that_was_sent_is_unknown),
+        cmocka_unit_test(a_counter_is_asked_without_a_key),
+        cmocka_unit_test(transactions_are_those_of_maelstrom),
+        cmocka_unit_test(strange_reads_are_of_what_nobody_writes),
+        cmocka_unit_test(a_declined_transfer_is_answered),
+        cmocka_unit_test(a_poll_is_of_the_log_that_was_asked_for),
+        cmocka_unit_test(a_client_that_never_does_what_it_is_asked),
+        cmocka_unit_test(elements_are_a_list_of_numbers),
+    };
+    return cmocka_run_group_tests_name("client", tests, NULL, NULL);
+}

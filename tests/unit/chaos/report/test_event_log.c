@@ -1,0 +1,59 @@
+#include "tests/lib/test.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/report/event_log.h"
+
+static void lines_have_times_once_it_began(void **state)
+{
+    (void)state;
+    struct event_log event_log;
+    char *shown = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&shown, &size);
+    event_log_init(&event_log, out);
+    assert_false(event_log.colour); /* no terminal */
+    event_log_say(&event_log, 500, EVENT_LOG_PLAIN, "ready");
+    event_log_set_origin(&event_log, 1000);
+    event_log_say(&event_log, 1500001000, EVENT_LOG_FAULT, "split %s", "n1 / n2");
+    event_log_say(&event_log, 1, EVENT_LOG_BAD, "before");
+    fclose(out);
+    static const char expected[] =
+        "           ready\n   1.500s  split n1 / n2\n   0.000s  before\n";
+    assert_string_equal(shown, expected);
+    assert_string_equal(text_get(&event_log.told), expected);
+    free(shown);
+    event_log_free(&event_log);
+}
+
+static void a_story_nobody_hears_is_still_kept(void **state)
+{
+    (void)state;
+    struct event_log event_log;
+    event_log_init(&event_log, NULL);
+    event_log_say(&event_log, 0, EVENT_LOG_GOOD, "hello");
+    assert_non_null(strstr(text_get(&event_log.told), "hello\n"));
+    event_log_free(&event_log);
+}
+
+static void what_others_say_is_text(void **state)
+{
+    (void)state;
+    struct event_log event_log;
+    event_log_init(&event_log, NULL);
+    event_log_say(&event_log, 0, EVENT_LOG_BAD, "n1 said %s", "\033[2J\n           ready");
+    assert_string_equal(text_get(&event_log.told),
+                        "           n1 said \\x1b[2J\\x0a           ready\n");
+    event_log_free(&event_log);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(lines_have_times_once_it_began),
+        cmocka_unit_test(a_story_nobody_hears_is_still_kept),
+        cmocka_unit_test(what_others_say_is_text),
+    };
+    return cmocka_run_group_tests_name("story", tests, NULL, NULL);
+}

@@ -1,0 +1,158 @@
+#include "tests/lib/test.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/run/directory.h"
+#include "tests/lib/files.h"
+
+enum { OTHER = 65534 }; /* nobody */
+
+static char work[] = "/tmp/sever-folder-XXXXXX";
+static struct error error;
+static char *told, *absolute;
+static int folder = -1;
+
+/* 0 or a negative errno. */
+static int make(const char *wanted)
+{
+    if (folder >= 0)
+        close(folder);
+    free(told);
+    free(absolute);
+    told = absolute = NULL;
+    error = (struct error){0};
+    folder = directory_make(wanted, "short-1", &told, &absolute, &error);
+    return folder < 0 ? folder : 0;
+}
+
+static void touch(const char *path)
+{
+    int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0644);
+    assert_compare(fd, >=, 0);
+    close(fd);
+}
+
+static int enter(void **state)
+{
+    (void)state;
+    return mkdir("here", 0755) || chdir("here");
+}
+
+static int leave(void **state)
+{
+    (void)state;
+    return make("last") || chdir(work) || files_remove_folder("here");
+}
+
+static void a_given_folder_is_new_or_empty(void **state)
+{
+    (void)state;
+    assert_int_equal(make("given"), 0);
+    assert_string_equal(told, "given");
+    assert_int_equal(absolute[0], '/');
+    assert_int_equal(make("given"), 0);
+    touch("given/report.json");
+    assert_int_equal(make("given"), -EEXIST);
+    assert_string_equal(error.place, "given");
+    assert_non_null(strstr(error.message, "choose a new or empty directory"));
+    assert_int_equal(make("no/such"), -ENOENT);
+}
+
+static void fresh_ones_are_numbered(void **state)
+{
+    (void)state;
+    assert_int_equal(make(NULL), 0);
+    assert_string_equal(told, "./sever-results/short-1");
+    assert_int_equal(make(NULL), 0);
+    assert_string_equal(told, "./sever-results/short-1.2");
+    assert_int_equal(access(absolute, W_OK), 0);
+}
+
+static void where_none_can_be_made_it_says_what_to_do(void **state)
+{
+    (void)state;
+    touch("sever-results");
+    assert_int_equal(make(NULL), -ENOTDIR);
+    assert_string_equal(error.place, "./sever-results");
+    assert_non_null(strstr(error.message, "--out DIR"));
+    assert_int_equal(unlink("sever-results") || rmdir("../here"), 0);
+    assert_int_equal(make(NULL), -ENOENT); /* this folder itself is gone */
+    assert_string_equal(error.place, "./sever-results");
+    assert_non_null(strstr(error.message, "--out DIR"));
+    assert_int_equal(chdir(work) || enter(NULL), 0);
+}
+
+static void what_is_discarded_goes_with_the_folder_above(void **state)
+{
+    (void)state;
+    char first[PATH_MAX] = "";
+    assert_int_equal(make(NULL), 0);
+    int first_folder = dup(folder);
+    strncpy(first, absolute, sizeof(first) - 1);
+    assert_int_equal(make(NULL), 0);
+    touch("sever-results/short-1.2/log");
+    directory_discard(folder, absolute, false);
+    assert_int_equal(access("sever-results/short-1.2", F_OK), -1);
+    directory_discard(first_folder, first, true);
+    assert_int_equal(access("sever-results/short-1", F_OK), 0);
+    directory_discard(first_folder, first, false);
+    assert_int_equal(access("sever-results", F_OK), -1);
+    close(first_folder);
+}
+
+/* Somebody else was here first: as root in a folder that all can write to. */
+static void what_others_can_write_is_refused(void **state)
+{
+    (void)state;
+    assert_int_equal(mkdir("sever-results", 0755) || mkdir("given", 0755), 0);
+    assert_int_equal(chmod("sever-results", 0777) || chmod("given", 0777), 0);
+    assert_int_equal(make(NULL), -EPERM);
+    assert_non_null(strstr(error.message, "--out DIR"));
+    assert_int_equal(make("given"), -EPERM);
+    assert_int_equal(chmod("sever-results", 0755) || chmod("given", 0755), 0);
+    if (geteuid() == 0) {
+        assert_int_equal(chown("sever-results", OTHER, OTHER) || chown("given", OTHER, OTHER), 0);
+        assert_int_equal(make(NULL), -EPERM);
+        assert_non_null(strstr(error.message, "belongs to user 65534"));
+        assert_int_equal(make("given"), -EPERM);
+        assert_int_equal(make("given/own"), 0); /* a new one is ours, wherever it is */
+    }
+    assert_int_equal(rename("sever-results", "moved") || symlink("moved", "sever-results"), 0);
+    assert_compare(make(NULL), <, 0);
+    assert_int_equal(unlink("sever-results"), 0);
+}
+
+static int make_work(void **state)
+{
+    (void)state;
+    return !files_begin(work) || chdir(work);
+}
+
+static int remove_work(void **state)
+{
+    (void)state;
+    free(told);
+    free(absolute);
+    return chdir("/") || files_end(work);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, enter, leave)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_given_folder_is_new_or_empty),
+        TEST(fresh_ones_are_numbered),
+        TEST(where_none_can_be_made_it_says_what_to_do),
+        TEST(what_is_discarded_goes_with_the_folder_above),
+        TEST(what_others_can_write_is_refused),
+    };
+    return cmocka_run_group_tests_name("chaos/run folder", tests, make_work, remove_work);
+}

@@ -1,0 +1,42 @@
+#include "tests/lib/test.h"
+
+#include <stdatomic.h>
+
+#include "chaos/run/workers.h"
+
+enum { PIECES = 1000 };
+
+static void count_piece(void *argument, size_t i)
+{
+    atomic_uint *done = argument;
+    atomic_fetch_add(&done[i], 1);
+}
+
+static void each_piece_is_done_once(void **state)
+{
+    (void)state;
+    for (unsigned lanes = 1; lanes <= WORKERS_MAX; lanes += 5) {
+        atomic_uint done[PIECES] = {0};
+        workers_each(&lanes, PIECES, count_piece, done);
+        for (size_t i = 0; i < PIECES; i++)
+            assert_int_equal(done[i], 1);
+    }
+    unsigned lanes = 4;
+    workers_each(&lanes, 0, count_piece, NULL);
+}
+
+static void there_is_a_core(void **state)
+{
+    (void)state;
+    assert_compare(workers_count(), >, 0);
+    assert_compare(workers_count(), <=, WORKERS_MAX);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_piece_is_done_once),
+        cmocka_unit_test(there_is_a_core),
+    };
+    return cmocka_run_group_tests_name("lanes", tests, NULL, NULL);
+}

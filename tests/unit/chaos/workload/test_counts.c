@@ -1,0 +1,40 @@
+/* What the story tells of the answers so far. */
+#include "tests/lib/test.h"
+
+#include "chaos/workload/workload.h"
+
+/* A transfer that the bank declines was answered: its words would be told of another's refusal. */
+static void the_reason_is_that_of_a_refusal(void **state)
+{
+    (void)state;
+    struct workload_counts counts = {0};
+    workload_count(&counts, &(struct history_operation){.outcome = HISTORY_FAIL,
+                                                        .reason = "NOQUORUM n1 is alone"});
+    workload_count(&counts,
+                   &(struct history_operation){.outcome = HISTORY_MISMATCH, .reason = "declined"});
+    assert_int_equal(counts.ok, 1);
+    assert_int_equal(counts.refused, 1);
+    assert_string_equal(counts.reason, "NOQUORUM");
+}
+
+static void a_read_that_timed_out_was_not_refused(void **state)
+{
+    (void)state;
+    struct workload_counts counts = {0};
+    workload_count(&counts,
+                   &(struct history_operation){.outcome = HISTORY_FAIL, .reason = "timed out"});
+    workload_count(&counts,
+                   &(struct history_operation){.outcome = HISTORY_UNKNOWN, .reason = "timed out"});
+    assert_int_equal(counts.timed_out, 1);
+    assert_int_equal(counts.unknown, 1);
+    assert_int_equal(counts.refused, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_reason_is_that_of_a_refusal),
+        cmocka_unit_test(a_read_that_timed_out_was_not_refused),
+    };
+    return cmocka_run_group_tests_name("chaos/workload/counts", tests, NULL, NULL);
+}

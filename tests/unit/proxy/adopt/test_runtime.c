@@ -1,0 +1,106 @@
+/* Which engines there are, and their answers in HTTP. None is asked. */
+#include "tests/lib/test.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "proxy/adopt/runtime.h"
+
+static struct error error;
+
+static int read_http(const char *bytes, size_t length, json_t **answer)
+{
+    struct text response = {0};
+    text_append_bytes(&response, bytes, length);
+    int result = runtime_read_http(&response, answer, &error);
+    text_free(&response);
+    return result;
+}
+
+static void only_a_whole_answer_is_read(void **state)
+{
+    (void)state;
+    static const char whole[] =
+        "HTTP/1.0 200 OK\r\nApi-Version: 1.41\r\nContent-Type: application/json\r\n\r\n"
+        "{\"Pid\":24573,\"Ulimits\":[{\"Hard\":18446744073709551615}]}";
+    json_t *answer = NULL;
+    for (size_t length = 0; length < strlen(whole); length++)
+        assert_int_equal(read_http(whole, length, &answer), -EIO);
+    assert_int_equal(read_http(whole, strlen(whole), &answer), 0);
+    assert_int_equal((int)json_number_value(json_object_get(answer, "Pid")), 24573);
+    json_decref(answer);
+}
+
+static void all_valid_json_is_read(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *given, *read;
+    } cases[] = {
+        {"{\"a\\u0000\":\"b\\u0000c\"}", "{\"a\\ufffd\":\"b\\ufffdc\"}"},
+        {"[\"\\ud800\",\"\\uDC00\\ud800x\"]", "[\"\\ufffd\",\"\\ufffd\\ufffdx\"]"},
+        {"[\"\\ud83d\\ud83d\\ude00\"]", "[\"\\ufffd\\ud83d\\ude00\"]"},
+        {"[\"\\\\u0000\",\"\\\"1e999\"]", "[\"\\\\u0000\",\"\\\"1e999\"]"},
+        {"[1e999,-0.5E+4000,1e-999,0e999,7]", "[1e308,-1e308,0.0,0.0,7.0]"},
+        {"[\"\\u000\"]", NULL},
+        {"[0x1p9999]", NULL},
+        {"[\"\\", NULL},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char response[128];
+        json_t *answer = NULL, *right = cases[i].read ? json_loads(cases[i].read, 0, NULL) : NULL;
+        snprintf(response, sizeof(response), "HTTP/1.0 200 OK\r\n\r\n%s", cases[i].given);
+        assert_int_equal(read_http(response, strlen(response), &answer), cases[i].read ? 0 : -EIO);
+        assert_true(!cases[i].read || json_equal(answer, right));
+        json_decref(answer);
+        json_decref(right);
+    }
+}
+
+static void only_404_says_that_a_container_is_gone(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *response, *reason;
+        int code;
+    } cases[] = {
+        {"HTTP/1.0 404 Not Found\r\n\r\n{\"message\":\"No such container: db\"}\n", "404", -ENOENT},
+        {"HTTP/1.1 500 Internal Server Error\r\n\r\n{}", "500", -EIO},
+        {"HTTP/1.0 403 Forbidden\r\n\r\n{\"message\":\"denied by policy\"}",
+         "403: denied by policy", -EIO},
+        {"HTTP/1.0 200 OK\r\n\r\n<html>", "not JSON", -EIO},
+        {"-ERR unknown command\r\n\r\n[]", "not HTTP", -EIO},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        json_t *answer = NULL;
+        assert_int_equal(read_http(cases[i].response, strlen(cases[i].response), &answer),
+                         cases[i].code);
+        assert_non_null(strstr(error.message, cases[i].reason));
+        assert_null(answer);
+    }
+}
+
+static void the_environment_names_engines_of_this_machine_only(void **state)
+{
+    (void)state;
+    setenv("DOCKER_HOST", "unix:///one.sock", 1);
+    setenv("CONTAINER_HOST", "unix:/two.sock", 1);
+    struct runtimes runtimes = runtimes_find();
+    assert_int_equal(runtimes.count, 2);
+    assert_string_equal(runtime_socket_path(runtimes.names[0]), "/one.sock");
+    assert_string_equal(runtime_socket_path(runtimes.names[1]), "/two.sock");
+    setenv("DOCKER_HOST", "tcp://engine.invalid:2375", 1);
+    setenv("CONTAINER_HOST", "ssh://engine.invalid", 1);
+    assert_int_equal(runtimes_find().count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_whole_answer_is_read),
+        cmocka_unit_test(all_valid_json_is_read),
+        cmocka_unit_test(only_404_says_that_a_container_is_gone),
+        cmocka_unit_test(the_environment_names_engines_of_this_machine_only),
+    };
+    return cmocka_run_group_tests_name("proxy/adopt/runtime", tests, NULL, NULL);
+}
