@@ -6,10 +6,12 @@ static void write_kind(const char *kind, const char *way, const char *more, cons
 {
     const char *source = getenv("SEVER_SOURCE_DIR");
     struct text text = {0};
+    /* A long fork needs two clients that keep up with the same group, which load makes rare. */
+    int seconds = strcmp(kind, "long-fork") == 0 ? 5 : 1;
     source = source ? source : ".";
     text_append(
         &text,
-        "name: workloads\nduration: 1s\n"
+        "name: workloads\nduration: %ds\n"
         "cluster:\n"
         "  nodes: 1\n  ports: {client: 7000}\n  ready: {within: 30s}\n"
         "  system: client\n"
@@ -19,7 +21,7 @@ static void write_kind(const char *kind, const char *way, const char *more, cons
         "                     '{port.client}'], shared: true}\n"
         "workload: {kind: %s, clients: 3, rate: 200, timeout: 20s%s}\n"
         "expect: [%s]\n",
-        source, kind, way, source, kind, more, expect);
+        seconds, source, kind, way, source, kind, more, expect);
     write_experiment(name, text_get(&text), "");
     text_free(&text);
 }

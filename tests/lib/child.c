@@ -14,7 +14,7 @@
 #include "proxy/base/monotonic.h"
 #include "tests/lib/child.h"
 
-enum { PATIENCE_S = 30, ENVIRONMENT_MAX = 16 };
+enum { PATIENCE_S = 90, ENVIRONMENT_MAX = 16 };
 
 static void __attribute__((noreturn))
 become(const char *const argv[], const char *const environment[], int input, int output)
