@@ -1,0 +1,120 @@
+/* The interface between the nemesis and the cluster that it injects faults into.
+ *
+ * The nemesis decides what happens and when. An implementation of this interface carries it out and
+ * supplies the evidence: chaos/cluster does so for real nodes, and chaos/sim for simulated ones.
+ * The nemesis does not know which implementation it has.
+ *
+ * Nodes are numbered as in the experiment, and a set of nodes is an array with one bool for each.
+ * Functions that can fail return 0, or a negative errno with a message in *error.
+ *
+ * An implementation states what it supports by the functions that it provides. Only `now` and
+ * `state` are required. The nemesis refuses a step that needs a function that is NULL. */
+#ifndef SEVER_CHAOS_NEMESIS_CLUSTER_H
+#define SEVER_CHAOS_NEMESIS_CLUSTER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/proof.h"
+#include "proxy/base/error.h"
+#include "proxy/base/text.h"
+#include "proxy/fault/ruleset.h"
+
+enum { CLUSTER_EXIT_TEXT_MAX = 512 };
+
+enum cluster_node_state { CLUSTER_DOWN, CLUSTER_RUNNING, CLUSTER_PAUSED };
+
+/* What one step adds to the network: either a partition or some faults. The nemesis owns it. */
+struct cluster_rule {
+    char name[RULESET_NAME_MAX];
+    struct ruleset_partition partition; /* It has no links if the rule consists of faults. */
+    bool cuts_clients;                  /* A node's clients lose the same links as the node. */
+    struct ruleset_fault *faults;       /* There is one for each link that the step selected. */
+    size_t fault_count;
+    /* The implementation keeps its counters here, from the moment at which it adds the rule. The
+     * nemesis frees `links`. */
+    struct proof_link *links;
+    size_t link_count;
+    uint64_t affected_before;
+};
+
+/* One atomic change of the network. The removals come first, so that a name can be used again. */
+struct cluster_change {
+    struct cluster_rule **removed, **added;
+    size_t removed_count, added_count;
+};
+
+/* The result of a step on one node. */
+struct cluster_outcome {
+    struct text evidence; /* For example, "process 7 is paused". A restart needs none. */
+    uint64_t effect_ns;   /* When it took effect, if that was before the evidence was complete. */
+};
+
+/* A node, or one of its processes, has ended although no step asked for that. */
+struct cluster_exit {
+    size_t node;
+    uint64_t at_ns;
+    int status;                       /* The exit status, or -1 if a signal ended it. */
+    bool node_survives;               /* Only one of its processes has crashed. */
+    char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
+};
+
+struct cluster_operations {
+    /* Returns the monotonic or virtual time, which is never 0. */
+    uint64_t (*now)(void *context);
+    /* Lets time pass. Returns -ECANCELED if the run is interrupted. Only nemesis_play calls it. */
+    int (*wait)(void *context, uint64_t until_ns, struct error *error);
+
+    enum cluster_node_state (*state)(void *context, size_t node);
+    /* Returns whether a running node claims to be the leader, and sets *term if it has one. */
+    bool (*leads)(void *context, size_t node, uint64_t *term);
+    /* Returns whether a restarted node serves again. If it is NULL, every running node does. */
+    bool (*responds)(void *context, size_t node);
+    /* Reports each exit once. Returns false if there is no further one. */
+    bool (*poll_exit)(void *context, struct cluster_exit *exit);
+    /* Fails if the run can't be trusted any more, for example because traffic bypasses the faults.
+     * The nemesis calls it about 50 times a second. */
+    int (*check)(void *context, struct error *error);
+
+    /* Applies the change completely or not at all. */
+    int (*change_network)(void *context, const struct cluster_change *change, struct error *error);
+    /* Describes what an active rule has done to traffic. Returns 1 if it has had an effect, 0 if it
+     * has had none, or a negative errno. It is required together with change_network. */
+    int (*measure)(void *context, struct cluster_rule *rule, struct text *evidence,
+                   struct error *error);
+
+    /* A rule of all zeros restores the true time. */
+    int (*set_clock)(void *context, size_t node, const struct clock_rule *rule,
+                     struct error *error);
+    /* Returns whether the node uses the clock that `step` has set, and says how or why not. The
+     * nemesis asks right after the step (`first`), and then every second while the node runs. It is
+     * required together with set_clock. */
+    bool (*uses_clock)(void *context, size_t node, const struct experiment_step *step, bool first,
+                       struct text *evidence);
+
+    /* Begins to kill, pause, resume or restart a set of nodes, as step->action says, and does not
+     * wait for them. The nemesis has checked that their states allow it. A restart first kills a
+     * node that is not down. */
+    int (*signal)(void *context, const struct experiment_step *step, const bool *nodes,
+                  struct error *error);
+    /* Returns 0 and fills *outcome once the step is complete on this node, and -EAGAIN until then.
+     * The nemesis first sends all signals that are due, and sends no other to a node until this one
+     * is complete. It is required together with signal. */
+    int (*confirm)(void *context, const struct experiment_step *step, size_t node,
+                   struct cluster_outcome *outcome, struct error *error);
+};
+
+struct cluster {
+    const struct cluster_operations *operations;
+    void *context;
+    /* A signal takes effect at an unknown moment before it is confirmed, as it does when a
+     * container engine delivers it. */
+    bool signals_are_slow;
+};
+
+/* Applies a change to the partitions and faults of a ruleset, without checking the result. */
+void cluster_change_apply(const struct cluster_change *change, struct ruleset *ruleset);
+
+#endif
