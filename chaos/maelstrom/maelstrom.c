@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * A test goes through Maelstrom's phases: every node is set up; clients ask and faults come and go
- * until the time limit; what was asked is waited for. Where the workload has last reads, all is
- * then healed, left in peace, and read. Everything happens in events of one queue. */
+/* A test goes through Maelstrom's phases, driven by one event queue. It sets up every node, sends
+ * requests and injects faults until the time limit, and waits for the open requests. If the
+ * workload has final reads, it then heals all faults, lets the nodes recover, and reads. */
 #include "chaos/maelstrom/world.h"
 
 #define PROGRESS_NS (2 * NS_PER_S)
@@ -88,8 +86,6 @@ struct maelstrom *maelstrom_create(const struct maelstrom_options *options,
     test->workload = options->workload;
     test->hooks = *hooks;
     test->node_count = options->ruleset.node_count;
-    ruleset_copy(&test->ruleset, &options->ruleset);
-    test->ruleset.seed = options->seed;
     test->services = maelstrom_services_create(options->seed);
     maelstrom_network_create(test, maelstrom_client_take);
     maelstrom_clients_create(test);
@@ -102,7 +98,9 @@ struct maelstrom *maelstrom_create(const struct maelstrom_options *options,
 
 void maelstrom_destroy(struct maelstrom *test)
 {
-    maelstrom_network_destroy(test);
+    sim_network_free(&test->network);
+    text_free(&test->line);
+    free(test->records);
     maelstrom_clients_destroy(test);
     maelstrom_services_destroy(test->services);
     if (test->state)
@@ -117,7 +115,6 @@ void maelstrom_destroy(struct maelstrom *test)
     text_free(&test->results.sentence);
     text_free(&test->results.explanation);
     history_free(&test->results.history);
-    ruleset_free(&test->ruleset);
     sim_events_free(&test->events);
     free(test);
 }

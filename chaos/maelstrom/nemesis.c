@@ -1,10 +1,9 @@
-/* Theory of operation
- *
- * Each fault is off and on in turns, by dice of its own, for 0 to 2 intervals as in Maelstrom.
- * There a short test may get no fault at all, or one that is over at once, and a wrong node passes.
- * So the first time is bound here: it begins in the first third of the test, is neither short nor
- * lasts to the end, and if it is a partition it leaves no way round. */
+/* As in Maelstrom, each fault is off and on in turns, for 0 to 2 intervals that its own random
+ * stream draws. There, a short test may get no fault or only a brief one, and a faulty node passes.
+ * Here, the first occurrence begins in the first third of the test, is neither brief nor lasts to
+ * the end, and, if it is a partition, leaves no indirect path between the sides. */
 #include "chaos/maelstrom/world.h"
+#include "chaos/nemesis/shapes.h"
 
 static uint64_t draw(struct maelstrom_nemesis *self, uint64_t bound)
 {
@@ -35,56 +34,29 @@ static void note_change(struct maelstrom *test, struct text *what)
         (struct maelstrom_change){test->events.now_ns, memory_copy_text(text_get(what))};
 }
 
-/* ---- cuts ------------------------------------------------------------------------------------ */
-
-/* How many nodes are cut off: one, under a third, or half. 0: all stand in a ring, and each reaches
- * a majority of its own. */
-static size_t draw_side(struct maelstrom_nemesis *self)
-{
-    size_t count = self->test->node_count;
-    size_t sides[] = {1, count > 3 ? (count - 1) / 3 : 1, count / 2, 0};
-    bool rings = self->fault->kind == MAELSTROM_PARTITION && self->times > 0 && count > 3;
-    size_t side = sides[draw(self, rings ? 4 : 3)];
-    return self->fault->kind == MAELSTROM_ONE_WAY && draw(self, 2) ? count - side : side;
-}
-
-/* Of places in the drawn order. */
-static bool is_cut(const struct maelstrom_nemesis *self, size_t side, size_t from, size_t to)
-{
-    size_t count = self->test->node_count, apart = from > to ? from - to : to - from;
-    if (side == 0)
-        return least(apart, count - apart) > (count / 2 + 1) / 2;
-    if (self->fault->kind == MAELSTROM_ONE_WAY)
-        return from < side && to >= side;
-    return (from < side) != (to < side);
-}
-
-static bool begin_cut(struct maelstrom_nemesis *self, const size_t *order, struct text *what)
+static bool begin_cut(struct maelstrom_nemesis *self, struct shape *shape, struct text *what)
 {
     struct maelstrom *test = self->test;
     struct ruleset_partition partition = {0};
-    size_t count = test->node_count, side = draw_side(self);
-    if (count < 2)
+    shape->one_way = self->fault->kind == MAELSTROM_ONE_WAY;
+    bool rings =
+        !shape->one_way && self->times > 0 && test->node_count >= shape_min_nodes(SHAPE_RING);
+    shape->kind = (enum shape_kind)draw(self, rings ? SHAPE_RING + 1 : SHAPE_RING);
+    shape->inverted = shape->one_way && draw(self, 2);
+    if (shape_cut(shape, self->cut) == 0)
         return false;
-    text_append(what, side ? ":" : ": a ring of majorities,");
-    for (size_t from = 0; from < count; from++) {
-        if (side && from == side)
-            text_append(what, self->fault->kind == MAELSTROM_ONE_WAY ? " can't reach" : " |");
-        text_append(what, " %s", maelstrom_node_name(test, order[from]));
-        for (size_t to = 0; to < count; to++)
-            if ((self->cut[order[from] * count + order[to]] = is_cut(self, side, from, to)))
-                ruleset_partition_add_link(&partition, maelstrom_node_name(test, order[from]),
-                                           maelstrom_node_name(test, order[to]));
-    }
+    text_append(what, ": ");
+    shape_describe(shape, maelstrom_node_names(test), what);
+    shape_add_links(shape, maelstrom_node_names(test), &partition);
     memcpy(partition.name, self->name, sizeof(partition.name));
-    ruleset_add_partition(&test->ruleset, &partition);
+    ruleset_add_partition(&test->network.ruleset, &partition);
     ruleset_partition_free(&partition);
     return true;
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-static bool strike_node(struct maelstrom_nemesis *self, const size_t *order, struct text *what)
+static bool strike_node(struct maelstrom_nemesis *self, const uint8_t *order, struct text *what)
 {
     struct maelstrom *test = self->test;
     for (size_t i = 0; i < test->node_count; i++) {
@@ -132,43 +104,52 @@ static void release_node(struct maelstrom_nemesis *self, struct text *what)
 
 /* ---- on and off ------------------------------------------------------------------------------ */
 
-/* False: there is nothing that it could be done to now. */
+/* Returns false if there is nothing that the fault could act on at the moment. */
 static bool begin(struct maelstrom_nemesis *self, struct text *what)
 {
-    size_t order[MAELSTROM_NODES_MAX] = {0};
-    for (size_t i = 0; i < self->test->node_count; i++) {
-        size_t place = (size_t)draw(self, i + 1);
-        order[i] = order[place];
-        order[place] = i;
-    }
+    struct shape shape = {0};
+    shape_shuffle(&shape, self->test->node_count, &self->dice);
     snprintf(self->name, sizeof(self->name), "%s.%zu", self->fault->rule.name, self->times);
     if (self->fault->kind == MAELSTROM_PARTITION || self->fault->kind == MAELSTROM_ONE_WAY)
-        return begin_cut(self, order, what);
+        return begin_cut(self, &shape, what);
     if (self->fault->kind != MAELSTROM_ON_LINKS)
-        return strike_node(self, order, what);
-    memcpy(ruleset_add_fault(&self->test->ruleset, &self->fault->rule)->name, self->name,
+        return strike_node(self, shape.row, what);
+    memcpy(ruleset_add_fault(&self->test->network.ruleset, &self->fault->rule)->name, self->name,
            sizeof(self->name));
     return true;
+}
+
+void maelstrom_nemesis_count(struct maelstrom_nemesis *self)
+{
+    self->total_ns += self->test->events.now_ns - self->since_ns;
+    self->touched +=
+        (size_t)(sim_network_touched(&self->test->network, self->name) - self->counted);
 }
 
 static void toggle(struct maelstrom_nemesis *self)
 {
     struct maelstrom *test = self->test;
     struct text what = {0};
+    struct ruleset before;
+    struct error error;
+    ruleset_copy(&before, &test->network.ruleset);
     text_append(&what, "%s %s", self->fault->name, self->on ? "ends" : "begins");
     if (self->on) {
-        ruleset_remove_partition(&test->ruleset, self->name);
-        ruleset_remove_fault(&test->ruleset, self->name);
+        maelstrom_nemesis_count(self);
+        ruleset_remove_partition(&test->network.ruleset, self->name);
+        ruleset_remove_fault(&test->network.ruleset, self->name);
         release_node(self, &what);
-        self->total_ns += test->events.now_ns - self->since_ns;
     }
     if (self->on || begin(self, &what)) {
         self->on = !self->on;
         self->times += self->on;
         self->since_ns = test->events.now_ns;
-        maelstrom_network_apply(test);
+        if (sim_network_apply(&test->network, &before, &error) < 0)
+            maelstrom_crash(test, MAELSTROM_NO_NODE, "can't inject a fault: %s", error.message);
+        self->counted = sim_network_touched(&test->network, self->name);
         note_change(test, &what);
     }
+    ruleset_free(&before);
     text_free(&what);
 }
 

@@ -87,7 +87,7 @@ static void count_all(struct maelstrom *test)
     free(latencies);
     for (size_t i = 0; i < test->options->fault_count; i++)
         if (test->nemeses[i].on)
-            test->nemeses[i].total_ns += test->events.now_ns - test->nemeses[i].since_ns;
+            maelstrom_nemesis_count(&test->nemeses[i]);
 }
 
 /* A right store may refuse each of a few cas. */

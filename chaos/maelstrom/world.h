@@ -1,7 +1,7 @@
-/* The inside of a test, which its parts share.
+/* This header holds the state that the parts of a test share.
  *
- * An address is a number: first the nodes, then the services, then the clients c0, c1, ... Of these
- * there is one for each node that sets it up, and then those of the workload. */
+ * An address is a number. The nodes come first, then the services, then the clients c0, c1, ... The
+ * first clients set up one node each, and the others run the workload. */
 #ifndef SEVER_CHAOS_MAELSTROM_WORLD_H
 #define SEVER_CHAOS_MAELSTROM_WORLD_H
 
@@ -12,6 +12,7 @@
 
 #include "chaos/maelstrom/services.h"
 #include "chaos/maelstrom/workload.h"
+#include "chaos/sim/network.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
 
@@ -22,6 +23,9 @@ enum {
     MAELSTROM_WARNINGS_MAX = 32, /* more than there are kinds */
     MAELSTROM_QUANTILES = 5,
 };
+
+typedef void maelstrom_take_fn(struct maelstrom *test, size_t address, struct raw body,
+                               size_t message);
 
 struct maelstrom_record {         /* of a message */
     uint64_t sent_ns, arrived_ns; /* SIM_NEVER: it didn't */
@@ -38,7 +42,7 @@ struct maelstrom_nemesis { /* what one fault of the options does and did */
     bool on;
     bool *cut;                   /* [from * node_count + to] */
     char name[RULESET_NAME_MAX]; /* in the ruleset: a new one each time, for new draws */
-    uint16_t slot;               /* in the plan */
+    uint64_t counted;            /* The part of the network's counter that is not new. */
     uint64_t since_ns, total_ns;
     size_t times, touched;
 };
@@ -106,14 +110,18 @@ struct maelstrom {
     struct maelstrom_node nodes[MAELSTROM_NODES_MAX];
     size_t node_count;
 
-    struct maelstrom_network *network;
+    /* The services and the clients follow the nodes here, with empty names. */
+    char node_names[MAELSTROM_NODES_MAX + MAELSTROM_SERVICES + 1][RULESET_NAME_MAX];
+    struct sim_network network;
+    maelstrom_take_fn *to_client;
+    uint64_t latency_key;
+    struct text line;
     struct maelstrom_services *services;
     struct maelstrom_traffic of_clients, of_servers;
     size_t between_nodes;
     struct maelstrom_record *records; /* by the number of the message */
     size_t record_count;
 
-    struct ruleset ruleset;
     struct maelstrom_nemesis nemeses[MAELSTROM_FAULTS_MAX];
     struct maelstrom_change *changes;
     size_t change_count;
@@ -148,6 +156,11 @@ static inline const char *maelstrom_node_name(const struct maelstrom *test, size
     return test->options->ruleset.nodes[node].name;
 }
 
+static inline const char (*maelstrom_node_names(const struct maelstrom *test))[RULESET_NAME_MAX]
+{
+    return test->node_names;
+}
+
 static inline size_t maelstrom_first_client(const struct maelstrom *test)
 {
     return test->node_count + MAELSTROM_SERVICES;
@@ -172,11 +185,7 @@ const char *maelstrom_name(const struct maelstrom *test, size_t address,
 const char *maelstrom_excerpt(struct raw text, char buffer[MAELSTROM_EXCERPT_BYTES]);
 
 /* network.c */
-typedef void maelstrom_take_fn(struct maelstrom *test, size_t address, struct raw body,
-                               size_t message);
 void maelstrom_network_create(struct maelstrom *test, maelstrom_take_fn *to_client);
-void maelstrom_network_destroy(struct maelstrom *test);
-void maelstrom_network_apply(struct maelstrom *test); /* test->ruleset */
 size_t maelstrom_send(struct maelstrom *test, size_t from, size_t to, struct raw body); /* number */
 
 /* setup.c */
@@ -199,6 +208,8 @@ bool maelstrom_response_fits(const struct maelstrom_function *function, struct r
 /* nemesis.c */
 void maelstrom_nemesis_begin(struct maelstrom *test);
 void maelstrom_nemesis_heal(struct maelstrom *test);
+/* Adds the time and the messages of an active fault to its totals. */
+void maelstrom_nemesis_count(struct maelstrom_nemesis *self);
 
 /* verdict.c: least, median, 95 %, 99 % and most of the values, which it sorts. */
 void maelstrom_quantiles(uint64_t *values, size_t count, uint64_t quantiles[MAELSTROM_QUANTILES]);

@@ -1,18 +1,16 @@
-/* Theory of operation
+/* This is the simulator's transport. Real nodes use TCP, so a lost message either arrives later or
+ * is lost together with all that follow it. The model has just enough of TCP for that:
  *
- * What connects real nodes is TCP, so a message that a link has lost comes later, or never with all
- * that was behind it. This is as much of it as that takes:
+ *   - The sender keeps each message until it is acknowledged. It retransmits the oldest one after
+ *     200 ms and doubles that timeout each time. Once that one gets through, each of the others
+ *     that were in flight follows as soon as its predecessor is acknowledged.
+ *   - The receiver takes each message once, in the order in which they were sent.
+ *   - A handshake is one packet each way. A dead node refuses it. A cut drops packets silently,
+ *     including those in flight. Clients have no links, because no step can name one (session.c).
  *
- *   - Who sends keeps each message until it is acknowledged. What is not after 200 ms is sent
- *     again, the first one only, then after twice as long, and so on; when that gets through, so do
- *     those that were out at the same time, each as soon as the one before is acknowledged.
- *   - Who receives takes messages in the order in which they were sent, each once.
- *   - A connection is dialled by a packet there and one back. A dead node refuses; one that is cut
- *     off says nothing.
- *
- * The rest is what both servers do (outgoing.c, peers.c): each node dials each other node, a
- * connection on which nothing gets on for a second is given up with all that is queued, one that
- * does not come about after half a second, and they dial again after 10 to 200 ms. */
+ * As in both servers (outgoing.c, peers.c), each node connects to each other node. It gives up a
+ * connection and its queue after a second without progress, or a handshake after half a second, and
+ * tries again after 10 to 200 ms. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,6 +23,8 @@
 #define PATIENCE_NS NS_PER_S
 #define REDIAL_FIRST_NS (10 * NS_PER_MS)
 #define REDIAL_MAX_NS (200 * NS_PER_MS)
+
+enum { SEGMENT_BYTES = 1448, HEADER_BYTES = 52 };
 
 struct sim_message {
     struct sim_message *next;
@@ -56,13 +56,20 @@ static void drop_messages(struct sim_connection *connection, uint64_t before)
         connection->end = &connection->first;
 }
 
-/* forward: from who has dialled. */
+/* The `bytes` of the packet count only its payload. On a cut link it is lost before any fault. */
+static void send_packet(struct sim_link *link, struct sim_packet *packet)
+{
+    packet->unit.segments = packet->bytes ? (packet->bytes - 1) / SEGMENT_BYTES + 1 : 1;
+    packet->bytes += HEADER_BYTES;
+    sim_link_send(link, packet, link->cut);
+}
+
 static void say(struct sim_connection *connection, enum sim_packet_kind kind, bool forward,
                 uint64_t number)
 {
     size_t from = forward ? connection->from : connection->to;
     size_t to = forward ? connection->to : connection->from;
-    sim_link_send(
+    send_packet(
         sim_link_at(connection->network, from, to),
         &(struct sim_packet){
             .kind = kind, .forward = forward, .epoch = connection->epoch, .number = number});
@@ -70,13 +77,13 @@ static void say(struct sim_connection *connection, enum sim_packet_kind kind, bo
 
 static void say_message(struct sim_connection *connection, const struct sim_message *message)
 {
-    sim_link_send(sim_link_at(connection->network, connection->from, connection->to),
-                  &(struct sim_packet){.kind = SIM_DATA,
-                                       .forward = true,
-                                       .bytes = (uint32_t)message->length,
-                                       .epoch = connection->epoch,
-                                       .number = message->number,
-                                       .label = message->label});
+    send_packet(sim_link_at(connection->network, connection->from, connection->to),
+                &(struct sim_packet){.kind = SIM_DATA,
+                                     .forward = true,
+                                     .bytes = (uint32_t)message->length,
+                                     .epoch = connection->epoch,
+                                     .number = message->number,
+                                     .label = message->label});
 }
 
 /* ---- time ------------------------------------------------------------------------------------ */
@@ -146,7 +153,7 @@ static void on_timer(void *object)
     }
 }
 
-/* Something has got on, or begins to be waited for. */
+/* The timeouts start again after an acknowledgement, and when a message enters an empty queue. */
 static void note_progress(struct sim_connection *connection)
 {
     connection->progress_ns = now_of(connection);
@@ -176,7 +183,7 @@ static void mark_arrived(struct sim_connection *connection, uint64_t number)
         at->arrived = true;
 }
 
-/* Gives what is in order to the node. */
+/* Delivers the messages that have arrived without a gap. */
 static void take_data(struct sim_connection *connection, uint64_t number)
 {
     const struct sim_network_hooks *hooks = &connection->network->hooks;
@@ -213,7 +220,7 @@ static void take_packet(struct sim_network *network, const struct sim_packet *pa
                                             ? connection_at(network, link->from, link->to)
                                             : connection_at(network, link->to, link->from);
     if (packet->epoch != connection->epoch || connection->state == SIM_CLOSED)
-        return; /* it has been given up */
+        return; /* The connection has been given up. */
     if (packet->forward &&
         (connection->broken || !network->hooks.listens(network->hooks.context, link->to))) {
         say(connection, SIM_RESET, false, 0);
@@ -238,6 +245,51 @@ static void take_packet(struct sim_network *network, const struct sim_packet *pa
     }
 }
 
+static void report_fate(const struct sim_packet *packet, enum sim_fate fate)
+{
+    const struct sim_network_hooks *hooks = &packet->link->network->hooks;
+    packet->link->cut_packets += fate == SIM_CUT;
+    if (!hooks->fate)
+        return;
+    bool refused = fate == SIM_ARRIVED && !hooks->listens(hooks->context, packet->link->to);
+    hooks->fate(hooks->fate_context, packet, refused ? SIM_REFUSED : fate);
+}
+
+static uint64_t depart(const struct sim_packet *packet)
+{
+    struct sim_link *link = packet->link;
+    if (!link->cut)
+        return sim_wire_ns(random_draw(link->key, link->sent++, 0));
+    report_fate(packet, SIM_CUT);
+    return SIM_NEVER;
+}
+
+/* A damaged packet is lost even with `repair`, because the frame inside has its own checksum. */
+static void arrive(const struct sim_packet *packet)
+{
+    const struct sim_link *link = packet->link;
+    const struct sim_network_hooks *hooks = &link->network->hooks;
+    const struct sim_datagram *datagram = packet->datagram;
+    enum sim_fate fate = link->cut ? SIM_CUT : packet->damaged ? SIM_LOST : SIM_ARRIVED;
+    if (fate == SIM_ARRIVED && datagram)
+        hooks->take(hooks->context, link->to, link->from, datagram->bytes, datagram->length);
+    else if (fate == SIM_ARRIVED)
+        take_packet(link->network, packet);
+    report_fate(packet, fate);
+}
+
+/* The sender of a rejected packet gets a reset, unless the way back is cut. */
+static void drop(const struct sim_packet *packet, enum fault_cause cause)
+{
+    struct sim_link *back =
+        sim_link_at(packet->link->network, packet->link->to, packet->link->from);
+    struct sim_packet reset = {
+        .kind = SIM_RESET, .forward = !packet->forward, .epoch = packet->epoch};
+    if (cause == FAULT_CAUSE_REJECT && packet->kind != SIM_RESET && !back->cut)
+        sim_link_send(back, &reset, true);
+    report_fate(packet, cause == FAULT_CAUSE_CUT ? SIM_CUT : SIM_LOST);
+}
+
 /* ---- for nodes ------------------------------------------------------------------------------- */
 
 void sim_send(struct sim_network *network, size_t from, size_t to, const char *label,
@@ -245,9 +297,12 @@ void sim_send(struct sim_network *network, size_t from, size_t to, const char *l
 {
     struct sim_connection *connection = connection_at(network, from, to);
     if (network->datagrams)
-        sim_link_send_datagram(sim_link_at(network, from, to), bytes, length);
+        send_packet(sim_link_at(network, from, to),
+                    &(struct sim_packet){.kind = SIM_DATA,
+                                         .bytes = (uint32_t)length,
+                                         .datagram = sim_datagram_create(from, to, bytes, length)});
     if (connection->state != SIM_OPEN)
-        return; /* nothing is queued while there is no connection */
+        return; /* Nothing is queued while there is no connection. */
     struct sim_message *message = memory_allocate(sizeof(*message) + length);
     *message = (struct sim_message){.number = connection->made++, .label = label, .length = length};
     memcpy(message->bytes, bytes, length);
@@ -299,8 +354,9 @@ void sim_acknowledge_all(struct sim_network *network, size_t node)
 
 void sim_connections_create(struct sim_network *network)
 {
+    static const struct sim_transport transport = {depart, arrive, drop};
     size_t count = network->node_count;
-    network->take = take_packet;
+    network->transport = &transport;
     network->connections = memory_allocate_zeroed(count * count, sizeof(*network->connections));
     for (size_t i = 0; i < count * count; i++) {
         struct sim_connection *connection = &network->connections[i];

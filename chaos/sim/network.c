@@ -1,11 +1,5 @@
-/* Theory of operation
- *
- * A link is a pipeline of faults and then a wire that takes 0.1 to 0.3 ms, by seed. What it carries
- * are packets, as in a lab: faults delay, drop, repeat, damage and reorder them, and a cut swallows
- * them without a word, also those that were under way. What TCP makes of that is connection.c.
- *
- * Clients have no links here: no step can name one of theirs, and a split takes them along with
- * their node (session.c). */
+/* A link is a pipeline of faults followed by a wire. As in a lab, the faults delay, drop, damage,
+ * duplicate and reorder packets. The transport decides how long the wire takes. */
 #include "chaos/sim/network.h"
 
 #include <stdio.h>
@@ -14,27 +8,16 @@
 
 #include "proxy/base/text.h"
 
-enum { BLOCK_PACKETS = 256, SEGMENT_BYTES = 1448, HEADER_BYTES = 52 };
+enum { BLOCK_PACKETS = 256 };
 
 /* ---- packets --------------------------------------------------------------------------------- */
 
-struct sim_datagram {
-    size_t packets, length; /* that carry it: a fault may have made copies */
-    char bytes[];
-};
-
-static void release_datagram(struct sim_packet *packet)
+struct sim_datagram *sim_datagram_create(size_t from, size_t to, const void *bytes, size_t length)
 {
-    if (packet->datagram && --packet->datagram->packets == 0)
-        free(packet->datagram);
-    packet->datagram = NULL;
-}
-
-static void free_block(struct sim_packet *block)
-{
-    for (size_t i = 0; i < BLOCK_PACKETS; i++)
-        release_datagram(&block[i]);
-    free(block);
+    struct sim_datagram *datagram = memory_allocate(sizeof(*datagram) + length);
+    *datagram = (struct sim_datagram){from, to, length};
+    memcpy(datagram->bytes, bytes, length);
+    return datagram;
 }
 
 static void add_block(struct sim_network *network)
@@ -59,119 +42,73 @@ static struct sim_packet *copy_packet(struct sim_link *link, const struct sim_pa
     *packet = *from;
     packet->link = link;
     if (packet->datagram)
-        packet->datagram->packets++;
+        network->datagram_bytes += sizeof(*packet) + packet->datagram->length;
     return packet;
 }
 
-static void end_packet(struct sim_packet *packet, enum sim_fate fate)
+static void free_packet(struct sim_packet *packet)
 {
     struct sim_network *network = packet->link->network;
-    const struct sim_network_hooks *hooks = &network->hooks;
-    if (hooks->fate) {
-        bool refused = fate == SIM_ARRIVED && !hooks->listens(hooks->context, packet->link->to);
-        hooks->fate(hooks->fate_context, packet, refused ? SIM_REFUSED : fate);
+    if (packet->datagram) {
+        network->datagram_bytes -= sizeof(*packet) + packet->datagram->length;
+        free(packet->datagram);
+        packet->datagram = NULL;
     }
-    release_datagram(packet);
     packet->next = network->spare;
     network->spare = packet;
-}
-
-static struct sim_packet *packet_of(struct fault_unit *unit)
-{
-    return (struct sim_packet *)(void *)((char *)unit - offsetof(struct sim_packet, unit));
-}
-
-/* ---- the wire -------------------------------------------------------------------------------- */
-
-static void lose_to_cut(struct sim_packet *packet)
-{
-    packet->link->cut_packets++;
-    end_packet(packet, SIM_CUT);
-}
-
-static void take_packet(const struct sim_link *link, const struct sim_packet *packet)
-{
-    const struct sim_network_hooks *hooks = &link->network->hooks;
-    const struct sim_datagram *datagram = packet->datagram;
-    if (!datagram)
-        link->network->take(link->network, packet);
-    else if (packet->kind == SIM_DATA)
-        hooks->take(hooks->context, link->to, link->from, datagram->bytes, datagram->length);
 }
 
 static void arrive(void *object, uint64_t number)
 {
     struct sim_packet *packet = object;
     (void)number;
-    if (packet->link->cut) {
-        lose_to_cut(packet);
-        return;
-    }
-    if (!packet->damaged)
-        take_packet(packet->link, packet);
-    end_packet(packet, packet->damaged ? SIM_LOST : SIM_ARRIVED);
-}
-
-static void travel(struct sim_packet *packet, uint64_t at_ns)
-{
-    struct sim_link *link = packet->link;
-    uint64_t due_ns = at_ns + sim_wire_ns(random_draw(link->key, link->sent++, 0));
-    sim_events_add(link->network->events, due_ns, arrive, packet, 0);
+    packet->link->network->transport->arrive(packet);
+    free_packet(packet);
 }
 
 /* ---- the sink of the pipeline ---------------------------------------------------------------- */
 
 static void sink_deliver(void *context, struct fault_unit *unit)
 {
-    struct sim_link *link = context;
-    struct sim_packet *packet = packet_of(unit);
-    packet->damaged |= unit->bytes < packet->bytes; /* cut short */
-    if (link->cut)
-        lose_to_cut(packet);
+    struct sim_network *network = ((struct sim_link *)context)->network;
+    struct sim_packet *packet = (struct sim_packet *)unit;
+    packet->damaged |= unit->bytes < packet->bytes;
+    uint64_t latency_ns = network->transport->depart(packet);
+    if (latency_ns == SIM_NEVER)
+        free_packet(packet);
     else
-        travel(packet, unit->at_ns);
+        sim_events_add(network->events, unit->at_ns + latency_ns, arrive, packet, 0);
 }
 
-/* Who is rejected is told so, unless the way back is cut. */
-static void sink_drop(void *context, struct fault_unit *unit, enum fault_cause cause,
-                      uint16_t fault_slot)
+static void sink_drop(void *context, struct fault_unit *unit, enum fault_cause cause, uint16_t slot)
 {
-    struct sim_link *link = context, *back = sim_link_at(link->network, link->to, link->from);
-    struct sim_packet *packet = packet_of(unit);
-    (void)fault_slot;
-    if (cause == FAULT_CAUSE_REJECT && packet->kind != SIM_RESET && !back->cut) {
-        struct sim_packet *answer = copy_packet(back, packet);
-        answer->kind = SIM_RESET;
-        answer->forward = !packet->forward;
-        answer->damaged = false;
-        answer->label = NULL;
-        travel(answer, link->network->events->now_ns);
-    }
-    link->cut_packets += cause == FAULT_CAUSE_CUT; /* by a link that goes up and down */
-    end_packet(packet, cause == FAULT_CAUSE_CUT ? SIM_CUT : SIM_LOST);
+    (void)slot;
+    ((struct sim_link *)context)->network->transport->drop((struct sim_packet *)unit, cause);
+    free_packet((struct sim_packet *)unit);
 }
 
-static void sink_touched(void *context, uint16_t fault_slot)
+static void sink_touched(void *context, uint16_t slot)
 {
-    struct sim_link *link = context;
-    link->network->touched[fault_slot]++;
+    ((struct sim_link *)context)->network->touched[slot]++;
 }
 
-/* With `repair`, too: then the checksum of the frame inside tells. */
 static bool sink_flip(void *context, struct fault_unit *unit, uint64_t bit)
 {
+    struct sim_packet *packet = (struct sim_packet *)unit;
     (void)context;
-    (void)bit;
-    packet_of(unit)->damaged = true;
+    if (packet->datagram && bit / 8 < packet->datagram->length)
+        ((unsigned char *)packet->datagram->bytes)[bit / 8] ^= (unsigned char)(1u << bit % 8);
+    packet->damaged = true;
     return true;
 }
 
 static struct fault_unit *sink_copy(void *context, const struct fault_unit *unit)
 {
-    const struct sim_packet *packet =
-        (const struct sim_packet *)(const void *)((const char *)unit -
-                                                  offsetof(struct sim_packet, unit));
-    return &copy_packet(context, packet)->unit;
+    struct sim_packet *copy = copy_packet(context, (const struct sim_packet *)unit);
+    const struct sim_datagram *old = copy->datagram;
+    if (old)
+        copy->datagram = sim_datagram_create(old->from, old->to, old->bytes, old->length);
+    return &copy->unit;
 }
 
 /* ---- links ----------------------------------------------------------------------------------- */
@@ -183,40 +120,24 @@ static void settle(struct sim_link *link)
     sim_timer_set(&link->timer, fault_pipeline_next_due(link->pipeline));
 }
 
-static void look_at_pipeline(void *object)
+static void run_pipeline(void *object)
 {
     struct sim_link *link = object;
     fault_pipeline_run(link->pipeline, link->network->events->now_ns);
     settle(link);
 }
 
-void sim_link_send(struct sim_link *link, const struct sim_packet *packet)
+void sim_link_send(struct sim_link *link, const struct sim_packet *packet, bool skips_faults)
 {
-    uint64_t now_ns = link->network->events->now_ns;
     struct sim_packet *sent = copy_packet(link, packet);
-    sent->sent_ns = now_ns;
-    sent->bytes += HEADER_BYTES;
-    sent->unit = (struct fault_unit){
-        .bytes = sent->bytes,
-        .segments = (packet->bytes + SEGMENT_BYTES - 1) / SEGMENT_BYTES + (packet->bytes == 0),
-    };
-    if (link->cut) {
-        lose_to_cut(sent);
-    } else if (!link->piped) {
-        travel(sent, now_ns);
+    sent->sent_ns = sent->unit.at_ns = link->network->events->now_ns;
+    sent->unit.bytes = sent->bytes;
+    if (skips_faults || !link->piped) {
+        sink_deliver(link, &sent->unit);
     } else {
-        fault_pipeline_push(link->pipeline, &sent->unit, now_ns);
+        fault_pipeline_push(link->pipeline, &sent->unit, sent->sent_ns);
         settle(link);
     }
-}
-
-void sim_link_send_datagram(struct sim_link *link, const void *bytes, size_t length)
-{
-    struct sim_datagram *datagram = memory_allocate(sizeof(*datagram) + length);
-    *datagram = (struct sim_datagram){.length = length};
-    memcpy(datagram->bytes, bytes, length);
-    sim_link_send(link, &(struct sim_packet){
-                            .kind = SIM_DATA, .bytes = (uint32_t)length, .datagram = datagram});
 }
 
 static void create_pipeline(struct sim_link *link)
@@ -232,12 +153,10 @@ static void create_pipeline(struct sim_link *link)
     fault_pipeline_init(link->pipeline, &flow, &sink);
 }
 
-static void apply_to(struct sim_link *link)
+static void apply_to(struct sim_link *link, uint16_t from, uint16_t to)
 {
     struct sim_network *network = link->network;
     struct fault_entry entries[FAULT_CHAIN_MAX];
-    uint16_t from = fault_plan_node_slot(network->plan, network->ruleset.nodes[link->from].name);
-    uint16_t to = fault_plan_node_slot(network->plan, network->ruleset.nodes[link->to].name);
     size_t count = fault_plan_chain(network->plan, from, to, FAULT_NO_ROUTE, RULESET_BOTH, entries);
     link->cut = fault_plan_is_cut(network->plan, from, to);
     if (count > 0 && !link->pipeline)
@@ -248,9 +167,9 @@ static void apply_to(struct sim_link *link)
     settle(link);
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- the network ----------------------------------------------------------------------------- */
 
-/* The whole table has 2 MB: to zero it takes as long as a short run. */
+/* Zeroing the whole table of 2 MB would take as long as a short run. */
 static void zero_new_states(struct sim_network *network, size_t slots)
 {
     for (; network->state_count < slots; network->state_count++) {
@@ -276,9 +195,12 @@ int sim_network_apply(struct sim_network *network, struct ruleset *before, struc
     zero_new_states(network, fault_plan_fault_slots(plan));
     fault_states_take(network->states, plan, network->events->now_ns);
     network->plan = plan;
-    for (size_t i = 0; i < network->node_count * network->node_count; i++)
-        if (network->links[i].from != network->links[i].to)
-            apply_to(&network->links[i]);
+    uint16_t slots[RULESET_NODES_MAX];
+    for (size_t i = 0; i < network->ruleset.node_count; i++)
+        slots[i] = fault_plan_node_slot(plan, network->ruleset.nodes[i].name);
+    for (size_t from = 0; from < network->ruleset.node_count; from++)
+        for (size_t to = 0; to < network->ruleset.node_count; to++)
+            apply_to(sim_link_at(network, from, to), slots[from], slots[to]);
     fault_plan_destroy(old);
     return 0;
 }
@@ -299,7 +221,7 @@ static void create_links(struct sim_network *network, uint64_t seed)
                                   .from = i / count,
                                   .to = i % count,
                                   .key = random_key_fold(random_key_fold_text(seed, "wire"), i)};
-        sim_timer_init(&link->timer, network->events, look_at_pipeline, link);
+        sim_timer_init(&link->timer, network->events, run_pipeline, link);
     }
 }
 
@@ -316,7 +238,7 @@ void sim_network_create(struct sim_network *network, struct sim_events *events,
         .redials.key = random_key_fold_text(seed, "redial"),
         .ruleset.seed = seed,
     };
-    for (size_t i = 0; i < node_count; i++) {
+    for (size_t i = 0; i < node_count && nodes[i][0]; i++) {
         struct ruleset_node node = {.kind = RULESET_NODE_MEMBER};
         snprintf(node.name, sizeof(node.name), "%s", nodes[i]);
         ruleset_add_node(&network->ruleset, &node);
@@ -326,14 +248,13 @@ void sim_network_create(struct sim_network *network, struct sim_events *events,
 
 void sim_network_free(struct sim_network *network)
 {
-    network->hooks.fate = NULL; /* what is still under way has none */
-    for (size_t i = 0; i < network->node_count * network->node_count; i++) {
-        if (network->links[i].pipeline)
-            fault_pipeline_clear(network->links[i].pipeline, FAULT_CAUSE_QUEUE);
+    for (size_t i = 0; i < network->node_count * network->node_count; i++)
         free(network->links[i].pipeline);
+    for (size_t i = 0; i < network->block_count; i++) {
+        for (size_t k = 0; network->datagram_bytes > 0 && k < BLOCK_PACKETS; k++)
+            free(network->blocks[i][k].datagram);
+        free(network->blocks[i]);
     }
-    for (size_t i = 0; i < network->block_count; i++)
-        free_block(network->blocks[i]);
     free(network->blocks);
     free(network->links);
     free(network->states);
