@@ -1,14 +1,87 @@
 /* `sever check` on one file or directory: reads it, and combines the findings of its parts. */
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "chaos/cli/check_finding.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
+
+struct checking {
+    const struct check_job *job;
+    struct history_file file;
+    struct check_outcome *outcome;
+};
+
+static const char *find_inapplicable(const struct check_options *options,
+                                     const struct history_file *file,
+                                     const struct txn_history *txns, unsigned kind)
+{
+    unsigned with_models = HISTORY_KIND_REGISTERS | HISTORY_KIND_TRANSACTIONS;
+    unsigned with_initial = with_models | HISTORY_KIND_COUNTER | HISTORY_KIND_BANK;
+    if (options->initial_value.type != EDN_ABSENT)
+        with_initial = file->calls.count > 0 ? with_models : 0;
+    /* For single operations, strict serializability is linearizability. */
+    if (options->model == TXN_STRICT_SERIALIZABLE)
+        with_models |= HISTORY_KIND_STRINGS | HISTORY_KIND_LOCK;
+    if (options->model_name && !(kind & with_models))
+        return "--model";
+    if (options->has_initial &&
+        (!(kind & with_initial) || txns->lists || (file->defines_initial && options->initial != 0)))
+        return options->initial_value.type == EDN_ABSENT ? "--initial"
+                                                         : "an --initial that is not an integer";
+    return options->negative_balances && kind != HISTORY_KIND_BANK ? "--negative-balances" : NULL;
+}
+
+static int check_options_apply(const struct check_job *job, const struct history_file *file,
+                               const struct txn_history *txns, unsigned kind, struct error *error)
+{
+    const char *option = find_inapplicable(job->options, file, txns, kind);
+    if (!option)
+        return 0;
+    bool model = strcmp(option, "--model") == 0;
+    return error_set_at(error, -EINVAL, job->path, "%s%s%s does not apply to a history of %s%s",
+                        option, model ? " " : "", model ? job->options->model_name : "",
+                        history_kind_name(kind),
+                        txns->lists             ? " on lists"
+                        : file->defines_initial ? " in this format"
+                                                : "");
+}
+
+/* An operation that fails by itself saw a value that nobody wrote. Many tests start with one. */
+static void suggest_initial(const struct history *history, struct check_finding *finding)
+{
+    if (finding->evidence_count != 1 || history->begun)
+        return;
+    const struct history_operation *operation = &history->operations[finding->evidence[0]];
+    int64_t seen = operation->function == HISTORY_CAS ? operation->expected : operation->value;
+    if (operation->outcome == HISTORY_OK && !operation->reason[0] && seen > NAMES_FIRST_NUMBER)
+        text_append(&finding->explanation,
+                    "  If the registers start with this value, use --initial %" PRId64 ".\n", seen);
+}
+
+static void check_part(const struct checking *checking, struct history_part *part,
+                       struct check_settings settings, struct check_finding *finding)
+{
+    const struct history_file *file = &checking->file;
+    enum history_kind kind = part->txns.balances ? HISTORY_KIND_BANK : file->kind;
+    int reading = CHECK_READING;
+    atomic_compare_exchange_strong(checking->job->phase, &reading, CHECK_CHECKING);
+    if (check_options_apply(checking->job, file, &part->txns, kind, file->source.error) < 0)
+        return;
+    settings.origin_ns = part->history.count ? part->history.operations[0].invoke_ns : 0;
+    check_history(kind, part, &settings, finding);
+    if (finding->verdict != CHECK_PASS && finding->models.length)
+        text_append(&finding->explanation, "  It still fits %s.\n", text_get(&finding->models));
+    if (kind == HISTORY_KIND_REGISTERS && finding->verdict == CHECK_FAIL &&
+        checking->job->options->model == TXN_STRICT_SERIALIZABLE)
+        suggest_initial(&part->history, finding);
+}
 
 /* A key that was not tested proves nothing, but it does not spoil what the other keys prove. The
  * exception is a set or queue with acknowledged elements that nobody looked for at the end. */
@@ -16,21 +89,20 @@ static int rank_of(const struct check_finding *finding, const struct history_fil
                    const struct history *history)
 {
     static const char untested[] = "not tested";
-    static const int ranks[] = {
-        [REPORT_PASS] = 1, [REPORT_UNKNOWN] = 2, [REPORT_FAIL] = 3, [REPORT_CANNOT_RUN] = 4};
-    bool neutral = finding->outcome == REPORT_UNKNOWN &&
+    static const int ranks[] = {[CHECK_PASS] = 1, [CHECK_UNKNOWN] = 2, [CHECK_FAIL] = 3};
+    bool neutral = finding->verdict == CHECK_UNKNOWN &&
                    strncmp(text_get(&finding->reason), untested, strlen(untested)) == 0;
     bool unread = file->kind & (HISTORY_KIND_SET | HISTORY_KIND_QUEUE) && !history->final.read;
     for (size_t i = 0; unread && i < history->count; i++)
         neutral &= history->operations[i].outcome != HISTORY_OK;
-    return neutral ? 0 : ranks[finding->outcome];
+    return neutral ? 0 : ranks[finding->verdict];
 }
 
 static void name_the_key(struct check_finding *finding, const char *key, size_t keys,
                          size_t untested)
 {
     struct text summary = {0};
-    if (finding->outcome == REPORT_PASS && keys > 1) {
+    if (finding->verdict == CHECK_PASS && keys > 1) {
         text_append(&summary, "%zu %s on %zu keys, %s", finding->count, finding->counted, keys,
                     finding->model);
         if (untested > 0)
@@ -38,85 +110,74 @@ static void name_the_key(struct check_finding *finding, const char *key, size_t 
     } else {
         text_append(&summary, "key %s: %s", key, text_get(&finding->summary));
     }
-    if (finding->outcome != REPORT_PASS)
+    if (finding->verdict != CHECK_PASS)
         snprintf(finding->key, sizeof(finding->key), "%s", key);
     text_free(&finding->summary);
     finding->summary = summary;
 }
 
 /* The finding of a file is that of its worst part. */
-static void check_parts(const struct check_job *job, struct history_file *file,
-                        struct check_finding *worst)
+static void check_parts(struct checking *checking, const struct check_settings *settings,
+                        struct check_outcome *outcome)
 {
+    struct history_file *file = &checking->file;
+    struct check_finding *worst = &outcome->finding;
     const char *key = NULL;
     int worst_rank = -1;
     size_t parts = 0, untested = 0, count = 0;
-    while (history_file_has_part(file) && worst->outcome != REPORT_CANNOT_RUN) {
+    file->source.error = &outcome->error;
+    for (; history_file_has_part(file) && !outcome->error.code; parts++) {
         struct history_part part;
         struct check_finding finding = {0};
-        file->source.error = &finding.error;
-        if (history_file_next_part(file, &part) < 0)
-            finding.outcome = REPORT_CANNOT_RUN;
-        else
-            check_part(job, file, &part, &finding);
-        file->source.error = NULL;
+        if (history_file_next_part(file, &part) == 0)
+            check_part(checking, &part, *settings, &finding);
         count += finding.count;
-        parts++;
         int rank = rank_of(&finding, file, &part.history);
         untested += rank == 0;
+        check_finding_free(rank > worst_rank ? worst : &finding);
         if (rank > worst_rank) {
             worst_rank = rank;
-            check_finding_free(worst);
             *worst = finding;
             key = part.key;
-        } else {
-            check_finding_free(&finding);
         }
         history_part_free(&part);
     }
+    file->source.error = &checking->outcome->error;
     worst->count = count;
-    worst->counts = file->counts;
-    if (key && worst->outcome != REPORT_CANNOT_RUN)
+    outcome->counts = file->counts;
+    if (key && !outcome->error.code)
         name_the_key(worst, key, parts, untested);
     if (file->counts.after_last_read > 0)
         text_append(&worst->summary,
-                    "; %zu operations began after the last read and were not "
-                    "checked",
+                    "; %zu operations began after the last read and were not checked",
                     file->counts.after_last_read);
 }
 
-/* The :time values contradict the order of the events, so the verdict must hold for both. */
-static void check_by_time(const struct check_job *job, struct history_file *file,
-                          struct check_finding *finding)
+/* If the :time values contradict the order of the events, the verdict must hold for both. */
+static void check_both_orders(void *argument, const struct check_settings *settings)
 {
-    struct check_finding other = {0};
+    struct checking *checking = argument;
+    struct history_file *file = &checking->file;
+    struct check_outcome *outcome = checking->outcome, other = {0};
+    check_parts(checking, settings, outcome);
+    enum report_outcome by_order = check_exit_code(outcome);
+    if (!file->calls.conflict_line || (by_order != REPORT_PASS && by_order != REPORT_FAIL))
+        return;
     history_file_restart_by_time(file);
-    check_parts(job, file, &other);
-    if (other.outcome == REPORT_UNKNOWN && finding->outcome == REPORT_PASS) {
-        check_finding_free(finding);
-        *finding = other;
+    check_parts(checking, settings, &other);
+    enum report_outcome by_time = check_exit_code(&other);
+    if (by_time == REPORT_UNKNOWN && by_order == REPORT_PASS) {
+        check_finding_free(&outcome->finding);
+        *outcome = other;
         return;
     }
-    if (other.outcome != REPORT_UNKNOWN && other.outcome != finding->outcome) {
-        file->source.error = &finding->error;
+    if (by_time != REPORT_UNKNOWN && by_time != by_order)
         event_set_error(&file->source, file->calls.conflict_line,
                         "the :time contradicts the order of the events, and the verdict depends on "
                         "it (%s by order, %s by :time); sort the events by :time, or use "
                         "--ignore-field time",
-                        report_outcome_name(finding->outcome), report_outcome_name(other.outcome));
-        finding->outcome = REPORT_CANNOT_RUN;
-    }
-    check_finding_free(&other);
-}
-
-static int read_cobra(int folder, const char *directory, struct history_file *file,
-                      struct error *error)
-{
-    struct txn_history txns = {0};
-    int code = check_read_cobra(folder, directory, &txns, error);
-    history_file_adopt(file, &txns);
-    file->defines_initial = true;
-    return code;
+                        report_outcome_name(by_order), report_outcome_name(by_time));
+    check_finding_free(&other.finding);
 }
 
 /* Reads the history file that the argument names or contains into *content, and sets *path to its
@@ -130,19 +191,19 @@ static int read_input(const char *argument, struct text *path, struct text *cont
         text_append(path, "%s", argument);
         return text_file_read(argument, CHECK_HISTORY_MAX, content, error);
     }
-    int folder = safe_path_find_directory(argument, error), code = -ENOENT;
-    if (folder < 0)
-        return folder;
+    int directory_fd = safe_path_find_directory(argument, error), code = -ENOENT;
+    if (directory_fd < 0)
+        return directory_fd;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && code == -ENOENT; i++) {
-        code =
-            text_file_read_beneath(folder, argument, names[i], CHECK_HISTORY_MAX, content, error);
+        code = text_file_read_beneath(directory_fd, argument, names[i], CHECK_HISTORY_MAX, content,
+                                      error);
         if (code == 0)
             text_append(path, "%s%s%s", argument, argument[strlen(argument) - 1] == '/' ? "" : "/",
                         names[i]);
     }
     if (code == -ENOENT)
-        code = read_cobra(folder, argument, file, error);
-    close(folder);
+        code = check_read_cobra(directory_fd, argument, file, error);
+    close(directory_fd);
     return code;
 }
 
@@ -152,42 +213,59 @@ static bool may_be_truncated(const struct history_file *file)
     return file->calls.lines && isdigit((unsigned char)file->source.text[file->source.length - 1]);
 }
 
-void check_file(const struct check_job *given, struct check_finding *finding)
+static void print_progress(void *context, double seconds)
 {
-    struct check_options options = *given->options;
-    struct check_job own = *given, *job = &own;
-    own.options = &options;
-    bool has_value = options.initial_value.type != EDN_ABSENT;
-    struct history_file file = {0};
+    const struct check_job *job = ((struct checking *)context)->job;
+    if (isatty(STDERR_FILENO))
+        command_print_line(stderr, "sever: %s: checking for %.0f s", job->path, seconds);
+}
+
+/* Returns 0 only if there is no time limit. */
+static uint64_t time_left_ns(const struct check_job *job)
+{
+    uint64_t now_ns = monotonic_now_ns();
+    return !job->deadline_ns ? 0 : job->deadline_ns > now_ns ? job->deadline_ns - now_ns : 1;
+}
+
+void check_file(const struct check_job *job, struct check_outcome *outcome)
+{
+    const struct check_options *options = job->options;
+    bool has_value = options->initial_value.type != EDN_ABSENT;
+    struct checking checking = {.job = job, .outcome = outcome};
+    struct history_file *file = &checking.file;
+    struct check_finding *finding = &outcome->finding;
     struct text path = {0}, content = {0};
-    int code = read_input(job->path, &path, &content, &file, &finding->error);
+    int code = read_input(job->path, &path, &content, file, &outcome->error);
     struct event_source source = {.name = text_get(&path),
                                   .text = text_get(&content),
                                   .length = content.length,
-                                  .ignored_fields = job->options->ignored_fields,
-                                  .ignored_count = job->options->ignored_count,
-                                  .error = &finding->error};
+                                  .ignored_fields = options->ignored_fields,
+                                  .ignored_count = options->ignored_count,
+                                  .error = &outcome->error};
     if (code == 0 && path.length > 0)
         code = history_file_read(
-            &source, HISTORY_KIND_ANY & ~(has_value ? (unsigned)HISTORY_KIND_STRINGS : 0), &file);
-    if (has_value)
-        options.initial = names_number(&file.values, options.initial_value);
-    if (code == 0 && file.calls.count == 0) /* Only calls refer to the text. */
+            &source, HISTORY_KIND_ANY & ~(has_value ? (unsigned)HISTORY_KIND_STRINGS : 0), file);
+    struct check_settings settings = {
+        .limits.memory_bytes = options->memory_bytes,
+        .width = command_width(),
+        .model = options->model_name,
+        .has_initial = options->has_initial && !file->defines_initial,
+        .initial =
+            has_value ? names_number(&file->values, options->initial_value) : options->initial,
+        .negative_balances = options->negative_balances};
+    if (code == 0 && file->calls.count == 0) /* Only calls refer to the text. */
         text_free(&content);
-    if (code < 0)
-        finding->outcome = REPORT_CANNOT_RUN;
-    else
-        check_parts(job, &file, finding);
-    if (file.calls.conflict_line &&
-        (finding->outcome == REPORT_PASS || finding->outcome == REPORT_FAIL))
-        check_by_time(job, &file, finding);
-    if (finding->outcome == REPORT_FAIL && may_be_truncated(&file))
-        text_append(&finding->why, "  The last line has no newline. If the file was truncated, its "
-                                   "last number may be incomplete.\n");
-    names_restore(&file.values, &finding->summary);
-    names_restore(&file.values, &finding->reason);
-    names_restore(&file.values, &finding->why);
-    history_file_free(&file);
+    outcome->error.code = code; /* A name that was tried in a directory may have left an error. */
+    if (code == 0)
+        command_run_checks(check_both_orders, &checking, settings, time_left_ns(job),
+                           print_progress, &checking);
+    if (finding->verdict == CHECK_FAIL && may_be_truncated(file))
+        text_append(&finding->explanation, "  The last line has no newline. If the file was "
+                                           "truncated, its last number may be incomplete.\n");
+    names_restore(&file->values, &finding->summary);
+    names_restore(&file->values, &finding->reason);
+    names_restore(&file->values, &finding->explanation);
+    history_file_free(file);
     text_free(&content);
     text_free(&path);
 }

@@ -38,18 +38,15 @@ static void on_abort(int number)
 
 static _Noreturn void run_child(const struct check_job *job, pid_t parent)
 {
-    struct check_finding finding = {0};
+    struct check_outcome outcome = {0};
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() != parent)
         _exit(REPORT_CANNOT_RUN);
     sigaction(SIGABRT, &(struct sigaction){.sa_handler = on_abort}, NULL);
     json_set_alloc_funcs(memory_allocate, free); /* Otherwise it looks like a syntax error. */
-    check_file(job, &finding);
+    check_file(job, &outcome);
     if (atomic_exchange(job->phase, CHECK_REPORTING) == CHECK_STOPPED)
         _exit(REPORT_UNKNOWN);
-    check_finding_print(job->path, &finding, job->options->json);
-    enum report_outcome outcome = command_end_output(finding.outcome);
-    check_finding_free(&finding);
-    exit((int)outcome);
+    exit((int)check_print(job, &outcome));
 }
 
 /* Returns 0 if the kernel does not say. */
@@ -94,11 +91,9 @@ static enum stop watch(const struct check_job *job, pid_t child, int pipe_end, i
 
 static enum report_outcome report_unknown(const struct check_job *job, struct text *reason)
 {
-    struct check_finding finding = {.outcome = REPORT_UNKNOWN, .reason = *reason};
-    text_append(&finding.summary, "%s", text_get(reason));
-    check_finding_print(job->path, &finding, job->options->json);
-    check_finding_free(&finding);
-    return command_end_output(REPORT_UNKNOWN);
+    struct check_outcome outcome = {.finding = {.verdict = CHECK_UNKNOWN, .reason = *reason}};
+    text_append(&outcome.finding.summary, "%s", text_get(reason));
+    return check_print(job, &outcome);
 }
 
 static enum report_outcome await_child(const struct check_job *job, pid_t child, int pipe_end)

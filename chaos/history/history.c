@@ -1,3 +1,4 @@
+/* Stores the operations of a history, and writes them in Sever's own format. */
 #include "chaos/history/history.h"
 
 #include <assert.h>
@@ -157,18 +158,25 @@ void history_begin_with(struct history *history, int64_t value)
     }
 }
 
-/* One line to be written. `order` keeps lines of one time in the order of the operations. */
-struct line {
-    uint64_t time_ns;
-    size_t order;
-    bool invoke;
-};
-
 static int compare_lines(const void *left, const void *right)
 {
-    const struct line *a = left, *b = right;
+    const struct history_line *a = left, *b = right;
     int order = compare_u64(a->time_ns, b->time_ns);
-    return order ? order : compare_u64(a->order, b->order);
+    return order ? order : compare_u64(2 * a->index + !a->invoke, 2 * b->index + !b->invoke);
+}
+
+struct history_line *history_lines(const struct history *history, size_t *count)
+{
+    struct history_line *lines = memory_allocate_zeroed(history->count * 2 + 1, sizeof(*lines));
+    *count = 0;
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        lines[(*count)++] = (struct history_line){operation->invoke_ns, i, true};
+        if (operation->settled_ns != HISTORY_NEVER)
+            lines[(*count)++] = (struct history_line){operation->settled_ns, i, false};
+    }
+    qsort(lines, *count, sizeof(*lines), compare_lines);
+    return lines;
 }
 
 /* True when all of it is UTF-8 (RFC 3629). */
@@ -264,8 +272,8 @@ static bool append_difference(const struct history *history,
     return true;
 }
 
-static void append_value(const struct history *history, const struct history_operation *operation,
-                         bool invoke, struct text *out)
+void history_append_value(const struct history *history, const struct history_operation *operation,
+                          bool invoke, struct text *out)
 {
     bool answered = !invoke && operation->outcome == HISTORY_OK;
     char piece[HISTORY_PIECE_MAX];
@@ -331,7 +339,7 @@ static void append_line(const struct history *history, const struct history_oper
     }
     if (invoke || !append_difference(history, operation, out)) {
         text_append(out, ",\"value\":");
-        append_value(history, operation, invoke, out);
+        history_append_value(history, operation, invoke, out);
     }
     text_append(out, ",\"node\":");
     append_string(out, operation->node);
@@ -345,19 +353,18 @@ static void append_line(const struct history *history, const struct history_oper
     text_append_bytes(out, "}\n", 2);
 }
 
-/* By processes that nobody else is. */
-static void append_unanswered(const struct history *history, struct text *out)
+struct history_operation history_unanswered_dequeue(const struct history *history)
 {
-    struct history_operation dequeue = {
-        .function = HISTORY_DEQUEUE, .key = HISTORY_QUEUE_KEY, .invoke_ns = history->final.at_ns};
+    struct history_operation dequeue = {.function = HISTORY_DEQUEUE,
+                                        .outcome = HISTORY_UNKNOWN,
+                                        .key = HISTORY_QUEUE_KEY,
+                                        .invoke_ns = history->final.at_ns,
+                                        .settled_ns = HISTORY_NEVER};
     memcpy(dequeue.node, history->final.node, sizeof(dequeue.node));
     for (size_t i = 0; i < history->count; i++)
         if (history->operations[i].process >= dequeue.process)
-            dequeue.process = history->operations[i].process + 1;
-    for (size_t i = 0; i < history->final.unanswered; i++, dequeue.process++) {
-        dequeue.client = dequeue.process;
-        append_line(history, &dequeue, true, out);
-    }
+            dequeue.client = dequeue.process = history->operations[i].process + 1;
+    return dequeue;
 }
 
 static void append_final(const struct history_final *final, struct text *out)
@@ -373,20 +380,14 @@ static void append_final(const struct history_final *final, struct text *out)
 
 void history_write(const struct history *history, struct text *out)
 {
-    struct line *lines = memory_allocate_zeroed(history->count * 2, sizeof(*lines));
-    size_t count = 0;
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *operation = &history->operations[i];
-        lines[count++] = (struct line){operation->invoke_ns, 2 * i, true};
-        if (operation->settled_ns != HISTORY_NEVER)
-            lines[count++] = (struct line){operation->settled_ns, 2 * i + 1, false};
-    }
-    if (count)
-        qsort(lines, count, sizeof(*lines), compare_lines);
+    size_t count;
+    struct history_line *lines = history_lines(history, &count);
     for (size_t i = 0; i < count; i++)
-        append_line(history, &history->operations[lines[i].order / 2], lines[i].invoke, out);
+        append_line(history, &history->operations[lines[i].index], lines[i].invoke, out);
     free(lines);
-    append_unanswered(history, out);
+    struct history_operation dequeue = history_unanswered_dequeue(history);
+    for (size_t i = 0; i < history->final.unanswered; i++, dequeue.client = ++dequeue.process)
+        append_line(history, &dequeue, true, out);
     if (history->final.read)
         append_final(&history->final, out);
 }

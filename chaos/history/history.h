@@ -1,6 +1,6 @@
-/* What clients saw: operations on registers, sets, queues and more, each with when it was called,
- * when it returned, and what came back. Pure; histories are read from and written to text in
- * memory.
+/* A history holds the operations of clients on registers, sets, queues and more, each with its
+ * result and the times of its invocation and completion. The module is pure: histories are read
+ * from and written to text in memory.
  *
  * File format: one JSON object a line, an "invoke" for each operation and, unless the run ended
  * first, one of "ok", "fail" (did not happen), "info" (nobody knows; it may still happen):
@@ -157,6 +157,18 @@ int64_t history_reported(const struct history *history, int64_t value);
  * Operations must be in invocation order. An unknown one with settled_ns HISTORY_NEVER has no
  * second line. */
 void history_write(const struct history *history, struct text *out);
+struct history_line {
+    uint64_t time_ns;
+    size_t index; /* of the operation */
+    bool invoke;
+};
+/* Returns the lines that history_write writes for the operations. The caller frees them. */
+struct history_line *history_lines(const struct history *history, size_t *count);
+/* Appends the "value" of an operation's first or second line. A read of a set must be whole. */
+void history_append_value(const struct history *history, const struct history_operation *operation,
+                          bool invoke, struct text *out);
+/* Returns the first of the final.unanswered dequeues. Each further one has the next process. */
+struct history_operation history_unanswered_dequeue(const struct history *history);
 /* Reads our own format. -EINVAL with place "file:line"; *history is then empty. Checks that a
  * process has one operation in flight and none after an "info", and that time does not run
  * backwards. The result is in invocation order. */

@@ -1,5 +1,5 @@
-/* What clients saw of a store of strings: each key begins as "", a put sets it, an append adds to
- * its end, a get reads it whole. Pure; histories are read from text in memory. */
+/* A history of a store of strings. Each key starts as "", a put sets it, an append adds to its end,
+ * and a get reads all of it. The module is pure. */
 #ifndef SEVER_CHAOS_HISTORY_KV_H
 #define SEVER_CHAOS_HISTORY_KV_H
 
@@ -38,6 +38,10 @@ void kv_history_free(struct kv_history *history);
 void kv_add(struct kv_history *history, const struct kv_operation *operation);
 /* Takes over a string's bytes. */
 struct kv_string kv_keep(struct kv_history *history, const char *bytes, size_t length);
+
+/* Converts a run's history. The operations keep their indexes, and get the line numbers that
+ * history_write gives them. */
+void kv_from_history(const struct history *from, struct kv_history *history);
 
 /* Reads a history of gets, puts and appends in any notation (see file.h). Returns 0, or -EINVAL
  * with the place "file:line"; *history is then empty. */

@@ -6,6 +6,7 @@
  * To Maelstrom "no such key" and "not the expected value" are refusals like any other, and say
  * nothing of the register. The verdict follows that; if they were untrue, a warning tells. A
  * strict test believes them: they are how a store tells that it has lost a key. */
+#include "chaos/check/finding.h"
 #include "chaos/maelstrom/world.h"
 
 enum { READ, WRITE, CAS };
@@ -75,42 +76,42 @@ static void make_history(const struct maelstrom *test, bool believes_errors,
 
 static void doubt_errors(struct maelstrom *test)
 {
-    struct history history = {0};
-    struct check_linearizable result;
-    make_history(test, true, &history);
-    check_linearizable(&history, NULL, &result);
-    if (result.verdict == CHECK_FAIL) {
+    struct history_part part = {0};
+    struct check_finding finding;
+    make_history(test, true, &part.history);
+    check_history(HISTORY_KIND_REGISTERS, &part, &(struct check_settings){.width = WIDTH},
+                  &finding);
+    if (finding.verdict == CHECK_FAIL)
         maelstrom_warn(test,
                        "key %s is not linearizable if errors 20 and 22 count as observations; "
                        "Maelstrom ignores them",
-                       result.key);
-        check_linearizable_explain(&history, &result, 0, WIDTH, &test->results.explanation);
-    }
-    check_linearizable_free(&result);
-    history_free(&history);
+                       finding.key);
+    text_append(&test->results.explanation, "%s", text_get(&finding.explanation));
+    check_finding_free(&finding);
+    history_part_free(&part);
 }
 
 static void judge(struct maelstrom *test)
 {
-    struct history *history = &test->results.history;
-    struct check_linearizable result;
-    make_history(test, maelstrom_is_strict(test), history);
-    check_linearizable(history, NULL, &result);
-    if (result.verdict == CHECK_PASS) {
-        maelstrom_conclude(test, CHECK_PASS, "%zu operations are linearizable", result.checked);
+    struct check_finding finding;
+    make_history(test, maelstrom_is_strict(test), &test->results.history);
+    check_history(HISTORY_KIND_REGISTERS, &(struct history_part){.history = test->results.history},
+                  &(struct check_settings){.width = WIDTH}, &finding);
+    if (finding.verdict == CHECK_PASS) {
+        maelstrom_conclude(test, CHECK_PASS, "%zu operations are linearizable", finding.count);
         if (!maelstrom_is_strict(test))
             doubt_errors(test);
-    } else if (result.verdict == CHECK_UNKNOWN) {
-        maelstrom_conclude(test, CHECK_UNKNOWN, "%s", result.reason);
+    } else if (finding.verdict == CHECK_UNKNOWN) {
+        maelstrom_conclude(test, CHECK_UNKNOWN, "%s", text_get(&finding.reason));
     } else if (maelstrom_conclude(
                    test, CHECK_FAIL,
                    "key %s is not linearizable: no order of its operations explains the responses",
-                   result.key)) {
-        check_linearizable_explain(history, &result, 0, WIDTH, &test->results.explanation);
-        for (size_t i = result.core_count; i > 0; i--)
-            maelstrom_blame(test, result.core[i - 1]);
+                   finding.key)) {
+        text_append(&test->results.explanation, "%s", text_get(&finding.explanation));
+        for (size_t i = finding.evidence_count; i > 0; i--)
+            maelstrom_blame(test, finding.evidence[i - 1]);
     }
-    check_linearizable_free(&result);
+    check_finding_free(&finding);
 }
 
 const struct maelstrom_workload maelstrom_lin_kv = {

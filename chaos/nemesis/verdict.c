@@ -1,6 +1,5 @@
 #include "chaos/nemesis/verdict.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,17 +33,4 @@ struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
         .roles = roles,
         .role_count = role_count,
     };
-}
-
-void verdict_sum_up(const struct check_linearizable *found, unsigned keys, char *summary,
-                    size_t size)
-{
-    if (found->verdict == CHECK_PASS)
-        snprintf(summary, size, "%zu operations on %u key%s", found->checked, keys,
-                 keys == 1 ? "" : "s");
-    else if (found->verdict == CHECK_FAIL)
-        snprintf(summary, size, "no valid order exists for %zu operation%s on key %s",
-                 found->core_count, found->core_count == 1 ? "" : "s", found->key);
-    else
-        snprintf(summary, size, "%s", found->reason);
 }

@@ -6,8 +6,6 @@
 #include "chaos/nemesis/periods.h"
 #include "chaos/nemesis/record.h"
 
-#define VERDICT_NOT_THROUGH "not checked: the run did not complete"
-
 /* Whether a node that says this of itself leads. */
 bool verdict_is_leader(const struct experiment_cluster *cluster, const char *role);
 /* The caller frees them. */
@@ -17,8 +15,5 @@ struct check_role *verdict_roles(const struct experiment_cluster *cluster,
 struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
                                        const struct periods *periods,
                                        const struct check_role *roles, size_t role_count);
-/* "2400 operations on 3 keys" */
-void verdict_sum_up(const struct check_linearizable *found, unsigned keys, char *summary,
-                    size_t size);
 
 #endif

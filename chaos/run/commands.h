@@ -6,8 +6,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "chaos/check/check.h"
-#include "chaos/check/txn/txn.h"
+#include "chaos/check/finding.h"
 #include "chaos/report/report.h"
 #include "proxy/base/error.h"
 
@@ -45,36 +44,10 @@ typedef void (*command_progress_fn)(void *context, double seconds);
  * if that isn't 0. False: there is no thread, and nothing was run. */
 bool command_run_bounded(void *(*run)(void *), void *argument, atomic_bool *stop,
                          uint64_t timeout_ns, command_progress_fn progress, void *context);
-/* check_linearizable with progress, on all cores. timeout_ns: when that is over the verdict is
- * unknown; 0: what bounds the search is its steps. limits: NULL for the defaults; its `stop` and
- * lanes aren't looked at. */
-void command_check_linearizable(const struct history *history,
-                                const struct check_linearizable_limits *limits, uint64_t timeout_ns,
-                                struct check_linearizable *result, command_progress_fn progress,
-                                void *context);
-
-struct command_kv {
-    const char *path, *content; /* of a history of strings */
-    size_t length;
-    struct check_linearizable_limits limits; /* as command_check_linearizable */
-    uint64_t timeout_ns;
-};
-/* The same of strings. why: gets what kv_explain tells of a failure. -EINVAL: it can't be read, and
- * the verdict is unknown. */
-int command_check_kv(const struct command_kv *command, struct check_linearizable *result,
-                     struct text *why, command_progress_fn progress, void *context,
-                     struct error *error);
-
-struct command_txn_options {
-    enum txn_model model;
-    uint64_t memory_bytes, timeout_ns; /* 0: the defaults */
-};
-/* txn_check with progress. *result: txn_result_free. */
-void command_check_transactions(const struct txn_history *history,
-                                const struct command_txn_options *options,
-                                struct txn_result *result, command_progress_fn progress,
-                                void *context);
-/* Appends those of the models that hold that no stronger one implies: "serializable, ...". */
-void command_append_models(const struct txn_result *result, struct text *out);
+/* Calls check(argument, settings) with settings that let the checkers use all cores, and that stop
+ * them after timeout_ns. With a timeout of 0, a number of steps bounds each search. */
+void command_run_checks(void (*check)(void *argument, const struct check_settings *settings),
+                        void *argument, struct check_settings settings, uint64_t timeout_ns,
+                        command_progress_fn progress, void *context);
 
 #endif

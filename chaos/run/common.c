@@ -91,36 +91,32 @@ bool command_run_bounded(void *(*run)(void *), void *argument, atomic_bool *stop
 }
 
 struct checking {
-    const struct history *history;
-    struct check_linearizable_limits limits;
-    struct check_linearizable *result;
+    void (*check)(void *argument, const struct check_settings *settings);
+    void *argument;
+    struct check_settings settings;
 };
 
 static void *check_main(void *context)
 {
     struct checking *checking = context;
-    check_linearizable(checking->history, &checking->limits, checking->result);
+    checking->check(checking->argument, &checking->settings);
     return NULL;
 }
 
-void command_check_linearizable(const struct history *history,
-                                const struct check_linearizable_limits *limits, uint64_t timeout_ns,
-                                struct check_linearizable *result, command_progress_fn progress,
-                                void *context)
+void command_run_checks(void (*check)(void *argument, const struct check_settings *settings),
+                        void *argument, struct check_settings settings, uint64_t timeout_ns,
+                        command_progress_fn progress, void *context)
 {
     atomic_bool stop = false;
-    struct checking checking = {.history = history, .result = result};
-    unsigned lanes = progress ? workers_count() : 1;
-    if (limits)
-        checking.limits = *limits;
-    if (timeout_ns && !checking.limits.steps)
-        checking.limits.steps = UINT64_MAX;
-    checking.limits.stop = &stop;
-    checking.limits.each = workers_each;
-    checking.limits.each_context = &lanes;
-    checking.limits.lanes = lanes;
+    unsigned threads = progress ? workers_count() : 1;
+    struct checking checking = {check, argument, settings};
+    checking.settings.limits.steps = timeout_ns ? UINT64_MAX : 0;
+    checking.settings.limits.stop = &stop;
+    checking.settings.limits.each = workers_each;
+    checking.settings.limits.each_context = &threads;
+    checking.settings.limits.lanes = threads;
     if (command_run_bounded(check_main, &checking, &stop, timeout_ns, progress, context))
         return;
-    checking.limits.steps = limits ? limits->steps : 0;
-    check_main(&checking); /* without progress and timeout, then */
+    checking.settings.limits.steps = 0; /* Without a thread, nothing else would stop a search. */
+    check_main(&checking);
 }

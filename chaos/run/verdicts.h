@@ -1,14 +1,14 @@
-/* The verdicts of a run, whether it was real or simulated, by what its report says of it. */
+/* Checks the expectations of a real or simulated run, and stores the verdicts in its report. */
 #ifndef SEVER_CHAOS_RUN_VERDICTS_H
 #define SEVER_CHAOS_RUN_VERDICTS_H
 
 #include "chaos/report/report.h"
 #include "chaos/run/commands.h"
 
-/* A load that was none proves nothing: that is an obstacle, then. */
+/* Sets a run error if the clients did no useful work, because such a run proves nothing. */
 void check_clients(struct report *report);
-/* Sets results and explanation. progress: of what takes longer than two seconds; NULL: all is done
- * on this thread. */
+/* Sets the report's results and explanation. If `progress` is NULL, it checks on the calling thread
+ * and sets only the results. Several threads may do that at once, each with its own report. */
 void check_report(struct report *report, command_progress_fn progress, void *context);
 
 #endif

@@ -1,37 +1,33 @@
 /* Theory of operation
  *
- * The verdict of a moment is that of the history up to it, in which what is not yet answered is
- * unknown. Only what nothing later can make good is judged so: a share, a recovery or the last read
- * of a set stays open until the end. */
+ * The verdict at a moment is that of the history up to that moment, in which the outcome of every
+ * pending operation is unknown. Only violations that nothing later can undo are checked this way.
+ * Availability, recovery and the final read of a set stay open until the run ends. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "chaos/check/coverage.h"
+#include "chaos/check/finding.h"
 #include "chaos/history/txn.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
 
-/* A page must go on drawing: a longer search is unknown. */
+/* The browser must stay responsive, so a longer search ends as unknown. */
 static const struct check_linearizable_limits limits = {.memory_bytes = 128 << 20,
                                                         .steps = 20000000};
 
-static const bool judged_early[EXPERIMENT_EXPECTATIONS] = {
+static const bool checked_early[EXPERIMENT_EXPECTATIONS] = {
     [EXPECT_LINEARIZABLE] = true, [EXPECT_MINORITY_STOPS] = true, [EXPECT_ADDS_UP] = true,
     [EXPECT_BALANCES] = true,     [EXPECT_SEEN] = true,           [EXPECT_BEHIND] = true,
     [EXPECT_SHUTS_DOWN] = true,
 };
 
-enum { SUMMARY_MAX = 512 };
-
 struct moment {
     const struct recording *recording;
     uint64_t at_ns;
     bool over;
-    struct history history;  /* its operations are its own, all else is the recording's */
-    struct txn_history txns; /* likewise */
+    struct history history;  /* It owns its operations, and borrows the rest. */
+    struct txn_history txns; /* It owns its transactions, and borrows the rest. */
     struct check_timeline timeline;
 };
 
@@ -61,73 +57,14 @@ static void forget_later(struct moment *moment, uint64_t at_ns)
     }
 }
 
-struct finding {
-    const char *verdict, *summary, *why;
-    const size_t *evidence;
-    size_t evidence_count;
-};
-
-static void report_finding(const struct moment *moment, struct finding finding, struct text *out)
-{
-    sim_json_string(out, "verdict", finding.verdict);
-    sim_json_string(out, "summary", finding.summary);
-    sim_json_string(out, "why", finding.why ? finding.why : "");
-    sim_json_open(out, "evidence", '[');
-    for (size_t i = 0; i < finding.evidence_count; i++)
-        recording_write_operation(moment->recording, finding.evidence[i], out);
-    sim_json_close(out, ']');
-}
-
-/* Until the run is over, a pass means "no violation so far", and coverage is not required yet. */
-static const char *final_verdict(const struct moment *moment,
-                                 const struct experiment_expectation *expectation,
-                                 enum check_verdict verdict, char summary[SUMMARY_MAX])
-{
-    const struct check_run run = {&moment->recording->experiment->workload, &moment->history,
-                                  &moment->timeline};
-    return check_verdict_name(
-        moment->over ? check_coverage(expectation, &run, verdict, summary, SUMMARY_MAX) : verdict);
-}
-
-/* The sentence below the bars that a terminal is shown; it lives in *text. */
-static const char *explain(const struct moment *moment, const struct check_linearizable *found,
-                           struct text *text)
-{
-    static const char mark[] = "  why: ";
-    check_linearizable_explain(&moment->history, found, moment->recording->result.start_ns, 80,
-                               text);
-    char *why = strstr(text->data, mark);
-    if (!why)
-        return NULL;
-    why[strcspn(why, "\n")] = '\0';
-    return why + strlen(mark);
-}
-
-static void report_linearizable(const struct moment *moment,
-                                const struct experiment_expectation *expectation, struct text *out)
-{
-    struct check_linearizable found = {0};
-    struct text explanation = {0};
-    char summary[SUMMARY_MAX];
-    check_linearizable(&moment->history, &limits, &found);
-    verdict_sum_up(&found, moment->recording->experiment->workload.keys, summary, sizeof(summary));
-    const char *verdict = final_verdict(moment, expectation, found.verdict, summary);
-    bool open = !moment->over && found.verdict == CHECK_UNKNOWN && !found.tested;
-    report_finding(moment,
-                   (struct finding){open ? "open" : verdict, open ? "" : summary,
-                                    explain(moment, &found, &explanation), found.core,
-                                    found.core_count},
-                   out);
-    text_free(&explanation);
-    check_linearizable_free(&found);
-}
-
 /* Most checks get their evidence from the history, which ends at the moment. A shutdown shows in
  * the timeline, so that has to end there, too. */
 static void check_so_far(const struct moment *moment,
                          const struct experiment_expectation *expectation,
-                         struct check_result *found)
+                         struct check_finding *finding)
 {
+    const struct recording *recording = moment->recording;
+    bool aborted = recording->run_error.code != 0 && recording->run_error.code != -ECHILD;
     struct check_timeline timeline = moment->timeline;
     struct check_period *past = NULL;
     if (expectation->kind == EXPECT_SHUTS_DOWN && !moment->over) {
@@ -138,47 +75,44 @@ static void check_so_far(const struct moment *moment,
             past[timeline.count - 1].end_ns = moment->at_ns;
         }
     }
-    check_expectation(expectation, &moment->history, &timeline, found);
+    const struct check_run run = {&recording->experiment->workload, &moment->history, &timeline};
+    const struct check_settings settings = {limits, 80, .origin_ns = recording->result.start_ns};
+    enum check_run_state state = moment->over ? CHECK_RUN_COMPLETE : CHECK_RUN_ONGOING;
+    if (aborted && (moment->over || expectation->kind != EXPECT_LINEARIZABLE))
+        state = CHECK_RUN_ABORTED;
+    check_evaluate(expectation, &run, state, &settings, finding);
     free(past);
 }
 
-static void report_by_timeline(const struct moment *moment,
-                               const struct experiment_expectation *expectation, struct text *out)
+static void write_expectation(const struct moment *moment,
+                              const struct experiment_expectation *expectation, struct text *out)
 {
-    struct check_result found = {.verdict = CHECK_UNKNOWN, .summary = VERDICT_NOT_THROUGH};
-    int code = moment->recording->run_error.code;
-    if ((code == 0 || code == -ECHILD) && (moment->over || judged_early[expectation->kind]))
-        check_so_far(moment, expectation, &found);
-    char summary[SUMMARY_MAX];
-    snprintf(summary, sizeof(summary), "%s", found.summary);
-    const char *verdict = final_verdict(moment, expectation, found.verdict, summary);
-    if (!moment->over && found.verdict == CHECK_UNKNOWN)
-        report_finding(moment, (struct finding){.verdict = "open", .summary = ""}, out);
-    else
-        report_finding(
-            moment, (struct finding){verdict, summary, NULL, found.evidence, found.evidence_count},
-            out);
-}
-
-static void report_expectation(const struct moment *moment,
-                               const struct experiment_expectation *expectation, struct text *out)
-{
-    bool ordered = expectation->kind == EXPECT_LINEARIZABLE;
+    struct check_finding finding = {.verdict = CHECK_UNKNOWN};
+    struct text why = {0};
+    size_t length;
+    bool missing = expectation->kind == EXPECT_TRANSACTIONS ||
+                   (expectation->kind == EXPECT_LINEARIZABLE &&
+                    moment->recording->experiment->workload.kind == EXPERIMENT_KV);
+    if (missing)
+        text_append(&finding.summary,
+                    "this checker is not available in the browser: use sever sim");
+    else if (moment->over || checked_early[expectation->kind])
+        check_so_far(moment, expectation, &finding);
+    bool open = !missing && !moment->over && finding.verdict == CHECK_UNKNOWN && !finding.tested;
+    const char *sentence = check_finding_why(&finding, &length);
+    text_append(&why, "%.*s", (int)length, sentence ? sentence : "");
     sim_json_open(out, NULL, '{');
     sim_json_string(out, "expectation", expectation->text);
-    if (expectation->kind == EXPECT_TRANSACTIONS ||
-        (ordered && moment->recording->experiment->workload.kind == EXPERIMENT_KV))
-        report_finding(
-            moment,
-            (struct finding){.verdict = "unknown",
-                             .summary =
-                                 "this checker is not available in the browser: use sever sim"},
-            out);
-    else if (ordered)
-        report_linearizable(moment, expectation, out);
-    else
-        report_by_timeline(moment, expectation, out);
+    sim_json_string(out, "verdict", open ? "open" : check_verdict_name(finding.verdict));
+    sim_json_string(out, "summary", open ? "" : text_get(&finding.summary));
+    sim_json_string(out, "why", text_get(&why));
+    sim_json_open(out, "evidence", '[');
+    for (size_t i = 0; i < finding.evidence_count && !open; i++)
+        recording_write_operation(moment->recording, finding.evidence[i], out);
+    sim_json_close(out, ']');
     sim_json_close(out, '}');
+    text_free(&why);
+    check_finding_free(&finding);
 }
 
 void recording_write_verdict(const struct recording *recording, uint64_t at_ns, struct text *out)
@@ -198,7 +132,7 @@ void recording_write_verdict(const struct recording *recording, uint64_t at_ns, 
     forget_later(&moment, at_ns);
     sim_json_open(out, NULL, '[');
     for (size_t i = 0; i < experiment->expectation_count; i++)
-        report_expectation(&moment, &experiment->expectations[i], out);
+        write_expectation(&moment, &experiment->expectations[i], out);
     sim_json_close(out, ']');
     free(moment.history.operations);
     free(moment.txns.txns);

@@ -34,13 +34,15 @@ static void check_examples(const struct example *examples, size_t count)
 {
     size_t wrong = 0;
     for (const struct example *example = examples; example < examples + count; example++) {
-        struct check_finding finding = check_text(example->text, example->options);
-        text_append(&finding.summary, "\n%s%s", text_get(&finding.why), finding.error.message);
-        if (finding.outcome != example->outcome ||
+        struct check_outcome outcome = check_text(example->text, example->options);
+        struct check_finding finding = outcome.finding;
+        text_append(&finding.summary, "\n%s%s", text_get(&finding.explanation),
+                    outcome.error.message);
+        if (check_exit_code(&outcome) != example->outcome ||
             (example->said && !strstr(text_get(&finding.summary), example->said))) {
-            print_message("%sexpected %s, got %s: %s\n", example->text,
-                          report_outcome_name(example->outcome),
-                          report_outcome_name(finding.outcome), text_get(&finding.summary));
+            print_message(
+                "%sexpected %s, got %s: %s\n", example->text, report_outcome_name(example->outcome),
+                report_outcome_name(check_exit_code(&outcome)), text_get(&finding.summary));
             wrong++;
         }
         check_finding_free(&finding);

@@ -259,29 +259,32 @@ static void write_sample(struct sample *sample, enum notation notation, enum def
 
 /* ---- The test -------------------------------------------------------------------------------- */
 
-static struct check_finding check_sample(struct sample *sample, enum notation notation,
+static struct check_outcome check_sample(struct sample *sample, enum notation notation,
                                          enum defect defect, struct text *text)
 {
     text_clear(text);
     write_sample(sample, notation, defect, text);
-    struct check_finding finding = check_text(text_get(text), (struct check_options){0});
-    text_append(text, "\n%s: %s%s", report_outcome_name(finding.outcome),
-                text_get(&finding.summary), finding.error.message);
-    check_finding_free(&finding);
-    return finding;
+    struct check_outcome outcome = check_text(text_get(text), (struct check_options){0});
+    text_append(text, "\n%s: %s%s", report_outcome_name(check_exit_code(&outcome)),
+                text_get(&outcome.finding.summary), outcome.error.message);
+    struct check_finding kept = {.verdict = outcome.finding.verdict};
+    check_finding_free(&outcome.finding);
+    outcome.finding = kept;
+    return outcome;
 }
 
 static enum report_outcome check_seed(uint64_t seed, struct text *text)
 {
     struct sample sample;
-    struct check_finding first = {0};
+    struct check_outcome first = {0};
     generate(seed, &sample);
     for (enum notation notation = 0; notation < NOTATIONS; notation++) {
-        struct check_finding found = check_sample(&sample, notation, NONE, text);
+        struct check_outcome found = check_sample(&sample, notation, NONE, text);
         const struct history_counts *counts = &found.counts;
         first = notation == 0 ? found : first;
-        if (found.outcome == REPORT_CANNOT_RUN ||
-            (found.outcome == REPORT_FAIL) != sample.planted || found.outcome != first.outcome ||
+        if (check_exit_code(&found) == REPORT_CANNOT_RUN ||
+            (check_exit_code(&found) == REPORT_FAIL) != sample.planted ||
+            check_exit_code(&found) != check_exit_code(&first) ||
             memcmp(counts, &first.counts, sizeof(*counts)) != 0 || counts->total != sample.total ||
             counts->failed != sample.failed || counts->nemesis != sample.nemesis ||
             counts->total != counts->checked + counts->nemesis + counts->failed +
@@ -292,11 +295,11 @@ static enum report_outcome check_seed(uint64_t seed, struct text *text)
             (enum defect)(1 + draw(&sample, (notation >= TEXT ? DUPLICATE_FIELD : DEFECTS) - 1));
         if (defect == OTHER_KEY && !sample.keyed)
             continue;
-        if (check_sample(&sample, notation, defect, text).outcome != REPORT_CANNOT_RUN)
+        if (check_sample(&sample, notation, defect, text).error.code == 0)
             fail_msg("history %llu with defect %d was not refused:\n%s", (unsigned long long)seed,
                      (int)defect, text_get(text));
     }
-    return first.outcome;
+    return check_exit_code(&first);
 }
 
 static void notations_agree_and_defects_are_refused(void **state)

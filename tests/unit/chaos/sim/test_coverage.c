@@ -3,7 +3,7 @@
 #include "tests/unit/chaos/sim/sim_fixture.h"
 
 #include "chaos/check/checker.h"
-#include "chaos/check/coverage.h"
+#include "chaos/check/finding.h"
 #include "chaos/nemesis/verdict.h"
 
 #define SPLIT "timeline: [{at: 1s, isolate: n1}, {at: 4s, heal: all}]\n"
@@ -22,24 +22,13 @@ static void assert_verdict(const struct played *played, enum check_verdict expec
         verdict_roles(&experiment->cluster, result->roles, result->role_count);
     struct check_timeline timeline =
         verdict_timeline(&experiment->cluster, &result->periods, roles, result->role_count);
-    struct check_result found = {0};
-    char summary[512];
-    if (expectation->kind == EXPECT_LINEARIZABLE) {
-        struct check_linearizable order;
-        check_linearizable(&result->history, NULL, &order);
-        found.verdict = order.verdict;
-        verdict_sum_up(&order, 1, found.summary, sizeof(found.summary));
-        check_linearizable_free(&order);
-    } else {
-        check_expectation(expectation, &result->history, &timeline, &found);
-    }
-    snprintf(summary, sizeof(summary), "%s", found.summary);
     struct check_run run = {&experiment->workload, &result->history, &timeline};
-    enum check_verdict verdict =
-        check_coverage(expectation, &run, found.verdict, summary, sizeof(summary));
-    if (verdict != expected || !strstr(summary, words))
+    struct check_finding finding;
+    check_evaluate(expectation, &run, CHECK_RUN_COMPLETE, &(struct check_settings){0}, &finding);
+    if (finding.verdict != expected || !strstr(text_get(&finding.summary), words))
         fail_msg("expected %s with '%s', got %s: %s", check_verdict_name(expected), words,
-                 check_verdict_name(verdict), summary);
+                 check_verdict_name(finding.verdict), text_get(&finding.summary));
+    check_finding_free(&finding);
     free(roles);
 }
 

@@ -1,0 +1,355 @@
+/* Chooses the checker for each kind of history and of expectation, and converts its result. */
+#include "chaos/check/finding.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/check/collections.h"
+#include "chaos/check/kv/kv.h"
+
+/* The WebAssembly build leaves out the checkers of strings and transactions to stay small. */
+#ifdef __wasm__
+enum { HAS_ALL_CHECKERS = 0 };
+#else
+enum { HAS_ALL_CHECKERS = 1 };
+#endif
+enum { SUMMARY_MAX = 512 };
+
+void check_finding_free(struct check_finding *finding)
+{
+    text_free(&finding->summary);
+    text_free(&finding->reason);
+    text_free(&finding->explanation);
+    text_free(&finding->models);
+    free(finding->evidence);
+    *finding = (struct check_finding){0};
+}
+
+const char *check_finding_why(const struct check_finding *finding, size_t *length)
+{
+    static const char mark[] = "  why: ";
+    const char *why = strstr(text_get(&finding->explanation), mark);
+    *length = why ? strcspn(why + strlen(mark), "\n") : 0;
+    return why ? why + strlen(mark) : NULL;
+}
+
+static void add_evidence(struct check_finding *finding, size_t operation)
+{
+    finding->evidence =
+        memory_resize(finding->evidence, finding->evidence_count + 1, sizeof(operation));
+    finding->evidence[finding->evidence_count++] = operation;
+}
+
+static void take_result(const struct check_result *result, struct check_finding *finding)
+{
+    finding->verdict = result->verdict;
+    text_append(&finding->summary, "%s", result->summary);
+    text_append(&finding->reason, "%s", result->summary);
+    for (size_t i = 0; i < result->evidence_count; i++)
+        add_evidence(finding, result->evidence[i]);
+}
+
+/* ---- Transactions ---------------------------------------------------------------------------- */
+
+static enum txn_model model_of(const struct check_settings *settings)
+{
+    enum txn_model model = TXN_STRICT_SERIALIZABLE;
+    if (settings->model && strcmp(settings->model, "linearizable") != 0)
+        txn_model_parse(settings->model, &model, NULL);
+    return model;
+}
+
+/* Lists the models that hold and that no stronger one implies. */
+static void append_models(const struct txn_result *result, struct text *out)
+{
+    for (enum txn_model i = 0; i < TXN_MODEL_COUNT; i++) {
+        bool strongest = result->models[i] == CHECK_PASS;
+        for (enum txn_model j = 0; j < TXN_MODEL_COUNT && strongest; j++)
+            strongest = i == j || result->models[j] != CHECK_PASS || !txn_model_implies(j, i) ||
+                        (j < i && txn_model_implies(i, j));
+        if (strongest)
+            text_append(out, "%s%s", out->length ? ", " : "", txn_model_name(i));
+    }
+}
+
+/* The evidence is the cycle, or else the transactions that show the acyclic anomalies. */
+static void add_txn_evidence(const struct txn_result *result, struct check_finding *finding)
+{
+    for (size_t i = 0; i < result->cycle_count; i++)
+        add_evidence(finding, result->cycle[i].from);
+    for (int i = 0; i < TXN_G0 && result->cycle_count == 0; i++) {
+        if (result->found[i])
+            add_evidence(finding, result->evidence[i].txn);
+        if (result->found[i] && result->evidence[i].other != UINT32_MAX)
+            add_evidence(finding, result->evidence[i].other);
+    }
+}
+
+static void check_txns(const struct txn_history *txns, const struct check_settings *settings,
+                       struct check_finding *finding)
+{
+    struct txn_result result;
+    struct txn_limits limits = {.memory_bytes = settings->limits.memory_bytes,
+                                .stop = settings->limits.stop,
+                                .patient = settings->limits.steps == UINT64_MAX};
+    txn_check(txns, model_of(settings), &limits, &result);
+    bool unknown = result.verdict == CHECK_UNKNOWN;
+    *finding = (struct check_finding){.verdict = result.verdict,
+                                      .explained = result.verdict == CHECK_FAIL,
+                                      .counted = "transactions",
+                                      .count = result.checked,
+                                      .model = txn_model_name(result.model)};
+    text_append(&finding->reason, "%s", unknown ? result.reason : "");
+    text_append(&finding->summary, "%zu transactions, %s%s%s", result.checked, finding->model,
+                unknown ? ": " : "", text_get(&finding->reason));
+    for (enum txn_anomaly i = 0; i < TXN_ANOMALY_COUNT && !unknown; i++)
+        if (result.found[i])
+            text_append(&finding->reason, "%s%s", finding->reason.length ? ", " : "",
+                        txn_anomaly_name(i));
+    append_models(&result, &finding->models);
+    if (finding->explained)
+        add_txn_evidence(&result, finding);
+    if (settings->width)
+        txn_explain(txns, &result, &finding->explanation);
+    txn_result_free(&result);
+}
+
+static void check_accounts(const struct txn_history *txns, const struct check_settings *settings,
+                           struct check_finding *finding)
+{
+    struct check_result result = {0};
+    /* Balances in "txn" operations come from Sever's own workload, whose accounts are known. */
+    struct check_bank_rules rules = {.balance_known = settings->has_initial || txns->balances,
+                                     .balance =
+                                         settings->has_initial ? settings->initial : TXN_BALANCE,
+                                     .negative_allowed = settings->negative_balances,
+                                     .named_reads = txns->balances};
+    *finding = (struct check_finding){.counted = "transactions", .model = "bank"};
+    for (size_t i = 0; i < txns->count; i++)
+        finding->count += txns->balances || txns->txns[i].outcome == HISTORY_OK;
+    check_bank(txns, &rules, &result);
+    take_result(&result, finding);
+}
+
+/* ---- Registers and strings ------------------------------------------------------------------- */
+
+/* Checks the part's strings if `strings` is set, and otherwise its registers. */
+static void check_order(const struct history_part *part, bool strings,
+                        const struct check_settings *settings, struct check_finding *finding)
+{
+    struct check_linearizable result = {0};
+    struct kv_registers registers = {0};
+    if (HAS_ALL_CHECKERS && strings)
+        check_kv(&part->strings, &settings->limits, &registers, &result);
+    else
+        check_linearizable(&part->history, &settings->limits, &result);
+    bool unknown = result.verdict == CHECK_UNKNOWN;
+    *finding = (struct check_finding){.verdict = result.verdict,
+                                      .evidence = result.core, /* The finding frees it. */
+                                      .evidence_count = result.core_count,
+                                      .explained = result.verdict == CHECK_FAIL,
+                                      .tested = result.tested,
+                                      .counted = "operations",
+                                      .count = result.checked,
+                                      .model = "linearizable"};
+    memcpy(finding->key, result.key, sizeof(finding->key));
+    text_append(&finding->reason, "%s", result.reason);
+    text_append(&finding->summary, "%zu operations%s%s%s%s", result.checked,
+                result.key[0] ? ", key " : "", result.key, unknown ? ": " : "",
+                unknown ? result.reason : "");
+    bool explains = finding->explained && settings->width;
+    if (HAS_ALL_CHECKERS && strings) {
+        if (explains)
+            kv_explain(&part->strings, &registers, &result, &finding->explanation);
+        kv_registers_free(&registers);
+    } else if (explains) {
+        check_linearizable_explain(&part->history, &result, settings->origin_ns, settings->width,
+                                   &finding->explanation);
+    }
+}
+
+static void check_as_txns(const struct history *history, const struct check_settings *settings,
+                          struct check_finding *finding)
+{
+    struct txn_history txns;
+    txn_from_registers(history, &txns);
+    txns.has_initial = settings->has_initial;
+    txns.initial = settings->initial;
+    check_txns(&txns, settings, finding);
+    txn_history_free(&txns);
+}
+
+/* A transaction can neither restore the initial value nor observe that a value is different. */
+static void check_weaker_model(const struct history *history, const struct check_settings *settings,
+                               struct check_finding *finding)
+{
+    int64_t initial = settings->has_initial ? settings->initial : HISTORY_NIL;
+    bool restores = false, mismatches = false;
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        bool mismatch = operation->outcome == HISTORY_MISMATCH;
+        mismatches |= mismatch;
+        restores |= operation->function != HISTORY_READ && operation->outcome != HISTORY_FAIL &&
+                    !mismatch && (operation->value == HISTORY_NIL || operation->value == initial);
+    }
+    if (!restores)
+        check_as_txns(history, settings, finding);
+    if (!restores && (!mismatches || finding->verdict != CHECK_PASS))
+        return;
+    check_finding_free(finding);
+    *finding = (struct check_finding){.verdict = CHECK_UNKNOWN,
+                                      .counted = "transactions",
+                                      .count = history->count,
+                                      .model = txn_model_name(model_of(settings))};
+    text_append(&finding->reason, "%s can be checked only for linearizability",
+                restores ? "a write of nil or of the initial value"
+                         : "a cas that found another value");
+    text_append(&finding->summary, "%s", text_get(&finding->reason));
+}
+
+/* Each operation is a transaction. Strict serializability is then the same as linearizability,
+ * which implies every other model and can be decided even if values repeat. */
+static void check_registers(struct history_part *part, const struct check_settings *settings,
+                            struct check_finding *finding)
+{
+    bool weaker = HAS_ALL_CHECKERS && model_of(settings) != TXN_STRICT_SERIALIZABLE;
+    struct check_finding linear;
+    if (weaker)
+        check_weaker_model(&part->history, settings, finding);
+    if (weaker && finding->verdict != CHECK_UNKNOWN)
+        return;
+    if (settings->has_initial)
+        history_begin_with(&part->history, settings->initial);
+    check_order(part, false, settings, &linear);
+    if (weaker && linear.verdict != CHECK_PASS) {
+        check_finding_free(&linear);
+        return;
+    }
+    check_finding_free(finding);
+    *finding = linear;
+    if (!settings->model || strcmp(settings->model, "linearizable") == 0)
+        return;
+    finding->counted = "transactions";
+    finding->model = txn_model_name(model_of(settings));
+    if (finding->verdict != CHECK_UNKNOWN) {
+        text_clear(&finding->summary);
+        text_append(&finding->summary, "%zu transactions, %s", finding->count, finding->model);
+    }
+}
+
+/* ---- Histories of any kind ------------------------------------------------------------------- */
+
+static void check_other(enum history_kind kind, const struct history_part *part,
+                        const struct check_settings *settings, struct check_finding *finding)
+{
+    static const struct {
+        enum history_kind kind;
+        const char *model;
+        void (*check)(const struct history *history, struct check_result *result);
+    } checkers[] = {{HISTORY_KIND_SET, "set", check_set_history},
+                    {HISTORY_KIND_QUEUE, "queue", check_queue_history},
+                    {HISTORY_KIND_LOG, "log", check_offsets},
+                    {HISTORY_KIND_IDS, "unique-ids", check_unique},
+                    {HISTORY_KIND_ECHO, "echo", check_echoes}};
+    struct check_result result = {.verdict = CHECK_UNKNOWN};
+    *finding = (struct check_finding){
+        .counted = "operations", .count = part->history.count, .model = "counter"};
+    if (kind == HISTORY_KIND_COUNTER)
+        check_counter_history(&part->history, settings->initial, &result);
+    for (size_t i = 0; i < sizeof(checkers) / sizeof(checkers[0]); i++) {
+        if (checkers[i].kind != kind)
+            continue;
+        finding->model = checkers[i].model;
+        checkers[i].check(&part->history, &result);
+    }
+    if (result.verdict != CHECK_FAIL && part->unverified > 0) {
+        result.verdict = CHECK_UNKNOWN;
+        snprintf(result.summary, sizeof(result.summary),
+                 "no %s succeeded after the last %zu acknowledged change%s",
+                 kind == HISTORY_KIND_SET ? "read" : "drain", CHECK_PLURAL(part->unverified));
+    }
+    take_result(&result, finding);
+}
+
+void check_history(enum history_kind kind, struct history_part *part,
+                   const struct check_settings *settings, struct check_finding *finding)
+{
+    *finding = (struct check_finding){0};
+    if (kind == HISTORY_KIND_TRANSACTIONS) {
+        part->txns.has_initial = settings->has_initial;
+        part->txns.initial = settings->initial;
+        check_txns(&part->txns, settings, finding);
+    } else if (kind == HISTORY_KIND_BANK) {
+        check_accounts(&part->txns, settings, finding);
+    } else if (kind == HISTORY_KIND_REGISTERS || kind == HISTORY_KIND_LOCK) {
+        check_registers(part, settings, finding);
+    } else if (kind == HISTORY_KIND_STRINGS) {
+        check_order(part, true, settings, finding);
+    } else {
+        check_other(kind, part, settings, finding);
+    }
+}
+
+/* ---- The expectations of a run --------------------------------------------------------------- */
+
+static void evaluate_linearizable(const struct check_run *run,
+                                  const struct check_settings *settings,
+                                  struct check_finding *finding, char summary[SUMMARY_MAX])
+{
+    struct history_part part = {.history = *run->history};
+    bool strings = HAS_ALL_CHECKERS && run->workload->kind == EXPERIMENT_KV;
+    if (strings)
+        kv_from_history(run->history, &part.strings);
+    check_order(&part, strings, settings, finding);
+    if (strings)
+        kv_history_free(&part.strings);
+    if (finding->verdict == CHECK_PASS)
+        snprintf(summary, SUMMARY_MAX, "%zu operations on %zu key%s", finding->count,
+                 CHECK_PLURAL((size_t)run->workload->keys));
+    else if (finding->verdict == CHECK_FAIL)
+        snprintf(summary, SUMMARY_MAX, "no valid order exists for %zu operation%s on key %s",
+                 CHECK_PLURAL(finding->evidence_count), finding->key);
+}
+
+static void evaluate_transactions(const struct history *history, struct check_settings settings,
+                                  const char *model, struct check_finding *finding,
+                                  char summary[SUMMARY_MAX])
+{
+    settings.model = model;
+    if (history->txns)
+        check_txns(history->txns, &settings, finding);
+    else
+        check_as_txns(history, &settings, finding);
+    if (finding->verdict != CHECK_UNKNOWN)
+        snprintf(summary, SUMMARY_MAX, "%zu transactions satisfy %s", finding->count,
+                 finding->models.length ? text_get(&finding->models) : "no consistency model");
+}
+
+void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
+                    enum check_run_state state, const struct check_settings *settings,
+                    struct check_finding *finding)
+{
+    struct check_result result = {.verdict = CHECK_PASS};
+    char summary[SUMMARY_MAX] = "";
+    *finding = (struct check_finding){.verdict = CHECK_PASS};
+    if (expectation->kind == EXPECT_LINEARIZABLE) {
+        evaluate_linearizable(run, settings, finding, summary);
+    } else if (HAS_ALL_CHECKERS && expectation->kind == EXPECT_TRANSACTIONS) {
+        evaluate_transactions(run->history, *settings, expectation->model, finding, summary);
+    } else if (state != CHECK_RUN_ABORTED) {
+        check_expectation(expectation, run->history, run->timeline, &result);
+        take_result(&result, finding);
+    }
+    if (!summary[0])
+        snprintf(summary, sizeof(summary), "%s", text_get(&finding->reason));
+    if (state == CHECK_RUN_COMPLETE) {
+        finding->verdict =
+            check_coverage(expectation, run, finding->verdict, summary, sizeof(summary));
+    } else if (state == CHECK_RUN_ABORTED && finding->verdict == CHECK_PASS) {
+        finding->verdict = CHECK_UNKNOWN;
+        snprintf(summary, sizeof(summary), "not checked: the run did not complete");
+    }
+    text_clear(&finding->summary);
+    text_append(&finding->summary, "%s", summary);
+}
