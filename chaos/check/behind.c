@@ -17,6 +17,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/parts.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct value { /* as it was written once */
@@ -67,23 +68,15 @@ static bool writes(const struct register_operation *operation)
 static int compare_values(const void *left, const void *right)
 {
     const struct value *a = left, *b = right;
-    if (a->value != b->value)
-        return a->value < b->value ? -1 : 1;
-    return (a->begun_ns > b->begun_ns) - (a->begun_ns < b->begun_ns);
+    return COMPARE(a->value, b->value) ?: COMPARE(a->begun_ns, b->begun_ns);
 }
 
 /* The last time that its value was written before it returned; NULL: nobody had begun to. */
 static struct value *find_value(const struct key *key, const struct register_operation *read)
 {
     struct value wanted = {.value = read->value, .begun_ns = read->return_ns};
-    size_t low = 0, high = key->value_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (compare_values(&key->values[middle], &wanted) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low =
+        SORTED_SEARCH(at, 0, key->value_count, compare_values(&key->values[at], &wanted) <= 0);
     return low > 0 && key->values[low - 1].value == read->value ? &key->values[low - 1] : NULL;
 }
 
@@ -121,11 +114,8 @@ static void collect_values(struct key *key)
 static int compare_replacements(const void *left, const void *right)
 {
     const struct replacement *a = left, *b = right;
-    if (a->client != b->client)
-        return a->client < b->client ? -1 : 1;
-    if (a->begun_ns != b->begun_ns)
-        return a->begun_ns < b->begun_ns ? -1 : 1;
-    return (a->write > b->write) - (a->write < b->write);
+    int order = COMPARE(a->client, b->client) ?: COMPARE(a->begun_ns, b->begun_ns);
+    return order ?: COMPARE(a->write, b->write);
 }
 
 static void add_replacement(struct key *key, uint32_t client,
@@ -165,14 +155,8 @@ static void collect_replacements(struct key *key)
 static struct replacement find_replacement(const struct key *key, uint32_t client, uint64_t from_ns)
 {
     struct replacement wanted = {.client = client, .begun_ns = from_ns};
-    size_t low = 0, high = key->replacement_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (compare_replacements(&key->replacements[middle], &wanted) >= 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
+    size_t low = SORTED_SEARCH(at, 0, key->replacement_count,
+                               compare_replacements(&key->replacements[at], &wanted) < 0);
     return low < key->replacement_count && key->replacements[low].client == client
                ? key->replacements[low]
                : (struct replacement){.done_ns = HISTORY_NEVER};

@@ -8,6 +8,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct sum { /* of the additions up to a time */
@@ -32,7 +33,7 @@ struct counter {
 static int compare_sums(const void *left, const void *right)
 {
     const struct sum *a = left, *b = right;
-    return (a->time_ns > b->time_ns) - (a->time_ns < b->time_ns);
+    return COMPARE(a->time_ns, b->time_ns);
 }
 
 static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
@@ -85,28 +86,14 @@ static void counter_close(struct counter *counter)
 
 static __int128 total_before(const struct sums *sums, uint64_t time_ns)
 {
-    size_t low = 0, high = sums->count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (sums->items[middle].time_ns < time_ns)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = SORTED_SEARCH(at, 0, sums->count, sums->items[at].time_ns < time_ns);
     return low ? sums->items[low - 1].total : 0;
 }
 
 /* Returns when the sum first exceeded `total`, or HISTORY_NEVER. */
 static uint64_t time_beyond(const struct sums *sums, __int128 total)
 {
-    size_t low = 0, high = sums->count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (sums->items[middle].total <= total)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = SORTED_SEARCH(at, 0, sums->count, sums->items[at].total <= total);
     return low < sums->count ? sums->items[low].time_ns : HISTORY_NEVER;
 }
 

@@ -3,22 +3,15 @@
 
 #include <stdlib.h>
 
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 typedef const struct history_operation *operation_ref;
 
-static int compare_times(uint64_t a_ns, uint64_t b_ns)
-{
-    return (a_ns > b_ns) - (a_ns < b_ns);
-}
-
 static int by_element(const void *left, const void *right)
 {
     operation_ref a = *(const operation_ref *)left, b = *(const operation_ref *)right;
-    if (a->value != b->value)
-        return a->value < b->value ? -1 : 1;
-    int order = compare_times(a->invoke_ns, b->invoke_ns);
-    return order ? order : (a > b) - (a < b);
+    return COMPARE(a->value, b->value) ?: COMPARE(a->invoke_ns, b->invoke_ns) ?: COMPARE(a, b);
 }
 
 /* The removals that did not fail are in the order in which they began. Once one has ended too early
@@ -62,14 +55,8 @@ static void find_undoing(struct element *element, const operation_ref *removals,
             ends_first(first_done[i + 1], removals[i]->outcome == HISTORY_OK ? removals[i] : NULL);
     for (size_t i = 0; i < element->count; i++) {
         struct addition *addition = &element->additions[i];
-        size_t low = 0, high = count;
-        while (low < high) {
-            size_t middle = low + (high - low) / 2;
-            if (removals[middle]->invoke_ns <= addition->operation->return_ns)
-                low = middle + 1;
-            else
-                high = middle;
-        }
+        size_t low =
+            SORTED_SEARCH(at, 0, count, removals[at]->invoke_ns <= addition->operation->return_ns);
         operation_ref own = first_done[low];
         if (i == 0) {
             addition->undone_by = ends_first(own, finder);
@@ -136,7 +123,7 @@ void elements_free(struct elements *elements)
 static int compare_value(const void *value, const void *element)
 {
     int64_t a = *(const int64_t *)value, b = ((const struct element *)element)->value;
-    return (a > b) - (a < b);
+    return COMPARE(a, b);
 }
 
 const struct element *elements_find(const struct elements *elements, int64_t value)
@@ -147,13 +134,7 @@ const struct element *elements_find(const struct elements *elements, int64_t val
 
 const struct addition *elements_last_addition(const struct element *element, uint64_t time_ns)
 {
-    size_t low = 0, high = element ? element->count : 0;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (element->additions[middle].operation->invoke_ns <= time_ns)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = SORTED_SEARCH(at, 0, element ? element->count : 0,
+                               element->additions[at].operation->invoke_ns <= time_ns);
     return low ? &element->additions[low - 1] : NULL;
 }

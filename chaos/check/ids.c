@@ -4,6 +4,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct given {
@@ -14,9 +15,7 @@ struct given {
 static int compare_given(const void *left, const void *right)
 {
     const struct given *a = left, *b = right;
-    if (a->id != b->id)
-        return a->id < b->id ? -1 : 1;
-    return (a->operation > b->operation) - (a->operation < b->operation);
+    return COMPARE(a->id, b->id) ?: COMPARE(a->operation, b->operation);
 }
 
 /* An identifier that is a string has its hash as the value and the string as the reason. */

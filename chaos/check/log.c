@@ -14,6 +14,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 typedef const struct history_operation *operation_ref;
@@ -51,35 +52,27 @@ struct log {
     size_t message_count, entry_count, covered_count;
 };
 
-static int compare(int64_t a, int64_t b)
-{
-    return (a > b) - (a < b);
-}
-
 static int by_key_and_value(const void *left, const void *right)
 {
     operation_ref a = *(const operation_ref *)left, b = *(const operation_ref *)right;
-    int order = strcmp(a->key, b->key);
-    order = order ? order : compare(a->value, b->value);
-    return order ? order : (a > b) - (a < b);
+    return strcmp(a->key, b->key) ?: COMPARE(a->value, b->value) ?: COMPARE(a, b);
 }
 
 static int by_value(const void *left, const void *right)
 {
-    return compare(((const struct message *)left)->value, ((const struct message *)right)->value);
+    return COMPARE(((const struct message *)left)->value, ((const struct message *)right)->value);
 }
 
 static int by_offset(const void *left, const void *right)
 {
     const struct entry *a = left, *b = right;
-    int order = compare(a->offset, b->offset);
-    order = order ? order : compare(a->value, b->value);
-    return order ? order : (a->report > b->report) - (a->report < b->report);
+    int order = COMPARE(a->offset, b->offset) ?: COMPARE(a->value, b->value);
+    return order ?: COMPARE(a->report, b->report);
 }
 
 static int by_first(const void *left, const void *right)
 {
-    return compare(((const struct range *)left)->first, ((const struct range *)right)->first);
+    return COMPARE(((const struct range *)left)->first, ((const struct range *)right)->first);
 }
 
 /* Returns the pairs of offset and message that an operation polled. *count is in numbers. */
@@ -188,15 +181,7 @@ static bool merge_entries(struct log *log)
 static size_t find_entry(const struct log *log, const struct entry *limit,
                          bool (*reached)(const struct entry *entry, const struct entry *limit))
 {
-    size_t low = 0, high = log->entry_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (reached(&log->entries[middle], limit))
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return SORTED_SEARCH(at, 0, log->entry_count, !reached(&log->entries[at], limit));
 }
 
 static bool is_at_or_after(const struct entry *entry, const struct entry *limit)
@@ -321,14 +306,7 @@ static void collect_covered(struct log *log)
 /* Returns whether reports cover all offsets from `first` to `last`. */
 static bool is_covered(const struct log *log, int64_t first, int64_t last)
 {
-    size_t low = 0, high = log->covered_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (log->covered[middle].first <= first)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = SORTED_SEARCH(at, 0, log->covered_count, log->covered[at].first <= first);
     return first > last || (low > 0 && log->covered[low - 1].last >= last);
 }
 

@@ -12,6 +12,7 @@
 #include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
 #include "chaos/history/reads.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct place { /* of an element in the ledger */
@@ -41,15 +42,13 @@ struct reversal {
 static int compare_places(const void *left, const void *right)
 {
     const struct place *a = left, *b = right;
-    if (a->value != b->value)
-        return a->value < b->value ? -1 : 1;
-    return (a->at > b->at) - (a->at < b->at);
+    return COMPARE(a->value, b->value) ?: COMPARE(a->at, b->at);
 }
 
 static int compare_values(const void *left, const void *right)
 {
     const struct place *a = left, *b = right;
-    return (a->value > b->value) - (a->value < b->value);
+    return COMPARE(a->value, b->value);
 }
 
 /* NULL: it is not there. */
@@ -148,9 +147,7 @@ struct step {
 static int compare_steps(const void *left, const void *right)
 {
     const struct step *a = left, *b = right;
-    if (a->client != b->client)
-        return a->client < b->client ? -1 : 1;
-    return (a->operation > b->operation) - (a->operation < b->operation);
+    return COMPARE(a->client, b->client) ?: COMPARE(a->operation, b->operation);
 }
 
 static void follow_clients(const struct ledger *ledger, struct reversal *found)

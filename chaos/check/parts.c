@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proxy/base/random.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 #define NO_PART UINT32_MAX
@@ -74,9 +75,7 @@ static void sort_keys(struct parts *parts, uint32_t *order, size_t count, uint32
 static int compare_calls(const void *left, const void *right)
 {
     const struct register_operation *a = left, *b = right;
-    if (a->invoke_ns != b->invoke_ns)
-        return a->invoke_ns < b->invoke_ns ? -1 : 1;
-    return (a->index > b->index) - (a->index < b->index);
+    return COMPARE(a->invoke_ns, b->invoke_ns) ?: COMPARE(a->index, b->index);
 }
 
 static void fill(struct parts *parts, const struct history *history, const uint32_t *of)

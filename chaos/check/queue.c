@@ -6,6 +6,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/collections.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 enum event_kind { ACKNOWLEDGED, UNKNOWN, REFUSED, DELIVERED };
@@ -20,11 +21,8 @@ struct event {
 static int compare_events(const void *left, const void *right)
 {
     const struct event *a = left, *b = right;
-    if (a->message != b->message)
-        return a->message < b->message ? -1 : 1;
-    if (a->time_ns != b->time_ns)
-        return a->time_ns < b->time_ns ? -1 : 1;
-    return (a->kind > b->kind) - (a->kind < b->kind);
+    int order = COMPARE(a->message, b->message) ?: COMPARE(a->time_ns, b->time_ns);
+    return order ?: COMPARE(a->kind, b->kind);
 }
 
 /* Returns the number of events. *open counts the dequeues that may have taken a message. */

@@ -14,6 +14,8 @@
 #include "chaos/check/collections.h"
 #include "chaos/check/elements.h"
 #include "chaos/history/reads.h"
+#include "proxy/base/array.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct heap {
@@ -26,10 +28,7 @@ struct heap {
 
 static void heap_push(struct heap *heap, uint64_t time_ns, const struct addition *addition)
 {
-    if (heap->count == heap->capacity) {
-        heap->capacity = heap->capacity ? 2 * heap->capacity : 16;
-        heap->entries = memory_resize(heap->entries, heap->capacity, sizeof(*heap->entries));
-    }
+    ARRAY_RESERVE(heap->entries, heap->capacity, heap->count + 1);
     size_t at = heap->count++;
     for (; at > 0 && heap->entries[(at - 1) / 2].time_ns > time_ns; at = (at - 1) / 2)
         heap->entries[at] = heap->entries[(at - 1) / 2];
@@ -79,9 +78,7 @@ static int by_acknowledgement(const void *left, const void *right)
 {
     const struct history_operation *a = (*(const struct addition *const *)left)->operation;
     const struct history_operation *b = (*(const struct addition *const *)right)->operation;
-    if (a->return_ns != b->return_ns)
-        return a->return_ns < b->return_ns ? -1 : 1;
-    return (a > b) - (a < b);
+    return COMPARE(a->return_ns, b->return_ns) ?: COMPARE(a, b);
 }
 
 static void collect(struct checking *self)

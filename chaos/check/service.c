@@ -12,23 +12,16 @@
 
 #include "chaos/check/checker.h"
 #include "proxy/base/random.h"
+#include "proxy/base/sorted.h"
 
 /* The period that a time falls in, NULL outside the run. The end belongs to the next period, the
  * last one's to itself. */
 static const struct check_period *period_at(const struct check_timeline *timeline, uint64_t time_ns)
 {
-    size_t low = 0, high = timeline->count;
-    if (high == 0 || time_ns < timeline->periods[0].begin_ns ||
-        time_ns > timeline->periods[high - 1].end_ns)
-        return NULL;
-    while (high - low > 1) {
-        size_t middle = (low + high) / 2;
-        if (timeline->periods[middle].begin_ns <= time_ns)
-            low = middle;
-        else
-            high = middle;
-    }
-    return &timeline->periods[low];
+    size_t count = timeline->count;
+    size_t begun = SORTED_SEARCH(at, 0, count, timeline->periods[at].begin_ns <= time_ns);
+    return begun && time_ns <= timeline->periods[count - 1].end_ns ? &timeline->periods[begun - 1]
+                                                                   : NULL;
 }
 
 /* ---- minority stops ----------------------------------------------------------------------------
@@ -243,12 +236,6 @@ void checker_availability(struct judge *judge)
 /* ---- latency ------------------------------------------------------------------------------------
  */
 
-static int compare_latencies(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 /* How long each that is meant took, in order; HISTORY_NEVER: it was not answered. */
 static uint64_t *collect_latencies(const struct judge *judge, size_t *count)
 {
@@ -267,7 +254,7 @@ static uint64_t *collect_latencies(const struct judge *judge, size_t *count)
          i++)
         if (is_counted(judge, history->missed[i].node, history->missed[i].due_ns))
             latencies[(*count)++] = HISTORY_NEVER;
-    qsort(latencies, *count, sizeof(*latencies), compare_latencies);
+    qsort(latencies, *count, sizeof(*latencies), sorted_compare_uint64);
     return latencies;
 }
 

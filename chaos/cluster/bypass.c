@@ -1,27 +1,30 @@
 /* Theory of operation
  *
- * What the kernel says about the nodes' sockets, which wrappers and odd addresses can't hide. An
- * inode ties a socket of the dump to the processes that have it open, and the tree of parents ties
- * these to a node (chaos/cluster/process/process.c).
+ * The check asks the kernel about the nodes' sockets, which wrappers and unusual addresses cannot
+ * hide. An inode links a socket to the processes that have it open, and the process tree links
+ * those to a node (chaos/cluster/process/process.c).
  *
- * A connection to a node's private address is fine from severd, which dials from 127.0.0.1, and
- * from ourselves; the addresses alone don't tell these from a node that dials unbound. So what the
- * addresses leave open is held against the sockets of the nodes' processes. Only what a node has
- * for sure counts: a connection that ends between the two looks accuses nobody. */
+ * severd and sever may connect to a node's private address from 127.0.0.1. Addresses alone do not
+ * distinguish them from a node that connects without binding, so such connections are compared with
+ * the sockets of the nodes' processes. A connection counts only if a node certainly has it. One
+ * that ends between the two queries is not reported. */
 #include "chaos/cluster/bypass.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/process/proc.h"
+#include "proxy/base/array.h"
+#include "proxy/base/sock_diag.h"
 
 struct suspect {
     uint32_t inode;
     size_t to;
-    bool unbound; /* it is a route, reached from an address that tells nobody */
+    bool unbound; /* The connection goes to a route, from an address that is no node's. */
 };
 
 struct bypass {
@@ -30,7 +33,7 @@ struct bypass {
     int code;
     struct suspect *suspects;
     size_t suspect_count;
-    size_t node; /* whose processes are looked at */
+    size_t node; /* The processes of this node are being examined. */
 };
 
 static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
@@ -49,23 +52,24 @@ static int accuse_unbound(struct bypass *bypass, size_t to)
                      cluster_node_name(bypass->lab, to));
 }
 
-static void suspect(struct bypass *bypass, const struct proc_connection *connection, size_t to,
+static void suspect(struct bypass *bypass, const struct sock_diag_socket *connection, size_t to,
                     bool unbound)
 {
-    bypass->suspects =
-        memory_resize(bypass->suspects, bypass->suspect_count + 1, sizeof(*bypass->suspects));
-    bypass->suspects[bypass->suspect_count++] =
-        (struct suspect){.inode = connection->inode, .to = to, .unbound = unbound};
+    ARRAY_APPEND(bypass->suspects, bypass->suspect_count,
+                 (struct suspect){.inode = connection->inode, .to = to, .unbound = unbound});
 }
 
-/* Programs that are not ours don't bind to a client's address: then the owner must tell. */
-static bool look_at_connection(void *context, const struct proc_connection *connection)
+/* External clients do not bind to a client address, so the socket's owner decides for them. */
+static bool look_at_connection(void *context, const struct sock_diag_socket *connection)
 {
     struct bypass *bypass = context;
     const struct real_cluster *lab = bypass->lab;
     size_t from, to;
-    switch (subnet_check(&lab->subnet, lab->node_count, connection->local, connection->remote,
-                         &from, &to)) {
+    uint32_t local, remote;
+    if (!address_get_ipv4(&connection->local, (uint8_t *)&local) ||
+        !address_get_ipv4(&connection->remote, (uint8_t *)&remote))
+        return true;
+    switch (subnet_check(&lab->subnet, lab->node_count, ntohl(local), ntohl(remote), &from, &to)) {
     case SUBNET_NO_BYPASS:
         break;
     case SUBNET_DIRECT:
@@ -97,7 +101,7 @@ static bool look_at_socket(void *context, uint32_t inode)
     return bypass->code == 0;
 }
 
-/* Whether this guard is one of the node's. */
+/* Returns whether the reaper belongs to the node. */
 static bool is_of_node(const struct cluster_node *node, pid_t reaper)
 {
     bool is = reaper == node->process.reaper;
@@ -125,7 +129,7 @@ static void ask_owners(struct bypass *bypass)
 int bypass_check(struct real_cluster *lab, struct error *error)
 {
     struct bypass bypass = {.lab = lab, .error = error};
-    int code = proc_each_connection(look_at_connection, &bypass);
+    int code = sock_diag_list(1u << TCP_ESTABLISHED, look_at_connection, &bypass);
     if (code < 0)
         bypass.code = error_set(error, code, "can't list the connections of this machine: %s",
                                 strerror(-code));

@@ -1,10 +1,10 @@
-/* Whether the nodes of a run with routes reach each other around severd. */
+/* Checks that the nodes of a run with routes do not bypass severd. */
 #ifndef SEVER_CHAOS_CLUSTER_BYPASS_H
 #define SEVER_CHAOS_CLUSTER_BYPASS_H
 
 #include "chaos/cluster/cluster.h"
 
-/* As cluster_check_bypass. */
+/* This implements cluster_check_bypass. */
 int bypass_check(struct real_cluster *lab, struct error *error);
 
 #endif

@@ -1,28 +1,30 @@
-/* Whether a node's server is there: whoever has a socket that listens on the workload's port, in
- * the network of the node. */
+/* Checks that a node's server is running: a process must listen on the workload's port in the
+ * node's network. */
 #include <stdlib.h>
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/process/proc.h"
 #include "chaos/driver/resp.h"
+#include "proxy/base/array.h"
+#include "proxy/base/sock_diag.h"
 
 struct listeners {
-    uint32_t address;
+    const struct address *address;
     uint16_t port;
     uint32_t *inodes;
     size_t count;
-    bool held; /* by the process that is looked at */
+    bool held; /* An examined process has one of the sockets open. */
 };
 
-static bool look_at_listener(void *context, const struct proc_connection *listener)
+static bool look_at_listener(void *context, const struct sock_diag_socket *listener)
 {
     struct listeners *listeners = context;
-    if (listener->local_port != listeners->port ||
-        (listener->local != listeners->address && listener->local != 0))
-        return true;
-    listeners->inodes =
-        memory_resize(listeners->inodes, listeners->count + 1, sizeof(*listeners->inodes));
-    listeners->inodes[listeners->count++] = listener->inode;
+    const struct address *local = &listener->local;
+    uint8_t ipv4[4];
+    if (address_port(local) == listeners->port &&
+        (address_same_host(local, listeners->address) || address_is_any(local) ||
+         !address_get_ipv4(local, ipv4)))
+        ARRAY_APPEND(listeners->inodes, listeners->count, listener->inode);
     return true;
 }
 
@@ -34,14 +36,12 @@ static bool look_for_listener(void *context, uint32_t inode)
     return !listeners->held;
 }
 
-/* The address of the node, and any. */
+/* Finds the listeners on the node's address, on a wildcard address, and on any IPv6 address. */
 static struct listeners find_listeners(const struct real_cluster *lab, size_t node)
 {
-    const struct sockaddr_in *address =
-        (const struct sockaddr_in *)(const void *)&cluster_private_address(lab, node)->storage;
-    struct listeners listeners = {.address = ntohl(address->sin_addr.s_addr),
+    struct listeners listeners = {.address = cluster_private_address(lab, node),
                                   .port = cluster_workload_port(lab->experiment)};
-    proc_each_listener(look_at_listener, &listeners);
+    sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
     return listeners;
 }
 

@@ -1,3 +1,3 @@
 $(eval $(call module,chaos/cluster,proxy/base proxy/clock proxy/fault/ruleset.h proxy/wire \
-    chaos/cluster/process chaos/driver chaos/driver/external chaos/experiment,libcurl))
+    chaos/cluster/process chaos/driver chaos/driver/external chaos/experiment,))
 $(eval $(call tests,unit,chaos/cluster,chaos/cluster,))

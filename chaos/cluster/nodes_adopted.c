@@ -42,9 +42,9 @@ static int prepare_one(struct real_cluster *lab, size_t i, struct error *error)
     struct adopted_node *node = &lab->adopted->nodes[i];
     struct runtime_container *container = &node->container;
     struct runtime_state state = {0};
-    snprintf(container->runtime, RUNTIME_TEXT_MAX, "%s", adopted_text(lab, i, "engine"));
-    snprintf(container->id, RUNTIME_TEXT_MAX, "%s", adopted_text(lab, i, "id"));
-    snprintf(container->name, RUNTIME_TEXT_MAX, "%s", adopted_text(lab, i, "container"));
+    snprintf(container->runtime, RUNTIME_NAME_MAX, "%s", adopted_text(lab, i, "engine"));
+    snprintf(container->id, RUNTIME_NAME_MAX, "%s", adopted_text(lab, i, "id"));
+    snprintf(container->name, RUNTIME_NAME_MAX, "%s", adopted_text(lab, i, "container"));
     int code = container->runtime[0] ? ask(lab, i, RUNTIME_INSPECT, &state, error) : 0;
     if (code == 0 && state.paused)
         return error_set_at(error, -EBUSY, "cluster.adopt", "container %s is paused: unpause it",

@@ -15,6 +15,8 @@
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
+#include "proxy/base/array.h"
+#include "proxy/base/sorted.h"
 
 enum { WARNINGS_MAX = 5 };
 
@@ -44,13 +46,13 @@ static void add_use(struct survey *survey, const char *path, bool writes)
     text_append(&inside, "/proc/%d/%s/%s", survey->pid, path[0] == '/' ? "root" : "cwd", path);
     if (strncmp(path, "/proc/", 6) != 0 && strncmp(path, "/sys/", 5) != 0 &&
         stat(text_get(&inside), &file) == 0 && (S_ISREG(file.st_mode) || S_ISSOCK(file.st_mode))) {
-        survey->uses = memory_resize(survey->uses, survey->count + 1, sizeof(*survey->uses));
-        survey->uses[survey->count++] = (struct use){.device = file.st_dev,
-                                                     .inode = file.st_ino,
-                                                     .node = survey->node,
-                                                     .writes = writes,
-                                                     .is_socket = S_ISSOCK(file.st_mode),
-                                                     .path = memory_copy_text(path)};
+        ARRAY_APPEND(survey->uses, survey->count,
+                     (struct use){.device = file.st_dev,
+                                  .inode = file.st_ino,
+                                  .node = survey->node,
+                                  .writes = writes,
+                                  .is_socket = S_ISSOCK(file.st_mode),
+                                  .path = memory_copy_text(path)});
     }
     text_free(&inside);
 }
@@ -73,9 +75,7 @@ static void add_descriptors(struct survey *survey)
             add_use(survey, path, link.st_mode & S_IWUSR);
         if (sscanf(path, "socket:[%u]", &inode) != 1)
             continue;
-        survey->sockets =
-            memory_resize(survey->sockets, survey->socket_count + 1, sizeof(uint32_t));
-        survey->sockets[survey->socket_count++] = inode;
+        ARRAY_APPEND(survey->sockets, survey->socket_count, inode);
     }
     if (directory)
         closedir(directory);
@@ -136,16 +136,13 @@ static void add_process_tree(struct survey *survey, const struct process *proces
 
 static int compare_files(const struct use *a, const struct use *b)
 {
-    if (a->device != b->device)
-        return a->device < b->device ? -1 : 1;
-    return (a->inode > b->inode) - (a->inode < b->inode);
+    return COMPARE(a->device, b->device) ?: COMPARE(a->inode, b->inode);
 }
 
 static int compare_uses(const void *left, const void *right)
 {
     const struct use *a = left, *b = right;
-    int order = compare_files(a, b);
-    return order ? order : (a->node > b->node) - (a->node < b->node);
+    return compare_files(a, b) ?: COMPARE(a->node, b->node);
 }
 
 /* uses: all those of one file, sorted by node. Returns whether the file is shared. */

@@ -13,6 +13,7 @@
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
 #define DEQUEUE_NS (10 * NS_PER_S) /* for each message that is taken out at the end */
@@ -194,10 +195,7 @@ static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, si
             return -EINPROGRESS;
         if (code < 0 || taken.value == HISTORY_NIL)
             return code;
-        if (*count == room) {
-            room = room ? 2 * room : 256;
-            *values = memory_resize(*values, room, sizeof(**values));
-        }
+        ARRAY_RESERVE(*values, room, *count + 1);
         (*values)[*count] = taken.value;
     }
 }

@@ -25,6 +25,7 @@
 
 #include "chaos/driver/driver.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/wait.h"
 
 #define CLIENT_PREFIX "sever-client-" /* of the names of sessions that write */
 enum { LAG_PAUSE_MS = 20, NAME_BYTES = 48 };
@@ -108,21 +109,7 @@ static void take_notice(void *context, const PGresult *notice)
 
 static int wait_for(struct postgres_client *self, short events, uint64_t deadline_ns)
 {
-    struct pollfd fds[2] = {{.fd = PQsocket(self->connection), .events = events},
-                            {.fd = self->place.abort_fd, .events = POLLIN}};
-    for (;;) {
-        uint64_t now_ns = monotonic_now_ns();
-        if (now_ns >= deadline_ns)
-            return -ETIMEDOUT;
-        uint64_t left_ns = deadline_ns - now_ns;
-        struct timespec timeout = {.tv_sec = (time_t)(left_ns / NS_PER_S),
-                                   .tv_nsec = (long)(left_ns % NS_PER_S)};
-        int ready = ppoll(fds, 2, &timeout, NULL);
-        if (ready < 0 && errno != EINTR)
-            return -errno;
-        if (ready > 0)
-            return fds[1].revents ? -ECANCELED : 0;
-    }
+    return wait_ready(PQsocket(self->connection), events, self->place.abort_fd, deadline_ns);
 }
 
 /* "connection to server at ... failed: FATAL:  no ..." */

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "proxy/base/monotonic.h"
+#include "proxy/base/wait.h"
 
 enum { READ_SIZE = 16 * 1024 };
 
@@ -32,29 +33,6 @@ void resp_close(struct resp_connection *connection)
         close(connection->fd);
     text_free(&connection->in);
     resp_init(connection);
-}
-
-/* Waits until fd has one of events. 0, -ETIMEDOUT or -ECANCELED. */
-static int wait_for(int fd, short events, uint64_t deadline_ns, int abort_fd)
-{
-    for (;;) {
-        uint64_t now = monotonic_now_ns();
-        if (now >= deadline_ns)
-            return -ETIMEDOUT;
-        uint64_t left = deadline_ns - now;
-        struct timespec timeout = {.tv_sec = (time_t)(left / NS_PER_S),
-                                   .tv_nsec = (long)(left % NS_PER_S)};
-        struct pollfd fds[2] = {{.fd = fd, .events = events}, {.fd = abort_fd, .events = POLLIN}};
-        int ready = ppoll(fds, 2, &timeout, NULL);
-        if (ready < 0 && errno != EINTR)
-            return -errno;
-        if (ready <= 0)
-            continue;
-        if (fds[1].revents)
-            return -ECANCELED;
-        if (fds[0].revents)
-            return 0;
-    }
 }
 
 static int open_from(const struct address *target, const struct address *source)
@@ -86,7 +64,7 @@ int resp_connect(struct resp_connection *connection, const struct address *targe
                          strerror(-fd));
     int code = 0;
     if (connect(fd, (const struct sockaddr *)&target->storage, target->length) < 0)
-        code = errno == EINPROGRESS ? wait_for(fd, POLLOUT, deadline_ns, abort_fd) : -errno;
+        code = errno == EINPROGRESS ? wait_ready(fd, POLLOUT, abort_fd, deadline_ns) : -errno;
     int failure = 0;
     socklen_t size = sizeof(failure);
     if (code == 0 && getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure)
@@ -110,7 +88,7 @@ static int send_all(struct resp_connection *connection, const struct text *out,
             *sent = true;
             done += (size_t)n;
         } else if (errno == EAGAIN) {
-            int code = wait_for(connection->fd, POLLOUT, deadline_ns, abort_fd);
+            int code = wait_ready(connection->fd, POLLOUT, abort_fd, deadline_ns);
             if (code < 0)
                 return code;
         } else if (errno != EINTR) {
@@ -134,7 +112,7 @@ static int receive_reply(struct resp_connection *connection, uint64_t deadline_n
             connection->in_offset += (size_t)used;
             return 0;
         }
-        int code = wait_for(connection->fd, POLLIN, deadline_ns, abort_fd);
+        int code = wait_ready(connection->fd, POLLIN, abort_fd, deadline_ns);
         if (code < 0)
             return code;
         ssize_t n = recv(connection->fd, buffer, sizeof(buffer), 0);

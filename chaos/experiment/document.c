@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "proxy/base/text.h"
+#include "proxy/base/utf8.h"
 
 struct anchor {
     char *name;
@@ -45,29 +46,13 @@ refuse(struct builder *builder, unsigned line, unsigned column, const char *form
     return -EINVAL;
 }
 
-/* Length of the UTF-8 sequence at p (1 to 4), 0 when it is not one. RFC 3629, table 3-7. */
-static size_t utf8_length(const unsigned char *p, size_t left)
-{
-    if (p[0] < 0x80)
-        return 1;
-    size_t length = p[0] >= 0xf0 ? 4 : p[0] >= 0xe0 ? 3 : 2;
-    if (p[0] < 0xc2 || p[0] > 0xf4 || length > left)
-        return 0;
-    for (size_t i = 1; i < length; i++)
-        if ((p[i] & 0xc0) != 0x80)
-            return 0;
-    if ((p[0] == 0xe0 && p[1] < 0xa0) || (p[0] == 0xed && p[1] > 0x9f) ||
-        (p[0] == 0xf0 && p[1] < 0x90) || (p[0] == 0xf4 && p[1] > 0x8f))
-        return 0;
-    return length;
-}
-
 static int check_characters(struct builder *builder, const char *text, size_t length)
 {
     unsigned line = 1, column = 1;
     for (size_t i = 0; i < length;) {
         const unsigned char *p = (const unsigned char *)text + i;
-        size_t width = utf8_length(p, length - i);
+        uint32_t code;
+        size_t width = utf8_decode(text + i, length - i, &code);
         if (width == 0)
             return refuse(builder, line, column,
                           "byte 0x%02x is not valid UTF-8: save the file as UTF-8", *p);

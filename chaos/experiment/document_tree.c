@@ -3,27 +3,20 @@
 #include <string.h>
 
 #include "chaos/experiment/document.h"
+#include "proxy/base/array.h"
 #include "proxy/base/text.h"
 
 struct document_node *document_add(struct document *document, enum document_kind kind)
 {
-    if (document->node_count == document->node_capacity) {
-        document->node_capacity = document->node_capacity ? document->node_capacity * 2 : 64;
-        document->nodes =
-            memory_resize(document->nodes, document->node_capacity, sizeof(document->nodes[0]));
-    }
     struct document_node *node = memory_allocate_zeroed(1, sizeof(*node));
-    document->nodes[document->node_count++] = node;
+    ARRAY_PUSH(document->nodes, document->node_count, document->node_capacity, node);
     node->kind = kind;
     return node;
 }
 
 void document_append(struct document_node *parent, struct document_node *node)
 {
-    if ((parent->count & (parent->count - 1)) == 0) /* room for the next power of two */
-        parent->items = memory_resize(parent->items, parent->count ? parent->count * 2 : 1,
-                                      sizeof(parent->items[0]));
-    parent->items[parent->count++] = node;
+    ARRAY_APPEND(parent->items, parent->count, node);
 }
 
 void document_free(struct document *document)

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/experiment/shell.h"
+#include "proxy/base/array.h"
 
 #define WORD_ENDS " \t\n;&|()<>"
 
@@ -341,9 +342,8 @@ static void scan_pipeline(struct scanner *self)
         if (stage.last && stage.number == 1)
             break;
         syntax->malformed |= stage.begin == stage.end;
-        syntax->stages = memory_resize(syntax->stages, syntax->stage_count + 1, sizeof(stage));
-        syntax->stages[syntax->stage_count] = stage;
-        stage.previous = syntax->stage_count++;
+        ARRAY_APPEND(syntax->stages, syntax->stage_count, stage);
+        stage.previous = syntax->stage_count - 1;
         if (!stage.last)
             skip_lines(self);
     }

@@ -7,6 +7,7 @@
 #include <linux/if_packet.h>
 
 #include "proxy/adopt/space.h"
+#include "proxy/base/kernel.h"
 #include "proxy/io/socket.h"
 #include "proxy/packet/nat.h"
 
@@ -83,8 +84,8 @@ static int add_port(struct cable *cable, enum packet_direction direction)
     if (result == 0)
         result = packet_port_create(fds, RING_BYTES, &cable->ports[direction], NULL);
     if (result) {
-        space_close_fd(&fds[0]);
-        space_close_fd(&fds[1]);
+        kernel_close(&fds[0]);
+        kernel_close(&fds[1]);
         return result;
     }
     socket_set_receive_bytes(fds[PACKET_RING_LARGE], QUEUE_BYTES / 2); /* the kernel doubles it */
@@ -119,7 +120,7 @@ void cable_close(struct cable *cable)
     nat_destroy(cable->nat);
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
         packet_port_destroy(cable->ports[i]);
-        space_close_fd(&cable->senders[i]);
+        kernel_close(&cable->senders[i]);
     }
 }
 

@@ -37,7 +37,7 @@ static int move_to(struct follow *follow, const char *path, struct error *error)
                          "it shares severd's network namespace (as with --network host), so it "
                          "cannot be adopted");
     }
-    space_close_fd(&follow->space);
+    kernel_close(&follow->space);
     follow->space = space;
     follow->moves++;
     return 0;
@@ -162,9 +162,9 @@ void follow_end(struct follow *follow)
         runtime_call_end(&follow->call);
     if (follow->search.fd >= 0)
         runtime_call_end(&follow->search);
-    space_close_fd(&follow->process);
-    space_close_fd(&follow->mounts);
-    space_close_fd(&follow->space);
+    kernel_close(&follow->process);
+    kernel_close(&follow->mounts);
+    kernel_close(&follow->space);
 }
 
 static void note_missing(struct follow *follow, bool missing, uint64_t now_ns)
@@ -180,7 +180,7 @@ static void follow_path(struct follow *follow, uint64_t now_ns)
 {
     follow->running = move_to(follow, follow->target->what, NULL) == 0;
     if (!follow->running && follow->space >= 0) {
-        space_close_fd(&follow->space);
+        kernel_close(&follow->space);
         follow->moves++;
     }
     note_missing(follow, !follow->running, now_ns);
@@ -230,7 +230,7 @@ static bool is_first_process(const struct follow *follow, pid_t pid)
     int space = space_open(space_path_of(pid, path));
     bool is = space >= 0 && space_owner(space) == space_owner(follow->space) &&
               proc_has_files_of(pid, follow->id);
-    space_close_fd(&space);
+    kernel_close(&space);
     return is;
 }
 
@@ -270,7 +270,7 @@ int follow_step(struct follow *follow, bool urgent)
         return QUIET_MS;
     }
     if (poll(&(struct pollfd){.fd = follow->process, .events = POLLIN}, 1, 0) > 0) {
-        space_close_fd(&follow->process);
+        kernel_close(&follow->process);
         follow->pid = 0;
         follow->running = follow->inspected = false;
         follow->gone = follow->target->kind == TARGET_PROCESS;

@@ -27,6 +27,7 @@
 
 #include "proxy/adopt/hook.h"
 #include "proxy/adopt/space.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 
 /* Newer than the headers that we ask for. */
@@ -322,10 +323,10 @@ static int attach_all(void *context)
 static void destroy(struct hook *base)
 {
     struct ebpf_hook *hook = (struct ebpf_hook *)base;
-    space_close_fd(&hook->links[PACKET_OUT]);
-    space_close_fd(&hook->links[PACKET_IN]);
-    space_close_fd(&hook->detour);
-    space_close_fd(&hook->map);
+    kernel_close(&hook->links[PACKET_OUT]);
+    kernel_close(&hook->links[PACKET_IN]);
+    kernel_close(&hook->detour);
+    kernel_close(&hook->map);
     free(hook);
 }
 

@@ -189,9 +189,9 @@ static int open_table(struct table *table, const struct hook_place *place,
 static void destroy(struct hook *base)
 {
     struct nftables_hook *hook = (struct nftables_hook *)base;
-    space_close_fd(&hook->tables[PACKET_OUT].fd);
-    space_close_fd(&hook->tables[PACKET_IN].fd);
-    space_close_fd(&hook->other);
+    kernel_close(&hook->tables[PACKET_OUT].fd);
+    kernel_close(&hook->tables[PACKET_IN].fd);
+    kernel_close(&hook->other);
     free(hook);
 }
 
@@ -260,7 +260,7 @@ static bool is_orphan(const struct hook_request *request)
 {
     int other = other_end_open(request->route, request->device->peer_space, request->pid);
     bool missing = other < 0;
-    space_close_fd(&other);
+    kernel_close(&other);
     return missing;
 }
 
@@ -269,8 +269,8 @@ static int probe(void)
     struct table table = {.fd = -1};
     struct hook_place place = {space_create(), HOOK_LOOPBACK, HOOK_LOOPBACK};
     int result = place.space < 0 ? place.space : open_table(&table, &place, PACKET_OUT);
-    space_close_fd(&table.fd);
-    space_close_fd(&place.space);
+    kernel_close(&table.fd);
+    kernel_close(&place.space);
     return result;
 }
 

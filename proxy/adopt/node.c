@@ -10,6 +10,7 @@
 #include "proxy/adopt/follow.h"
 #include "proxy/adopt/internal.h"
 #include "proxy/adopt/space.h"
+#include "proxy/base/kernel.h"
 #include "proxy/io/slice.h"
 
 #define SURVEY_NS (5 * NS_PER_S)
@@ -31,7 +32,7 @@ struct watch {
 static void set_diagnosis(struct adopted *node, int fd)
 {
     pthread_mutex_lock(&node->adoption->lock);
-    space_close_fd(&node->diagnosis);
+    kernel_close(&node->diagnosis);
     node->diagnosis = fd;
     pthread_mutex_unlock(&node->adoption->lock);
 }
@@ -40,8 +41,8 @@ static void leave_space(struct watch *watch)
 {
     adopted_drop_devices(watch->node);
     set_diagnosis(watch->node, -1);
-    space_close_fd(&watch->claim);
-    space_close_fd(&watch->changes);
+    kernel_close(&watch->claim);
+    kernel_close(&watch->changes);
     nl_socket_free(watch->route);
     watch->route = NULL;
 }
@@ -205,7 +206,7 @@ int adopted_start(struct adoption *adoption, const struct target *target, struct
         adoption->nodes[adoption->count++] = node;
         return 0;
     }
-    space_close_fd(&node->stop);
+    kernel_close(&node->stop);
     free(node);
     return error_set(error, -EIO, "cannot start a thread for it: %s", strerror(result));
 }
@@ -219,6 +220,6 @@ void adopted_stop(struct adopted *node)
 void adopted_destroy(struct adopted *node)
 {
     pthread_join(node->thread, NULL);
-    space_close_fd(&node->stop);
+    kernel_close(&node->stop);
     free(node);
 }

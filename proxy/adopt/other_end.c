@@ -13,6 +13,7 @@
 
 #include "proxy/adopt/proc.h"
 #include "proxy/adopt/space.h"
+#include "proxy/base/kernel.h"
 
 static int number_of(struct nl_sock *route, int space)
 {
@@ -42,7 +43,7 @@ static int try_path(struct nl_sock *route, int number, const char *path)
     int space = space_open(path);
     if (space >= 0 && number_of(route, space) == number)
         return space;
-    space_close_fd(&space);
+    kernel_close(&space);
     return -ENOENT;
 }
 

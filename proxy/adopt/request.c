@@ -9,6 +9,7 @@
 
 #include "proxy/adopt/internal.h"
 #include "proxy/adopt/space.h"
+#include "proxy/base/kernel.h"
 
 static void *resolve(void *context)
 {
@@ -22,7 +23,7 @@ static void *resolve(void *context)
 
 static void forget_words(struct adoption_request *request)
 {
-    space_close_fd(&request->stop);
+    kernel_close(&request->stop);
     json_decref(request->words);
     free(request->targets);
 }

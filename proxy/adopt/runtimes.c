@@ -1,4 +1,4 @@
-/* Which engines there are, and who may use them: engine.h. */
+/* Finds the container runtimes of this machine, and checks who may use them (runtime.h). */
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
@@ -16,14 +16,7 @@
 
 enum { GROUPS_MAX = 1024 };
 
-const char *runtime_socket_path(const char *runtime)
-{
-    return strncmp(runtime, RUNTIME_SOCKET, strlen(RUNTIME_SOCKET))
-               ? NULL
-               : runtime + strlen(RUNTIME_SOCKET);
-}
-
-/* A socket of another machine's engine is of no use here. False: the variable is not set. */
+/* A runtime on another machine is ignored. Returns false if the variable is not set. */
 static bool add_named(struct runtimes *runtimes, const char *variable)
 {
     const char *value = getenv(variable), *path = value ? runtime_socket_path(value) : NULL;
@@ -48,12 +41,13 @@ static void add_usual(struct runtimes *runtimes, const char *file)
 static bool has_command(const char *command)
 {
     char path[PATH_MAX];
-    for (const char *folder = getenv("PATH"); folder && *folder; folder += *folder == ':') {
-        int length = (int)strcspn(folder, ":");
-        snprintf(path, sizeof(path), "%.*s/%s", length, folder, command);
+    for (const char *directory = getenv("PATH"); directory && *directory;
+         directory += *directory == ':') {
+        int length = (int)strcspn(directory, ":");
+        snprintf(path, sizeof(path), "%.*s/%s", length, directory, command);
         if (access(path, X_OK) == 0)
             return true;
-        folder += length;
+        directory += length;
     }
     return false;
 }
@@ -84,8 +78,8 @@ struct trial {
     int group_count;
 };
 
-/* Only for files the child is that user, who can't stop or trace it then. setgroups is the system
- * call: the C library's would change all threads of severd. */
+/* The child becomes the user for file access only, so the user cannot stop or trace it. It calls
+ * setgroups directly, because the C library's version would change all threads of severd. */
 static int try_as_user(void *context)
 {
     const struct trial *trial = context;

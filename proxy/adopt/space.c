@@ -12,15 +12,9 @@
 #include <linux/magic.h>
 #include <linux/nsfs.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 #include "proxy/io/child.h"
-
-void space_close_fd(int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
-}
 
 int space_open(const char *path)
 {
@@ -70,7 +64,7 @@ uid_t space_owner(int space)
     int users = ioctl(space, NS_GET_USERNS);
     if (users >= 0)
         ioctl(users, NS_GET_OWNER_UID, &owner);
-    space_close_fd(&users);
+    kernel_close(&users);
     return owner;
 }
 
@@ -81,7 +75,7 @@ static int enter(int space)
     int result = -errno, users = ioctl(space, NS_GET_USERNS);
     if (users >= 0 && setns(users, CLONE_NEWUSER) == 0)
         result = setns(space, CLONE_NEWNET) ? -errno : 0;
-    space_close_fd(&users);
+    kernel_close(&users);
     return result;
 }
 

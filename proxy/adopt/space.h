@@ -23,9 +23,7 @@ int space_open(const char *path);
 int space_create(void); /* an empty one */
 const char *space_path_of(pid_t pid, char path[SPACE_PATH_MAX]);
 bool space_is_at(int space, const char *path);
-uid_t space_owner(int space); /* (uid_t)-1: not told */
-void space_close_fd(int *fd); /* any descriptor, unless it is negative; -1 then */
-
+uid_t space_owner(int space);
 /* Calls `run` in there, for a few system calls. Returns what that does, or -errno. */
 int space_run(int space, int (*run)(void *context), void *context);
 int space_socket(int space, int domain, int type, int protocol); /* or -errno */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proxy/adopt/internal.h"
+#include "proxy/base/array.h"
 
 #define EACH_DEVICE(adoption, device)                                                              \
     for (size_t node_ = 0; node_ < (adoption)->count; node_++)                                     \
@@ -72,10 +73,8 @@ static void add_published(struct packet_cables *cables, const struct target_port
                           uint16_t slot)
 {
     for (size_t i = 0; i < ports->count; i++) {
-        cables->published = memory_resize(cables->published, cables->published_count + 1,
-                                          sizeof(*cables->published));
-        cables->published[cables->published_count] = ports->list[i];
-        cables->published[cables->published_count++].node = slot;
+        ARRAY_APPEND(cables->published, cables->published_count, ports->list[i]);
+        cables->published[cables->published_count - 1].node = slot;
     }
 }
 

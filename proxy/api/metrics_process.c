@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "proxy/api/metrics.h"
+#include "proxy/base/kernel_file.h"
 
 enum { STAT_UTIME = 11, STAT_STIME = 12, STAT_START = 19, STAT_VSIZE = 20, STAT_RSS = 21 };
 
@@ -16,16 +17,6 @@ static void tell(struct text *page, const char *name, const char *type, const ch
 {
     text_append(page, "# HELP process_%s %s\n# TYPE process_%s %s\nprocess_%s %.*f\n", name, help,
                 name, type, name, value == (double)(uint64_t)value ? 0 : 2, value);
-}
-
-/* Up to size - 1 bytes of a small file; "" when it can't be read. */
-static void read_file(const char *path, char *buffer, size_t size)
-{
-    FILE *file = fopen(path, "re");
-    size_t got = file ? fread(buffer, 1, size - 1, file) : 0;
-    buffer[got] = '\0';
-    if (file)
-        fclose(file);
 }
 
 /* Field `index` of /proc/self/stat, counted from the one after the program's name, which may have
@@ -76,7 +67,7 @@ void metrics_report_process(struct text *page)
 {
     char stat[1024];
     double ticks = (double)sysconf(_SC_CLK_TCK), boot = boot_time();
-    read_file("/proc/self/stat", stat, sizeof(stat));
+    kernel_file_read("/proc/self/stat", stat, sizeof(stat));
     if (stat[0] && ticks > 0) {
         uint64_t cpu = stat_field(stat, STAT_UTIME) + stat_field(stat, STAT_STIME);
         tell(page, "cpu_seconds_total", "counter",

@@ -12,7 +12,8 @@
 #include "proxy/base/text.h"
 
 /* Appends a value to an array that does not store its capacity. The capacity is implied by the
- * count, so only this macro may allocate the array. The owner may lower the count at any time. */
+ * count, so only this macro may allocate the array, unless the allocation has
+ * array_capacity_for(count) items. The owner may lower the count at any time. */
 #define ARRAY_APPEND(items, count, ...)                                                            \
     do {                                                                                           \
         (items) = array_extend((items), (count), sizeof(*(items)));                                \
@@ -32,6 +33,14 @@
         (items)[count] = (__VA_ARGS__);                                                            \
         (count)++;                                                                                 \
     } while (0)
+
+static inline size_t array_capacity_for(size_t count)
+{
+    size_t capacity = 1;
+    while (capacity < count)
+        capacity *= 2;
+    return capacity;
+}
 
 /* The functions behind the macros take the size of one item, and return the array's new address. */
 static inline void *array_extend(void *items, size_t count, size_t size)

@@ -85,6 +85,13 @@ static int leave(int first, bool at_exec)
     return kernel_lacks(errno) || lacks_flag ? leave_one_by_one(first, at_exec) : -errno;
 }
 
+void kernel_close(int *fd)
+{
+    if (*fd >= 0)
+        close(*fd);
+    *fd = -1;
+}
+
 int kernel_close_from(int first)
 {
     return leave(first, false);

@@ -19,6 +19,9 @@ void kernel_let_libc_fall_back(void);
 /* Whether this is Linux major.minor or newer. */
 bool kernel_is_from(int major, int minor);
 
+/* Closes *fd unless it is negative, and sets it to -1. */
+void kernel_close(int *fd);
+
 /* Closes all descriptors from `first` (> 0) on, or has execve close them. 0 or -errno. Allocates
  * nothing, so that a child may call it between fork and execve. */
 int kernel_close_from(int first);

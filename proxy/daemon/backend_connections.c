@@ -33,11 +33,12 @@ static const char *owner_of(const struct visit *visit, const struct address *add
     return name_of(visit->backend, far);
 }
 
-static void note(void *context, const struct lab_connection *connection)
+static bool note(void *context, const struct sock_diag_socket *connection)
 {
     const struct visit *visit = context;
     lab_connections_note(visit->table, visit->node, owner_of(visit, &connection->remote),
                          connection);
+    return true;
 }
 
 static int note_all(const struct backend *backend, struct lab_connections *table,

@@ -13,7 +13,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/sorted.h"
 #include "proxy/clock/clock_control.h"
 #include "proxy/clock/clock_tracer.h"
 #include "proxy/daemon/doctor_probes.h"
@@ -49,12 +51,7 @@ bool doctor_open_files(const struct doctor *doctor, char *found)
 static bool read_number(const char *path, const char *key, uint64_t *value)
 {
     char content[4096], *end;
-    FILE *file = fopen(path, "re");
-    size_t length = file ? fread(content, 1, sizeof(content) - 1, file) : 0;
-    if (file)
-        fclose(file);
-    content[length] = '\0';
-    const char *place = strstr(content, key);
+    const char *place = strstr(kernel_file_read(path, content, sizeof(content)), key);
     if (!place)
         return false;
     place += strlen(key);
@@ -117,12 +114,6 @@ bool doctor_timer_slack(const struct doctor *doctor, char *found)
     return slack_ns <= 1; /* 0: a real-time thread */
 }
 
-static int compare_u64(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 static void ignore_timer(struct loop_timer *timer)
 {
     (void)timer;
@@ -147,7 +138,7 @@ bool doctor_timer_lateness(const struct doctor *doctor, char *found)
         late_ns[i % TIMERS] = loop_now_ns(loop) > due_ns ? loop_now_ns(loop) - due_ns : 0;
     }
     loop_destroy(loop);
-    qsort(late_ns, TIMERS, sizeof(late_ns[0]), compare_u64);
+    qsort(late_ns, TIMERS, sizeof(late_ns[0]), sorted_compare_uint64);
     snprintf(found, API_CHECK_FOUND_MAX, "p50 %" PRIu64 " us, p99 %" PRIu64 " us of %d",
              late_ns[TIMERS / 2] / NS_PER_US, late_ns[TIMERS * 99 / 100] / NS_PER_US, TIMERS);
     return result == 0 && late_ns[TIMERS / 2] <= LATENESS_FINE_NS;
@@ -175,12 +166,9 @@ bool doctor_clock_page(const struct doctor *doctor, char *found)
 
 static void read_word(const char *path, char *word, size_t size)
 {
-    FILE *file = fopen(path, "re");
-    if (!file || !fgets(word, (int)size, file))
+    if (!*kernel_file_read(path, word, size))
         snprintf(word, size, "unknown");
     word[strcspn(word, "\n")] = '\0';
-    if (file)
-        fclose(file);
 }
 
 bool doctor_vdso(const struct doctor *doctor, char *found)

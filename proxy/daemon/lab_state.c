@@ -1,4 +1,5 @@
 /* Theory of operation: lab_state.h. */
+#include "proxy/base/kernel.h"
 #include "proxy/daemon/lab_state_internal.h"
 
 #include <errno.h>
@@ -30,17 +31,10 @@ struct lab_state *lab_state_create(void)
 
 /* --- what the lab's thread makes, and lets go --- */
 
-static void close_fd(int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
-}
-
 static void free_entry(struct lab_entry *entry)
 {
     packet_port_destroy(entry->port);
-    close_fd(&entry->node.diagnosis);
+    kernel_close(&entry->node.diagnosis);
     free(entry);
 }
 
@@ -112,7 +106,7 @@ int lab_state_make(struct lab_state *state, const struct wire_lab_member *member
         packet_port_create(entry->node.sockets, state->options.ring_bytes, &entry->port, error);
     if (result)
         for (int i = 0; i < PACKET_RINGS; i++)
-            close_fd(&entry->node.sockets[i]);
+            kernel_close(&entry->node.sockets[i]);
     entry->kind = member->kind;
     entry->running = entry->joining = entry->in_lab = true;
     state->made[state->made_count++] = entry;

@@ -72,14 +72,15 @@ static const struct lab_entry *find_by_address(const struct lab_state *state,
     return NULL;
 }
 
-static void note_connection(void *context, const struct lab_connection *connection)
+static bool note_connection(void *context, const struct sock_diag_socket *connection)
 {
     struct dump *dump = context;
     if (strcmp(dump->entry->node.name, LAB_GATEWAY) == 0 &&
         find_by_address(dump->state, &connection->local) != dump->entry)
-        return; /* the host's own */
+        return true; /* This connection belongs to the host. */
     const struct lab_entry *to = find_by_address(dump->state, &connection->remote);
     lab_connections_note(dump->table, dump->entry->node.name, to ? to->node.name : "", connection);
+    return true;
 }
 
 int lab_state_connections(const struct lab_state *state, struct lab_connections *table,

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 #include "proxy/io/socket.h"
 
@@ -160,15 +161,7 @@ static struct listening *list_listening(const struct routes *routes, size_t *cou
 
 static size_t find_listening(const struct listening *list, size_t count, const char *text)
 {
-    size_t low = 0, high = count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (strcmp(list[middle].text, text) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SORTED_SEARCH(at, 0, count, strcmp(list[at].text, text) < 0);
 }
 
 /* Shares the sockets of a current route that listens on the same address and has no other user,

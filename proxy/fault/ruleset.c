@@ -11,44 +11,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset_parameters.h"
 #include "proxy/fault/shared_values.h"
 
 enum { NODES_LISTED = 6 }; /* about so many names in a message, more when they are short */
 
-static size_t capacity_for(size_t count)
-{
-    size_t capacity = 4;
-    while (capacity < count)
-        capacity *= 2;
-    return capacity;
-}
-
-/* Room for one more element of `size` bytes, copied from `element`; returns where it is. */
-static void *append(void **array, size_t *count, const void *element, size_t size)
-{
-    if (*count == 0 || *count == capacity_for(*count))
-        *array = memory_resize(*array, capacity_for(*count + 1), size);
-    char *place = (char *)*array + *count * size;
-    memcpy(place, element, size);
-    *count += 1;
-    return place;
-}
-
-/* Appends *element to ruleset->array; the macro keeps void ** apart from the typed pointers. */
-#define APPEND(array, count, element, result)                                                      \
-    do {                                                                                           \
-        void *block = (array);                                                                     \
-        (result) = append(&block, &(count), (element), sizeof(*(array)));                          \
-        (array) = block;                                                                           \
-    } while (0)
-
 static void *copy_array(const void *array, size_t count, size_t size)
 {
     if (count == 0)
         return NULL;
-    void *copy = memory_allocate(capacity_for(count) * size);
+    void *copy = memory_allocate(array_capacity_for(count) * size);
     memcpy(copy, array, count * size);
     return copy;
 }
@@ -85,30 +59,31 @@ void ruleset_copy(struct ruleset *to, const struct ruleset *from)
 
 struct ruleset_node *ruleset_add_node(struct ruleset *ruleset, const struct ruleset_node *node)
 {
-    struct ruleset_node copy = *node, *added; /* it may be in the array that moves */
-    APPEND(ruleset->nodes, ruleset->node_count, &copy, added);
-    return added;
+    struct ruleset_node copy = *node; /* The original may be in the array that moves. */
+    ARRAY_APPEND(ruleset->nodes, ruleset->node_count, copy);
+    return &ruleset->nodes[ruleset->node_count - 1];
 }
 
 struct ruleset_route *ruleset_add_route(struct ruleset *ruleset, const struct ruleset_route *route)
 {
-    struct ruleset_route copy = *route, *added; /* it may be in the array that moves */
-    APPEND(ruleset->routes, ruleset->route_count, &copy, added);
-    return added;
+    struct ruleset_route copy = *route; /* The original may be in the array that moves. */
+    ARRAY_APPEND(ruleset->routes, ruleset->route_count, copy);
+    return &ruleset->routes[ruleset->route_count - 1];
 }
 
 struct ruleset_fault *ruleset_add_fault(struct ruleset *ruleset, const struct ruleset_fault *fault)
 {
-    struct ruleset_fault copy = *fault, *added; /* it may be in the array that moves */
-    APPEND(ruleset->faults, ruleset->fault_count, &copy, added);
-    return added;
+    struct ruleset_fault copy = *fault; /* The original may be in the array that moves. */
+    ARRAY_APPEND(ruleset->faults, ruleset->fault_count, copy);
+    return &ruleset->faults[ruleset->fault_count - 1];
 }
 
 struct ruleset_partition *ruleset_add_partition(struct ruleset *ruleset,
                                                 const struct ruleset_partition *partition)
 {
-    struct ruleset_partition copy = *partition, *added; /* it may be in the array that moves */
-    APPEND(ruleset->partitions, ruleset->partition_count, &copy, added);
+    struct ruleset_partition copy = *partition; /* The original may be in the array that moves. */
+    ARRAY_APPEND(ruleset->partitions, ruleset->partition_count, copy);
+    struct ruleset_partition *added = &ruleset->partitions[ruleset->partition_count - 1];
     ruleset_partition_copy(added, &copy);
     return added;
 }
@@ -122,8 +97,8 @@ struct ruleset_table *ruleset_set_table(struct ruleset *ruleset, const struct ru
         *set = copy;
         return set;
     }
-    APPEND(ruleset->tables, ruleset->table_count, &copy, set);
-    return set;
+    ARRAY_APPEND(ruleset->tables, ruleset->table_count, copy);
+    return &ruleset->tables[ruleset->table_count - 1];
 }
 
 void ruleset_set_clock(struct ruleset *ruleset, const struct ruleset_clock *clock)
@@ -140,9 +115,8 @@ void ruleset_set_clock(struct ruleset *ruleset, const struct ruleset_clock *cloc
         memmove(&ruleset->clocks[i], &ruleset->clocks[i + 1],
                 (ruleset->clock_count - i) * sizeof(*ruleset->clocks));
     } else if (!true_time) {
-        struct ruleset_clock copy = *clock, *added;
-        APPEND(ruleset->clocks, ruleset->clock_count, &copy, added);
-        (void)added;
+        struct ruleset_clock copy = *clock;
+        ARRAY_APPEND(ruleset->clocks, ruleset->clock_count, copy);
     }
 }
 

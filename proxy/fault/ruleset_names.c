@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proxy/base/utf8.h"
 #include "proxy/fault/ruleset.h"
 #include "proxy/fault/ruleset_text.h"
 
@@ -148,35 +149,12 @@ bool ruleset_text_is_node_name(const char *text, size_t length)
     return !only_dots;
 }
 
-/* Bytes of the UTF-8 sequence at text (RFC 3629: shortest form, no surrogates, at most U+10FFFF),
- * or 0. *rune is its code point. `left` > 0. */
-static size_t decode_utf8(const unsigned char *text, size_t left, uint32_t *rune)
-{
-    static const uint32_t smallest[] = {0, 0, 0x80, 0x800, 0x10000};
-    unsigned char first = text[0];
-    size_t length = first < 0x80             ? 1
-                    : (first & 0xe0) == 0xc0 ? 2
-                    : (first & 0xf0) == 0xe0 ? 3
-                    : (first & 0xf8) == 0xf0 ? 4
-                                             : 0;
-    if (length == 0 || length > left)
-        return 0;
-    *rune = length == 1 ? first : first & (0x7fu >> length);
-    for (size_t i = 1; i < length; i++) {
-        if ((text[i] & 0xc0) != 0x80)
-            return 0;
-        *rune = (*rune << 6) | (text[i] & 0x3fu);
-    }
-    bool surrogate = *rune >= 0xd800 && *rune <= 0xdfff;
-    return *rune < smallest[length] || *rune > 0x10ffff || surrogate ? 0 : length;
-}
-
 bool ruleset_text_is_printable(const char *text, size_t length)
 {
     size_t at = 0;
     while (at < length) {
         uint32_t rune = 0;
-        size_t step = decode_utf8((const unsigned char *)text + at, length - at, &rune);
+        size_t step = utf8_decode(text + at, length - at, &rune);
         if (step == 0 || rune < 0x20 || (rune >= 0x7f && rune <= 0x9f))
             return false;
         at += step;

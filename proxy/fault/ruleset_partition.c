@@ -8,28 +8,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/name_table.h"
 #include "proxy/fault/ruleset.h"
 
-static size_t capacity_for(size_t count)
-{
-    size_t capacity = 4;
-    while (capacity < count)
-        capacity *= 2;
-    return capacity;
-}
-
 static void reserve_ends(struct ruleset_partition *partition, size_t more)
 {
-    partition->ends = memory_resize(partition->ends, capacity_for(partition->end_count + more),
-                                    sizeof(*partition->ends));
+    partition->ends = memory_resize(
+        partition->ends, array_capacity_for(partition->end_count + more), sizeof(*partition->ends));
 }
 
 static void reserve_links(struct ruleset_partition *partition, size_t more)
 {
-    partition->links = memory_resize(partition->links, capacity_for(partition->link_count + more),
-                                     sizeof(*partition->links));
+    partition->links =
+        memory_resize(partition->links, array_capacity_for(partition->link_count + more),
+                      sizeof(*partition->links));
 }
 
 /* What follows needs room that is reserved. */

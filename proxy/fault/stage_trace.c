@@ -7,6 +7,7 @@
  * the last of them. When nothing waits, opportunities pass unused: then the first one that is not
  * over is looked up. */
 
+#include "proxy/base/sorted.h"
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 
@@ -37,14 +38,8 @@ static uint64_t find_from(const struct fault_stage *stage, uint64_t now_ns)
     uint64_t gone_ns = now_ns > origin_ns ? now_ns - origin_ns : 0;
     uint64_t rounds = gone_ns > 0 ? (gone_ns - 1) / period : 0;
     uint64_t rest_ns = gone_ns - rounds * period;
-    size_t low = 0, high = table->count - 1;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if ((uint64_t)table->values[middle] * NS_PER_MS < rest_ns)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = SORTED_SEARCH(middle, 0, table->count - 1,
+                               (uint64_t)table->values[middle] * NS_PER_MS < rest_ns);
     return rounds * table->count + low;
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset_text.h"
 
@@ -115,10 +116,7 @@ static int read_number(struct reader *reader)
         return code;
     if (reader->count == RULESET_VALUES_MAX)
         return refuse(reader, -E2BIG, "a table can have at most %d numbers", RULESET_VALUES_MAX);
-    if ((reader->count & (reader->count - 1)) == 0) /* room for the next power of two */
-        reader->values = memory_resize(reader->values, reader->count ? 2 * reader->count : 1,
-                                       sizeof(*reader->values));
-    reader->values[reader->count++] = (int32_t)value;
+    ARRAY_APPEND(reader->values, reader->count, (int32_t)value);
     reader->on_line++;
     reader->next += length;
     return 0;

@@ -38,6 +38,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -221,10 +222,7 @@ void loop_timer_set(struct loop *loop, struct loop_timer *timer, uint64_t due_ns
     if (loop->running_timers && due_ns <= loop->now_ns)
         due_ns = loop->now_ns + 1;
     if (!timer->loop) {
-        if (loop->heap_count == loop->heap_capacity) {
-            loop->heap_capacity = loop->heap_capacity ? 2 * loop->heap_capacity : 64;
-            loop->heap = memory_resize(loop->heap, loop->heap_capacity, sizeof(*loop->heap));
-        }
+        ARRAY_RESERVE(loop->heap, loop->heap_capacity, loop->heap_count + 1);
         timer->loop = loop;
         timer->due_ns = due_ns;
         heap_place(loop, loop->heap_count++, timer);

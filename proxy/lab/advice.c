@@ -9,7 +9,6 @@
 #include "proxy/lab/advice.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,21 +17,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/text.h"
 #include "proxy/io/child.h"
 
 /* ---- observation ----------------------------------------------------------------------------- */
-
-/* Returns `line`, which is empty if the file cannot be read. */
-static char *read_line(const char *path, char *line, size_t size)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? 0 : read(fd, line, size - 1);
-    line[length > 0 ? length : 0] = '\0';
-    if (fd >= 0)
-        close(fd);
-    return line;
-}
 
 /* The kernel rejects these invalid arguments before it checks any permission, so a different error
  * comes from seccomp. This runs in a child, because a filter may kill the caller. */
@@ -61,16 +50,17 @@ void advice_observe(struct advice_facts *facts)
     *facts = (struct advice_facts){.root = geteuid() == 0};
     observe_capabilities(facts);
     facts->seccomp_blocks = prctl(PR_GET_SECCOMP) != 0 && child_call(0, probe_seccomp, NULL) != 0;
-    if (!*read_line("/proc/self/attr/apparmor/current", line, sizeof(line)))
-        read_line("/proc/self/attr/current", line, sizeof(line)); /* before Linux 5.8 */
+    if (!*kernel_file_read("/proc/self/attr/apparmor/current", line, sizeof(line)))
+        kernel_file_read("/proc/self/attr/current", line, sizeof(line)); /* before Linux 5.8 */
     const char *mode = strstr(line, " (enforce)");
     if (mode)
         snprintf(facts->apparmor_profile, sizeof(facts->apparmor_profile), "%.*s",
                  (int)(mode - line), line);
     facts->userns_disabled =
-        *read_line("/proc/sys/kernel/unprivileged_userns_clone", line, sizeof(line)) == '0';
-    facts->userns_restricted = *read_line("/proc/sys/kernel/apparmor_restrict_unprivileged_userns",
-                                          line, sizeof(line)) == '1';
+        *kernel_file_read("/proc/sys/kernel/unprivileged_userns_clone", line, sizeof(line)) == '0';
+    facts->userns_restricted =
+        *kernel_file_read("/proc/sys/kernel/apparmor_restrict_unprivileged_userns", line,
+                          sizeof(line)) == '1';
 }
 
 /* ---- advice ---------------------------------------------------------------------------------- */

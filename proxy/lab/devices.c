@@ -37,6 +37,7 @@
 #include <netlink/route/route.h>
 #include <netlink/socket.h>
 
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/io/socket.h"
 #include "proxy/lab/offloads.h"
@@ -80,31 +81,14 @@ static struct nl_sock *connect_socket(struct error *error)
     return NULL;
 }
 
-/* "1" and the like into a file of /proc/sys/net, for the namespace that the process is in now.
- * Where that is not allowed (a container's /proc/sys is often read-only) the default stays: none of
- * the settings is needed, they keep noise off the links. */
-static bool set_sysctl(const char *path, const char *value)
-{
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool done = write(fd, value, strlen(value)) == (ssize_t)strlen(value);
-    close(fd);
-    return done;
-}
-
 /* Whether the kernel has IPv6, and new namespaces have it. Where they have it switched off it is
  * switched on for the lab, if that is allowed. */
 static bool find_ipv6(void)
 {
-    char value = '1';
-    int fd = open("/proc/sys/net/ipv6/conf/default/disable_ipv6", O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool known = read(fd, &value, 1) == 1;
-    close(fd);
-    return known &&
-           (value == '0' || set_sysctl("/proc/sys/net/ipv6/conf/default/disable_ipv6", "0"));
+    const char *path = "/proc/sys/net/ipv6/conf/default/disable_ipv6";
+    char value[2];
+    return *kernel_file_read(path, value, sizeof(value)) &&
+           (*value == '0' || kernel_file_write(path, "0") == 0);
 }
 
 int devices_open(struct devices *devices, struct error *error)
@@ -116,7 +100,7 @@ int devices_open(struct devices *devices, struct error *error)
     if (!devices->socket)
         return error->code;
     devices->ipv6 = find_ipv6();
-    set_sysctl("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1"); /* of outer ends */
+    kernel_file_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1"); /* of outer ends */
     return 0;
 }
 
@@ -388,10 +372,10 @@ static int configure_here(struct nl_sock *socket, const struct device_spec *spec
 static void allow_ping(void)
 {
     char range[32];
-    if (set_sysctl("/proc/sys/net/ipv4/ping_group_range", "0 2147483647"))
+    if (kernel_file_write("/proc/sys/net/ipv4/ping_group_range", "0 2147483647") == 0)
         return;
     snprintf(range, sizeof(range), "%u %u", (unsigned)getegid(), (unsigned)getegid());
-    set_sysctl("/proc/sys/net/ipv4/ping_group_range", range);
+    kernel_file_write("/proc/sys/net/ipv4/ping_group_range", range);
 }
 
 /* Of the node's device alone. */
@@ -400,7 +384,7 @@ static void set_device_sysctl(const struct device_spec *spec, const char *settin
 {
     char path[128];
     snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/%s", inner_name(spec), setting);
-    set_sysctl(path, value);
+    kernel_file_write(path, value);
 }
 
 static int open_watch(struct device_watch *watch, struct error *error)

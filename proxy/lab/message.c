@@ -1,12 +1,12 @@
 #include "proxy/lab/message.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "proxy/base/monotonic.h"
+#include "proxy/base/wait.h"
 
 /* One control message, aligned. */
 union control {
@@ -45,24 +45,6 @@ int message_send(int fd, const void *bytes, size_t size, const int *fds, size_t 
     return sent == (ssize_t)size ? 0 : -EPROTO;
 }
 
-static int wait_readable(int fd, uint64_t deadline_ns)
-{
-    for (;;) {
-        struct pollfd poll_fd = {.fd = fd, .events = POLLIN};
-        uint64_t now_ns = monotonic_now_ns();
-        uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-        struct timespec timeout = {.tv_sec = (time_t)(left_ns / NS_PER_S),
-                                   .tv_nsec = (long)(left_ns % NS_PER_S)};
-        int count = ppoll(&poll_fd, 1, &timeout, NULL);
-        if (count > 0)
-            return 0;
-        if (count < 0 && errno != EINTR)
-            return -errno;
-        if (count == 0)
-            return -ETIMEDOUT;
-    }
-}
-
 /* What came takes the place of fds; what there is no place for is closed. */
 static void take_fds(struct msghdr *message, int *fds, size_t fd_count)
 {
@@ -93,7 +75,7 @@ int message_receive(int fd, void *bytes, size_t size, int *fds, size_t fd_count,
                              .msg_controllen = sizeof(control)};
     for (size_t i = 0; i < fd_count; i++)
         fds[i] = -1;
-    int result = wait_readable(fd, deadline_ns);
+    int result = wait_input(fd, -1, deadline_ns);
     if (result)
         return result;
     ssize_t got = recvmsg(fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);

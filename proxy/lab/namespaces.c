@@ -1,13 +1,13 @@
 #include "proxy/lab/namespaces.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel_file.h"
 #include "proxy/lab/advice.h"
 
 static int refuse(const struct advice_facts *facts, int code, const char *what, struct error *error)
@@ -18,27 +18,17 @@ static int refuse(const struct advice_facts *facts, int code, const char *what, 
                      advice);
 }
 
-static int write_file(const char *path, const char *value)
-{
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    if (fd < 0)
-        return -errno;
-    int result = write(fd, value, strlen(value)) < 0 ? -errno : 0;
-    close(fd);
-    return result;
-}
-
 /* An id map may be written without privilege when it is one's own id alone, and nobody can leave a
  * group by it. */
 static int map_ids(unsigned uid, unsigned gid)
 {
     char map[64];
     snprintf(map, sizeof(map), "%u %u 1", uid, uid);
-    int result = write_file("/proc/self/uid_map", map);
+    int result = kernel_file_write("/proc/self/uid_map", map);
     if (result == 0)
-        result = write_file("/proc/self/setgroups", "deny");
+        result = kernel_file_write("/proc/self/setgroups", "deny");
     snprintf(map, sizeof(map), "%u %u 1", gid, gid);
-    return result ? result : write_file("/proc/self/gid_map", map);
+    return result ? result : kernel_file_write("/proc/self/gid_map", map);
 }
 
 static int enter_user_namespace(const struct advice_facts *facts, struct error *error)

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,6 +14,7 @@
 
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/wait.h"
 #include "proxy/lab/message.h"
 #include "proxy/lab/view.h"
 
@@ -122,13 +122,8 @@ void node_init_kill(const struct node_init *node_init)
 
 void node_init_reap(struct node_init *node_init, uint64_t deadline_ns)
 {
-    struct pollfd poll_fd = {.fd = node_init->pidfd, .events = POLLIN};
-    int count = -1;
     close(node_init->socket);
-    for (uint64_t now_ns = monotonic_now_ns(); count < 0; now_ns = monotonic_now_ns()) {
-        uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-        count = poll(&poll_fd, 1, (int)((left_ns + NS_PER_MS - 1) / NS_PER_MS));
-    }
+    wait_input(node_init->pidfd, -1, deadline_ns);
     close(node_init->pidfd);
     *node_init = (struct node_init){.pidfd = -1, .socket = -1};
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/lab/internal.h"
 #include "proxy/lab/message.h"
@@ -86,11 +87,7 @@ bool lab_supervisor_is_stopped(const struct lab_supervisor *supervisor)
 {
     char path[64], text[256];
     snprintf(path, sizeof(path), "/proc/%d/stat", (int)supervisor->pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
-    if (fd >= 0)
-        close(fd);
-    text[got > 0 ? got : 0] = '\0';
+    kernel_file_read(path, text, sizeof(text));
     const char *state = strrchr(text, ')'); /* behind the program's name */
     return state && (strncmp(state, ") T", 3) == 0 || strncmp(state, ") t", 3) == 0);
 }

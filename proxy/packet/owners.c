@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 #include "proxy/packet/cable.h"
 
@@ -18,14 +19,8 @@ struct packet_key packet_key_of(const void *address, size_t size)
 /* Whether it is there; *at: where it is, or belongs. */
 static bool search(const struct packet_cables *cables, const struct packet_key *key, size_t *at)
 {
-    size_t low = 0, high = cables->owner_count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (memcmp(&cables->owners[middle].key, key, sizeof(*key)) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = SORTED_SEARCH(middle, 0, cables->owner_count,
+                               memcmp(&cables->owners[middle].key, key, sizeof(*key)) < 0);
     *at = low;
     return low < cables->owner_count && memcmp(&cables->owners[low].key, key, sizeof(*key)) == 0;
 }

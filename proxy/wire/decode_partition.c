@@ -11,8 +11,7 @@
 static int compare_links(const void *a, const void *b)
 {
     const struct ruleset_link *one = a, *other = b;
-    int order = strcmp(one->from, other->from);
-    return order ? order : strcmp(one->to, other->to);
+    return strcmp(one->from, other->from) ?: strcmp(one->to, other->to);
 }
 
 /* A link named twice (n1<->n2 beside n2->n1) is cut once. Keeps nothing of the order. */

@@ -10,7 +10,6 @@
 #include "proxy/wire/lab_entry.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <sched.h>
@@ -26,6 +25,7 @@
 #include <linux/capability.h>
 
 #include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
 
 /* 1 when this process is in the same namespace as pid, 0 when not, or -errno. */
 static int shares_namespace(pid_t pid, const char *kind)
@@ -45,12 +45,7 @@ static int check_owner(pid_t pid, struct error *error)
     char path[64], text[1024];
     unsigned real = 0, effective = 0;
     snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
-    if (fd >= 0)
-        close(fd);
-    text[length > 0 ? length : 0] = '\0';
-    const char *line = strstr(text, "\nUid:");
+    const char *line = strstr(kernel_file_read(path, text, sizeof(text)), "\nUid:");
     if (!line || sscanf(line, "\nUid: %u %u", &real, &effective) != 2)
         return error_set(error, -EPERM, "cannot determine the owner of process %d", (int)pid);
     if (real == geteuid() && effective == geteuid())

@@ -50,15 +50,15 @@ static void try_answer(json_t *answer, const char *word)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-    struct text response = {0};
+    struct runtime_call call = {0};
     json_t *answer = NULL;
     char *word = fuzz_take_line(&bytes, &size);
     try_word(word);
-    text_append_bytes(&response, bytes, size);
-    if (fuzz_is_read(runtime_read_http(&response, &answer, &fuzz_error)))
+    text_append_bytes(&call.response, bytes, size);
+    if (fuzz_is_read(runtime_read_http(&call, &answer, &fuzz_error)))
         try_answer(answer, word);
     json_decref(answer);
-    text_free(&response);
+    text_free(&call.response);
     free(word);
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/check/kv/key.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 /* ---- roles -------------------------------------------------------------------------------------
@@ -83,22 +84,16 @@ static int compare_returns(const void *left, const void *right, void *context)
     const struct kv_key *key = context;
     uint64_t a = kv_member(key, *(const uint32_t *)left)->end;
     uint64_t b = kv_member(key, *(const uint32_t *)right)->end;
-    return (a > b) - (a < b);
+    return COMPARE(a, b);
 }
 
 /* What was called, or returned, at this time, and tells of a place. returns: NULL: called. */
 static void show_at(struct core *core, uint64_t time, const uint32_t *returns)
 {
     const struct kv_key *key = core->key;
-    uint32_t low = 0, high = key->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        const struct kv_operation *one = kv_member(key, returns ? returns[middle] : middle);
-        if ((returns ? one->end : one->invoke) < time)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = SORTED_SEARCH(
+        at, 0, key->count,
+        (returns ? kv_member(key, returns[at])->end : kv_member(key, at)->invoke) < time);
     for (; low < key->count && time < HISTORY_NEVER; low++) {
         uint32_t member = returns ? returns[low] : low;
         const struct kv_operation *one = kv_member(key, member);

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "chaos/check/kv/parts.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 /* Appends and places that are looked at for one choice: it is a guess in any case. */
@@ -78,11 +79,7 @@ static int compare_places(const void *left, const void *right, void *context)
     uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
     uint64_t one = sum_of(&walk->blocks[walk->first[a]]),
              two = sum_of(&walk->blocks[walk->first[b]]);
-    if (one != two)
-        return one < two ? -1 : 1;
-    if (walk->first[a] != walk->first[b])
-        return walk->first[a] < walk->first[b] ? -1 : 1;
-    return (a > b) - (a < b);
+    return COMPARE(one, two) ?: COMPARE(walk->first[a], walk->first[b]) ?: COMPARE(a, b);
 }
 
 static void line_up(struct walk *walk)
@@ -235,7 +232,7 @@ static int compare_returns(const void *left, const void *right, void *context)
     const struct kv_key *key = context;
     uint64_t a = kv_member(key, *(const uint32_t *)left)->end;
     uint64_t b = kv_member(key, *(const uint32_t *)right)->end;
-    return (a > b) - (a < b);
+    return COMPARE(a, b);
 }
 
 static void find_returns(struct walk *walk)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 enum { STEPS_MAX = 200000000 };
@@ -20,15 +21,7 @@ struct entry {
 
 static size_t first_after(const struct entry *entries, size_t count, uint64_t time)
 {
-    size_t low = 0, high = count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (entries[middle].operation->invoke <= time)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SORTED_SEARCH(at, 0, count, entries[at].operation->invoke <= time);
 }
 
 /* Returns their number; one more entry counts all puts. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/kv/key.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 static void loosen(const struct kv_key *key, const struct kv_text *text,
@@ -29,9 +30,7 @@ static void loosen(const struct kv_key *key, const struct kv_text *text,
 static int compare_calls(const void *left, const void *right)
 {
     const struct register_operation *a = left, *b = right;
-    if (a->invoke_ns != b->invoke_ns)
-        return a->invoke_ns < b->invoke_ns ? -1 : 1;
-    return (a->index > b->index) - (a->index < b->index);
+    return COMPARE(a->invoke_ns, b->invoke_ns) ?: COMPARE(a->index, b->index);
 }
 
 void kv_key_loosen(struct kv_key *key)

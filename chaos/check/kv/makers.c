@@ -4,6 +4,7 @@
  * append of the piece was in flight then, that append is the creator, which in turn narrows the
  * times of the neighbouring places. */
 #include "chaos/check/kv/parts.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 enum { ROUNDS = 4, TRIMMED_MAX = 16 };
@@ -83,23 +84,9 @@ struct kv_range kv_makers_of(const struct kv_key *key, const struct kv_place *pl
 {
     const struct kv_text *text = &key->texts[place->text];
     uint32_t low = text->first + text->puts, high = low + text->appends;
-    struct kv_range range = {.end = high};
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (key->latest[middle] < place->from)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    range.first = low;
-    for (high = range.end; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (kv_member(key, key->pieces[middle].member)->invoke <= place->by)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    range.end = low;
+    struct kv_range range = {.first = SORTED_SEARCH(at, low, high, key->latest[at] < place->from)};
+    range.end = SORTED_SEARCH(at, range.first, high,
+                              kv_member(key, key->pieces[at].member)->invoke <= place->by);
     for (int i = 0; i < TRIMMED_MAX && range.first < range.end; i++) {
         if (!fits(key, place, range.first))
             range.first++;

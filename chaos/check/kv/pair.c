@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "chaos/check/kv/key.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct state {             /* a place, with those that know it */
@@ -52,9 +53,7 @@ static void look_at(struct pairs *pairs, uint32_t member)
 static int compare_states(const void *left, const void *right)
 {
     const struct state *a = left, *b = right;
-    if (a->block != b->block)
-        return a->block < b->block ? -1 : 1;
-    return (a->depth < b->depth) - (a->depth > b->depth);
+    return COMPARE(a->block, b->block) ?: COMPARE(b->depth, a->depth);
 }
 
 static void find_states(struct pairs *pairs)
@@ -85,14 +84,8 @@ static void find_states(struct pairs *pairs)
 /* Of the unseen changes that were called after this time, which returned first; KV_NONE. */
 static uint32_t lost_after(const struct pairs *pairs, uint64_t time)
 {
-    uint32_t low = 0, high = pairs->key->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (kv_member(pairs->key, middle)->invoke <= time)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low =
+        SORTED_SEARCH(at, 0, pairs->key->count, kv_member(pairs->key, at)->invoke <= time);
     return pairs->lost[low];
 }
 

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "proxy/base/random.h"
+#include "proxy/base/sorted.h"
 
 #define PRIME ((UINT64_C(1) << 61) - 1)
 enum { BASES = 2 };
@@ -289,8 +290,8 @@ static int compare_deeds(const void *left, const void *right, void *context)
         return one->function < two->function ? -1 : 1;
     for (int i = 0; i < BASES; i++)
         if (one->string.of[i] != two->string.of[i])
-            return one->string.of[i] < two->string.of[i] ? -1 : 1;
-    return (a > b) - (a < b);
+            return COMPARE(one->string.of[i], two->string.of[i]);
+    return COMPARE(a, b);
 }
 
 static void find_same(struct search *search)

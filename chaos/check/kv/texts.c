@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/check/kv/parts.h"
+#include "proxy/base/sorted.h"
 
 static uint64_t first_word(const char *bytes, size_t length)
 {
@@ -19,18 +20,15 @@ static uint64_t first_word(const char *bytes, size_t length)
 static int compare_bytes(const char *a, size_t a_length, const char *b, size_t b_length)
 {
     int order = memcmp(a, b, a_length < b_length ? a_length : b_length);
-    return order ? order : (a_length > b_length) - (a_length < b_length);
+    return order ? order : COMPARE(a_length, b_length);
 }
 
 static int compare_pieces(const void *left, const void *right)
 {
     const struct kv_piece *a = left, *b = right;
-    int order = (a->word > b->word) - (a->word < b->word);
-    if (!order)
-        order = compare_bytes(a->bytes, a->length, b->bytes, b->length);
-    if (!order)
-        order = a->append - b->append;
-    return order ? order : (a->member > b->member) - (a->member < b->member);
+    int order = COMPARE(a->word, b->word);
+    order = order ?: compare_bytes(a->bytes, a->length, b->bytes, b->length);
+    return order ?: a->append - b->append ?: COMPARE(a->member, b->member);
 }
 
 static void collect(struct kv_key *key)
@@ -79,15 +77,10 @@ bool kv_texts_find(struct kv_key *key)
 uint32_t kv_texts_at(const struct kv_key *key, const char *bytes, size_t length)
 {
     uint64_t word = first_word(bytes, length);
-    uint32_t low = 0, high = key->text_count;
-    while (low < high) { /* it is the last that isn't behind the bytes */
-        uint32_t middle = low + (high - low) / 2;
-        const struct kv_text *text = &key->texts[middle];
-        if (text->word < word ||
-            (text->word == word && compare_bytes(text->bytes, text->length, bytes, length) <= 0))
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    /* The candidate is the last text that does not sort after the bytes. */
+    uint32_t low = SORTED_SEARCH(
+        at, 0, key->text_count,
+        (COMPARE(key->texts[at].word, word)
+             ?: compare_bytes(key->texts[at].bytes, key->texts[at].length, bytes, length)) <= 0);
     return low > 0 && begins(&key->texts[low - 1], bytes, length) ? low - 1 : KV_NONE;
 }

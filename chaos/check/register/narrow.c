@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/check/register/register.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct narrow {
@@ -67,12 +68,6 @@ static bool fails_by(struct narrow *narrow, size_t at, size_t *last)
     return true;
 }
 
-static int compare_times(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 static void find_returns(struct narrow *narrow)
 {
     size_t used = 0;
@@ -80,7 +75,7 @@ static void find_returns(struct narrow *narrow)
         if (looks(&narrow->operations[i]))
             narrow->returns[used++] = narrow->operations[i].return_ns;
     if (used > 1)
-        qsort(narrow->returns, used, sizeof(narrow->returns[0]), compare_times);
+        qsort(narrow->returns, used, sizeof(narrow->returns[0]), sorted_compare_uint64);
     for (size_t i = 0; i < used; i++)
         if (i == 0 || narrow->returns[i] != narrow->returns[i - 1])
             narrow->returns[narrow->return_count++] = narrow->returns[i];

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/register/search.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 bool register_operation_of(const struct history_operation *operation, size_t index,
@@ -39,7 +40,7 @@ bool register_operation_of(const struct history_operation *operation, size_t ind
 static int compare_values(const void *left, const void *right)
 {
     int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
-    return (a > b) - (a < b);
+    return COMPARE(a, b);
 }
 
 /* The values that some operation can tell from others, sorted, each once. HISTORY_NIL, the smallest
@@ -75,13 +76,8 @@ static int compare_same(const void *left, const void *right)
 {
     const struct candidate *a = *(struct candidate *const *)left;
     const struct candidate *b = *(struct candidate *const *)right;
-    if (a->kind != b->kind)
-        return a->kind < b->kind ? -1 : 1;
-    if (a->expected != b->expected)
-        return a->expected < b->expected ? -1 : 1;
-    if (a->value != b->value)
-        return a->value < b->value ? -1 : 1;
-    return (a > b) - (a < b); /* invocation order */
+    int order = COMPARE(a->kind, b->kind) ?: COMPARE(a->expected, b->expected);
+    return order ?: COMPARE(a->value, b->value) ?: COMPARE(a, b); /* invocation order */
 }
 
 static void group_same(struct search *search)
@@ -150,11 +146,9 @@ static void add_candidates(struct search *search, const struct register_operatio
 static int compare_entries(const void *left, const void *right)
 {
     const struct entry *a = left, *b = right;
-    if (a->time_ns != b->time_ns)
-        return a->time_ns < b->time_ns ? -1 : 1;
-    if (a->is_return != b->is_return) /* at one time: calls first, so that they overlap */
-        return a->is_return ? 1 : -1;
-    return (a->operation > b->operation) - (a->operation < b->operation);
+    /* At the same time, calls come before returns, so that the operations overlap. */
+    int order = COMPARE(a->time_ns, b->time_ns) ?: COMPARE(a->is_return, b->is_return);
+    return order ?: COMPARE(a->operation, b->operation);
 }
 
 static void add_entries(struct search *search, const struct register_operation *operations,

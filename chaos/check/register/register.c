@@ -40,6 +40,7 @@
 
 #include "chaos/check/register/search.h"
 #include "proxy/base/random.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 enum { MEMO_FIRST = 1024 };
@@ -315,9 +316,7 @@ static uint64_t due(const struct search *search, uint32_t operation)
 static int compare_urgency(const void *left, const void *right)
 {
     const struct call *a = left, *b = right;
-    if (a->due_ns != b->due_ns)
-        return a->due_ns < b->due_ns ? -1 : 1;
-    return (a->operation > b->operation) - (a->operation < b->operation);
+    return COMPARE(a->due_ns, b->due_ns) ?: COMPARE(a->operation, b->operation);
 }
 
 /* Finds the calls before the first return that may come next, the most urgent first, of those after

@@ -23,6 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 enum { LOOKS_MAX = 100000000, LOOKS_MORE_EACH = 1000 };
@@ -68,9 +69,7 @@ static int compare_makers(const void *left, const void *right, void *context)
 {
     const struct register_operation *operations = context;
     size_t a = *(const size_t *)left, b = *(const size_t *)right;
-    if (operations[a].value != operations[b].value)
-        return operations[a].value < operations[b].value ? -1 : 1;
-    return (a > b) - (a < b);
+    return COMPARE(operations[a].value, operations[b].value) ?: COMPARE(a, b);
 }
 
 static void find_makers(struct shrink *shrink)
@@ -94,14 +93,8 @@ static bool is_orphan(const struct shrink *shrink, size_t at)
     if (here->kind != REGISTER_READ && here->kind != REGISTER_CAS)
         return false;
     int64_t value = here->kind == REGISTER_READ ? here->value : here->expected;
-    size_t low = 0, high = shrink->maker_count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (shrink->operations[shrink->makers[middle]].value < value)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = SORTED_SEARCH(middle, 0, shrink->maker_count,
+                               shrink->operations[shrink->makers[middle]].value < value);
     bool any = false;
     for (; low < shrink->maker_count; low++) {
         const struct register_operation *maker = &shrink->operations[shrink->makers[low]];
@@ -119,15 +112,7 @@ static bool is_orphan(const struct shrink *shrink, size_t at)
 /* First operation called after time_ns. */
 static size_t first_called_after(const struct shrink *shrink, uint64_t time_ns)
 {
-    size_t low = 0, high = shrink->count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (shrink->operations[middle].invoke_ns > time_ns)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return SORTED_SEARCH(at, 0, shrink->count, shrink->operations[at].invoke_ns <= time_ns);
 }
 
 static void find_between(struct shrink *shrink)
@@ -155,15 +140,7 @@ static void find_between(struct shrink *shrink)
 /* First operation up to which something that must have happened returned at time_ns or later. */
 static size_t first_returned_at(const struct shrink *shrink, uint64_t time_ns)
 {
-    size_t low = 0, high = shrink->count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (shrink->returned_ns[middle] >= time_ns)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return SORTED_SEARCH(middle, 0, shrink->count, shrink->returned_ns[middle] < time_ns);
 }
 
 static void remove_dependent(struct shrink *shrink, const struct register_operation *gone,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/register/search.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 uint32_t search_listed(const struct search *search, uint32_t operation, enum list list)
@@ -60,11 +61,8 @@ struct place { /* of a candidate in a list */
 static int compare_places(const void *left, const void *right)
 {
     const struct place *a = left, *b = right;
-    if (a->value != b->value)
-        return a->value < b->value ? -1 : 1;
-    if (a->time_ns != b->time_ns)
-        return a->time_ns < b->time_ns ? -1 : 1;
-    return (a->operation > b->operation) - (a->operation < b->operation);
+    int order = COMPARE(a->value, b->value) ?: COMPARE(a->time_ns, b->time_ns);
+    return order ?: COMPARE(a->operation, b->operation);
 }
 
 static void link_up(struct search *search, struct place *places, enum list list)

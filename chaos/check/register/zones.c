@@ -1,5 +1,7 @@
 #include "chaos/check/register/zones.h"
 
+#include "proxy/base/sorted.h"
+
 uint32_t zones_return(const struct zones *zones, uint32_t operation)
 {
     const struct register_operation *all = zones->operations;
@@ -12,14 +14,7 @@ uint32_t zones_return(const struct zones *zones, uint32_t operation)
         step *= 2;
     }
     uint32_t high = low + step < zones->count ? low + step : zones->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (all[middle].invoke_ns > return_ns)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low + 1;
+    return SORTED_SEARCH(middle, low, high, all[middle].invoke_ns <= return_ns) + 1;
 }
 
 uint32_t zones_least(const struct zones *zones, uint32_t call, uint32_t except)

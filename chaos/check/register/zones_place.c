@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 enum { CANDIDATES_MAX = 1024 };
@@ -252,9 +253,7 @@ static bool place_after(struct zones_place *place, uint32_t change, uint32_t ret
 static int compare_candidates(const void *left, const void *right)
 {
     const struct candidate *a = left, *b = right;
-    if (a->rank != b->rank)
-        return a->rank < b->rank ? -1 : 1;
-    return (a->root > b->root) - (a->root < b->root);
+    return COMPARE(a->rank, b->rank) ?: COMPARE(a->root, b->root);
 }
 
 /* In the first block that will do but for `skip`. First come those of which it asks no more than to

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/txn/graph.h"
+#include "proxy/base/array.h"
 
 struct level {
     uint32_t *states;
@@ -112,18 +113,14 @@ static bool search_from(struct search *search, uint32_t length_max)
 static void write_cycle(struct search *search, struct txn_result *result)
 {
     const struct subgraph *subgraph = search->subgraph;
-    size_t capacity = 8;
-    result->cycle = memory_allocate_zeroed(capacity, sizeof(result->cycle[0]));
+    result->cycle = NULL;
     result->cycle_count = 0;
     uint32_t state = search->last;
     if (search->closed_by_time)
-        result->cycle[result->cycle_count++] =
-            (struct txn_step){subgraph->numbers[state / 2],
-                              subgraph->numbers[search->start / 2],
-                              TXN_REALTIME,
-                              NONE,
-                              NONE,
-                              NONE};
+        ARRAY_APPEND(result->cycle, result->cycle_count,
+                     (struct txn_step){subgraph->numbers[state / 2],
+                                       subgraph->numbers[search->start / 2], TXN_REALTIME, NONE,
+                                       NONE, NONE});
     do {
         uint32_t to = state,
                  to_operation =
@@ -133,16 +130,11 @@ static void write_cycle(struct search *search, struct txn_result *result)
             edge = &subgraph->edges[subgraph->graph.edges[search->via[state]]];
             state = search->parent[state];
         } while (!is_txn(search, state));
-        if (result->cycle_count == capacity) {
-            capacity *= 2;
-            result->cycle = memory_resize(result->cycle, capacity, sizeof(result->cycle[0]));
-        }
-        result->cycle[result->cycle_count++] = (struct txn_step){subgraph->numbers[state / 2],
-                                                                 subgraph->numbers[to / 2],
-                                                                 (enum txn_relation)edge->relation,
-                                                                 edge->from_operation,
-                                                                 to_operation,
-                                                                 edge->witness - 1};
+
+        ARRAY_APPEND(result->cycle, result->cycle_count,
+                     (struct txn_step){subgraph->numbers[state / 2], subgraph->numbers[to / 2],
+                                       (enum txn_relation)edge->relation, edge->from_operation,
+                                       to_operation, edge->witness - 1});
     } while (state != search->start);
     for (size_t i = 0; i < result->cycle_count / 2; i++) {
         struct txn_step step = result->cycle[i];

@@ -7,6 +7,7 @@
  * valid under every model when a transaction that nobody observed is removed from it. */
 #include "chaos/check/txn/work.h"
 #include "proxy/base/random.h"
+#include "proxy/base/sorted.h"
 
 bool work_knows_read(const struct txn *txn, const struct txn_operation *read)
 {
@@ -150,14 +151,7 @@ static uint32_t find_successor(const struct txn_history *history, uint32_t txn)
         step *= 2;
     }
     uint32_t high = step < count - low ? low + step : count;
-    while (high - low > 1) {
-        uint32_t middle = low + (high - low) / 2;
-        if (history->txns[middle].invoke <= end)
-            low = middle;
-        else
-            high = middle;
-    }
-    return high;
+    return SORTED_SEARCH(at, low + 1, high, history->txns[at].invoke <= end);
 }
 
 /* A counting sort in two passes. key_begin[key + 2] counts in the first, and in the second

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/txn/dag.h"
+#include "proxy/base/sorted.h"
 
 enum { TIME_SCALE = 1024, SMOOTHING_ROUNDS = 40 };
 
@@ -18,9 +19,7 @@ struct estimate {
 static int by_time(const void *a, const void *b)
 {
     const struct estimate *left = a, *right = b;
-    if (left->time != right->time)
-        return left->time < right->time ? -1 : 1;
-    return left->txn < right->txn ? -1 : left->txn > right->txn;
+    return COMPARE(left->time, right->time) ?: COMPARE(left->txn, right->txn);
 }
 
 static bool is_out_of_order(const struct work *work)

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "chaos/check/txn/graph.h"
+#include "proxy/base/sorted.h"
 
 static uint32_t state_count(const struct subgraph *subgraph)
 {
@@ -29,9 +30,7 @@ static void append(struct subgraph *subgraph, size_t *count, struct edge edge)
 static int by_process(const void *a, const void *b)
 {
     const struct place *left = a, *right = b;
-    if (left->operation != right->operation)
-        return left->operation < right->operation ? -1 : 1;
-    return left->txn < right->txn ? -1 : left->txn > right->txn;
+    return COMPARE(left->operation, right->operation) ?: COMPARE(left->txn, right->txn);
 }
 
 /* Links each transaction to the last acknowledged one of its process within the subgraph. */
@@ -60,16 +59,8 @@ static void link_processes(struct subgraph *subgraph, size_t *edge_count)
  * subgraph->count. The transactions of the subgraph are sorted by their numbers. */
 static uint32_t find_next(const struct subgraph *subgraph, uint32_t txn)
 {
-    uint32_t low = txn + 1, high = subgraph->count,
-             next = subgraph->work->successors[subgraph->numbers[txn]];
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (subgraph->numbers[middle] < next)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    uint32_t next = subgraph->work->successors[subgraph->numbers[txn]];
+    return SORTED_SEARCH(at, txn + 1, subgraph->count, subgraph->numbers[at] < next);
 }
 
 static void link_time(struct subgraph *subgraph, uint32_t relays, size_t *edge_count)

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/sorted.h"
+
 /* Up to this many direct edges are cheaper than relays. */
 enum { DIRECT_EDGES = 64 };
 
@@ -101,15 +103,7 @@ static void relay(struct work *work, uint32_t from, uint32_t to, uint32_t to_ope
 /* Returns the index of the first writer whose transaction is `txn` or a later one. */
 static size_t find_txn(const struct place *writers, size_t count, uint32_t txn)
 {
-    size_t low = 0, high = count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (writers[middle].txn < txn)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SORTED_SEARCH(at, 0, count, writers[at].txn < txn);
 }
 
 /* Builds two chains of relays: upward[i] leads to writer i and the later ones, and downward[i] to

@@ -3,21 +3,17 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/inet_diag.h>
-#include <linux/netlink.h>
-#include <linux/sock_diag.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
@@ -40,25 +36,13 @@ bool proc_parse_stat(const char *text, struct proc_stat *stat)
     return true;
 }
 
-/* What follows allocates nothing by malloc: a guard is forked from a process with threads, and the
- * allocator may be locked there for ever (process.c). */
-static size_t read_whole(const char *path, char *text, size_t size)
-{
-    size_t length = 0;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    for (ssize_t n = 1; fd >= 0 && n > 0 && length<size - 1; length += n> 0 ? (size_t)n : 0)
-        n = read(fd, text + length, size - 1 - length);
-    if (fd >= 0)
-        close(fd);
-    text[length] = '\0';
-    return length;
-}
-
+/* The functions that read processes do not call malloc. A reaper is forked from a process with
+ * threads, so the allocator may be locked in it forever (see process.c). */
 static bool read_stat(const char *pid, struct proc_stat *stat)
 {
     char path[64], text[512];
     snprintf(path, sizeof(path), "/proc/%.20s/stat", pid);
-    return read_whole(path, text, sizeof(text)) > 0 && proc_parse_stat(text, stat);
+    return proc_parse_stat(kernel_file_read(path, text, sizeof(text)), stat);
 }
 
 struct entry64 { /* of getdents64(2) */
@@ -226,118 +210,4 @@ void proc_each_socket(pid_t pid, proc_socket_fn fn, void *context)
             break;
     }
     closedir(directory);
-}
-
-/* ---- connections ----------------------------------------------------------------------------- */
-
-/* False for an IPv6 address that is neither v4-mapped nor ::. */
-static bool take_address(uint8_t family, const uint32_t *words, uint32_t *address)
-{
-    bool six = family == AF_INET6;
-    *address = ntohl(words[six ? 3 : 0]);
-    return !six ||
-           (!words[0] && !words[1] && (words[2] == htonl(0xffff) || (!words[2] && !words[3])));
-}
-
-/* One message: 1 go on, 0 over, negative errno. */
-static int take_message(const struct nlmsghdr *message, proc_connection_fn fn, void *context)
-{
-    const void *payload = (const char *)message + NLMSG_HDRLEN;
-    const struct inet_diag_msg *found = payload;
-    const struct nlmsgerr *refusal = payload;
-    if (message->nlmsg_type == NLMSG_DONE)
-        return 0;
-    if (message->nlmsg_type == NLMSG_ERROR)
-        return message->nlmsg_len >= NLMSG_LENGTH(sizeof(*refusal)) && refusal->error < 0
-                   ? refusal->error
-                   : -EBADMSG;
-    if (message->nlmsg_type != SOCK_DIAG_BY_FAMILY ||
-        message->nlmsg_len < NLMSG_LENGTH(sizeof(*found)))
-        return -EBADMSG;
-    struct proc_connection connection = {
-        .local_port = ntohs(found->id.idiag_sport),
-        .remote_port = ntohs(found->id.idiag_dport),
-        .inode = found->idiag_inode,
-    };
-    if (take_address(found->idiag_family, found->id.idiag_src, &connection.local) &&
-        take_address(found->idiag_family, found->id.idiag_dst, &connection.remote))
-        return fn(context, &connection);
-    connection.local = 0;
-    return found->idiag_state == TCP_LISTEN ? fn(context, &connection) : 1;
-}
-
-int proc_parse_diag(const void *datagram, size_t length, proc_connection_fn fn, void *context)
-{
-    const char *at = datagram;
-    int code = 1;
-    while (code == 1 && length > 0) {
-        const struct nlmsghdr *message = (const void *)at;
-        if (length < sizeof(*message) || message->nlmsg_len < sizeof(*message) ||
-            message->nlmsg_len > length)
-            return -EBADMSG;
-        code = take_message(message, fn, context);
-        size_t step = NLMSG_ALIGN(message->nlmsg_len);
-        step = step < length ? step : length;
-        at += step;
-        length -= step;
-    }
-    return code;
-}
-
-static int dump(uint8_t family, uint32_t states, proc_connection_fn fn, void *context)
-{
-    struct {
-        struct nlmsghdr header;
-        struct inet_diag_req_v2 request;
-    } ask = {
-        .header = {.nlmsg_len = sizeof(ask),
-                   .nlmsg_type = SOCK_DIAG_BY_FAMILY,
-                   .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-        .request = {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = states},
-    };
-    _Alignas(struct nlmsghdr) char buffer[32 * 1024];
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    if (fd < 0)
-        return -errno;
-    int code = send(fd, &ask, sizeof(ask), 0) == (ssize_t)sizeof(ask) ? 1 : -errno;
-    while (code == 1) {
-        ssize_t n = recv(fd, buffer, sizeof(buffer), 0);
-        code = n > 0 ? proc_parse_diag(buffer, (size_t)n, fn, context) : n == 0 ? 0 : -errno;
-    }
-    close(fd);
-    return code;
-}
-
-struct both {
-    proc_connection_fn fn;
-    void *context;
-    bool enough;
-};
-
-static bool pass_on(void *context, const struct proc_connection *connection)
-{
-    struct both *both = context;
-    both->enough = !both->fn(both->context, connection);
-    return !both->enough;
-}
-
-/* A kernel without IPv6 has nothing of it to say. */
-static int dump_both(uint32_t states, proc_connection_fn fn, void *context)
-{
-    struct both both = {.fn = fn, .context = context};
-    int code = dump(AF_INET, states, pass_on, &both);
-    if (code < 0 || both.enough)
-        return code;
-    code = dump(AF_INET6, states, pass_on, &both);
-    return code == -ENOENT || code == -EAFNOSUPPORT ? 0 : code;
-}
-
-int proc_each_connection(proc_connection_fn fn, void *context)
-{
-    return dump_both(1u << TCP_ESTABLISHED, fn, context);
-}
-
-int proc_each_listener(proc_connection_fn fn, void *context)
-{
-    return dump_both(1u << TCP_LISTEN, fn, context);
 }

@@ -10,6 +10,7 @@
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
 #include "examples/raftkv/core/raft.h"
+#include "proxy/base/array.h"
 
 #define EXPORT(name) __attribute__((export_name(#name)))
 
@@ -58,8 +59,7 @@ struct document_node *add_value(struct run *run, struct document_node *parent,
 
 EXPORT(addArgument) void add_argument(struct run *run, char *text)
 {
-    run->arguments = memory_resize(run->arguments, run->argument_count + 1, sizeof(text));
-    run->arguments[run->argument_count++] = text;
+    ARRAY_APPEND(run->arguments, run->argument_count, text);
 }
 
 /* "", or why it can't be played. */

@@ -10,6 +10,7 @@
 
 #include "proxy/api/internal.h"
 #include "proxy/base/address.h"
+#include "proxy/base/kernel_file.h"
 #include "proxy/wire/codec.h"
 
 enum { FIRST_FREE_PORT = 1024 }; /* the kernel's default */
@@ -59,13 +60,10 @@ static bool differ(json_t *old, json_t *next, const char *const *free_keys, char
 /* Below it, ports are for those who have a right to them. */
 static unsigned first_free_port(void)
 {
-    unsigned port = FIRST_FREE_PORT;
-    FILE *file = fopen("/proc/sys/net/ipv4/ip_unprivileged_port_start", "re");
-    if (file && fscanf(file, "%u", &port) != 1)
-        port = FIRST_FREE_PORT;
-    if (file)
-        fclose(file);
-    return port;
+    char text[16];
+    unsigned port;
+    kernel_file_read("/proc/sys/net/ipv4/ip_unprivileged_port_start", text, sizeof(text));
+    return sscanf(text, "%u", &port) == 1 ? port : FIRST_FREE_PORT;
 }
 
 static bool is_unix(const char *address)

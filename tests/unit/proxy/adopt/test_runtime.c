@@ -10,10 +10,10 @@ static struct error error;
 
 static int read_http(const char *bytes, size_t length, json_t **answer)
 {
-    struct text response = {0};
-    text_append_bytes(&response, bytes, length);
-    int result = runtime_read_http(&response, answer, &error);
-    text_free(&response);
+    struct runtime_call call = {0};
+    text_append_bytes(&call.response, bytes, length);
+    int result = runtime_read_http(&call, answer, &error);
+    text_free(&call.response);
     return result;
 }
 

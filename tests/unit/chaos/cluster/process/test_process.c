@@ -2,16 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/inet_diag.h>
-#include <linux/netlink.h>
-#include <linux/sock_diag.h>
-#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -45,159 +42,25 @@ static void stat_lines(void **state)
     assert_false(proc_parse_stat("12 (sh) S 3", &stat));
 }
 
-/* ---- connections ----------------------------------------------------------------------------- */
-
-struct diag {
-    struct nlmsghdr header;
-    struct inet_diag_msg message;
-};
-
-static struct diag diag_of(uint32_t local, uint16_t local_port, uint32_t remote,
-                           uint16_t remote_port)
-{
-    struct diag diag = {.header = {.nlmsg_len = sizeof(diag), .nlmsg_type = SOCK_DIAG_BY_FAMILY}};
-    diag.message.id.idiag_src[0] = htonl(local);
-    diag.message.id.idiag_dst[0] = htonl(remote);
-    diag.message.id.idiag_sport = htons(local_port);
-    diag.message.id.idiag_dport = htons(remote_port);
-    return diag;
-}
-
-struct seen {
-    size_t count, enough;
-    struct proc_connection last;
-};
-
-static bool see(void *context, const struct proc_connection *connection)
-{
-    struct seen *seen = context;
-    seen->last = *connection;
-    return ++seen->count < seen->enough;
-}
-
-static void diag_messages(void **state)
-{
-    (void)state;
-    struct diag two[2] = {diag_of(1, 2, 3, 4), diag_of(0x7f010203, 80, 0x7f000001, 8080)};
-    struct seen seen = {.enough = 9};
-    assert_int_equal(proc_parse_diag(two, sizeof(two), see, &seen), 1);
-    assert_int_equal(seen.count, 2);
-    assert_int_equal(seen.last.local, 0x7f010203);
-    assert_int_equal(seen.last.local_port, 80);
-    assert_int_equal(seen.last.remote, 0x7f000001);
-    assert_int_equal(seen.last.remote_port, 8080);
-    seen = (struct seen){.enough = 1};
-    assert_int_equal(proc_parse_diag(two, sizeof(two), see, &seen), 0);
-    assert_int_equal(seen.count, 1);
-    two[1].header.nlmsg_type = NLMSG_DONE;
-    assert_int_equal(proc_parse_diag(two, sizeof(two), see, &seen), 0);
-    two[0].header.nlmsg_len = sizeof(struct nlmsghdr) + 4; /* too short for what it says it is */
-    assert_int_equal(proc_parse_diag(two, sizeof(two), see, &seen), -EBADMSG);
-    two[0].header.nlmsg_len = sizeof(two) + 100; /* longer than the datagram */
-    assert_int_equal(proc_parse_diag(two, sizeof(two), see, &seen), -EBADMSG);
-    two[0] = diag_of(1, 2, 3, 4);
-    two[0].header.nlmsg_type = NLMSG_ERROR;
-    struct nlmsgerr refusal = {.error = -EPERM};
-    memcpy(&two[0].message, &refusal, sizeof(refusal));
-    assert_int_equal(proc_parse_diag(two, sizeof(two), see, &seen), -EPERM);
-}
-
-static bool is_ours(void *context, const struct proc_connection *connection)
-{
-    struct seen *seen = context;
-    if (connection->local == seen->last.local && connection->remote == seen->last.remote &&
-        connection->remote_port == seen->last.remote_port)
-        seen->count++;
-    return true;
-}
-
-static void a_real_connection_is_listed_while_it_lasts(void **state)
-{
-    (void)state;
-    struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f000001)};
-    socklen_t size = sizeof(name);
-    int listener = socket(AF_INET, SOCK_STREAM, 0), client = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(listener, (struct sockaddr *)&name, sizeof(name)), 0);
-    assert_int_equal(listen(listener, 1), 0);
-    assert_int_equal(getsockname(listener, (struct sockaddr *)&name, &size), 0);
-    struct seen seen = {
-        .last = {.local = 0x7f000001, .remote = 0x7f000001, .remote_port = ntohs(name.sin_port)}};
-    assert_int_equal(proc_each_connection(is_ours, &seen), 0);
-    assert_int_equal(seen.count, 0);
-    assert_int_equal(connect(client, (struct sockaddr *)&name, sizeof(name)), 0);
-    assert_int_equal(proc_each_connection(is_ours, &seen), 0);
-    assert_int_equal(seen.count, 1);
-    close(client);
-    close(listener);
-}
-
-static void mapped_addresses_are_seen_as_what_they_mean(void **state)
-{
-    (void)state;
-    struct diag diag = diag_of(0, 2, 0, 4);
-    struct seen seen = {.enough = 9};
-    diag.message.idiag_family = AF_INET6;
-    diag.message.idiag_inode = 77;
-    for (size_t end = 0; end < 2; end++) {
-        uint32_t *words = end ? diag.message.id.idiag_dst : diag.message.id.idiag_src;
-        words[2] = htonl(0xffff);
-        words[3] = htonl(0x7f000001 + (uint32_t)end);
-    }
-    assert_int_equal(proc_parse_diag(&diag, sizeof(diag), see, &seen), 1);
-    assert_int_equal(seen.count, 1);
-    assert_int_equal(seen.last.local, 0x7f000001);
-    assert_int_equal(seen.last.remote, 0x7f000002);
-    assert_int_equal(seen.last.inode, 77);
-    memset(diag.message.id.idiag_dst, 0, 16); /* :: */
-    assert_int_equal(proc_parse_diag(&diag, sizeof(diag), see, &seen), 1);
-    assert_int_equal(seen.count, 2);
-    assert_int_equal(seen.last.remote, 0);
-    diag.message.id.idiag_dst[3] = htonl(1); /* ::1 */
-    assert_int_equal(proc_parse_diag(&diag, sizeof(diag), see, &seen), 1);
-    assert_int_equal(seen.count, 2);
-    diag.message.id.idiag_dst[3] = 0;
-    diag.message.id.idiag_src[0] = htonl(0xfd000000);
-    diag.message.idiag_state = TCP_LISTEN;
-    assert_int_equal(proc_parse_diag(&diag, sizeof(diag), see, &seen), 1);
-    assert_int_equal(seen.count, 3);
-    assert_int_equal(seen.last.local, 0);
-}
-
 static bool is_inode(void *context, uint32_t inode)
 {
-    struct seen *seen = context;
-    seen->count += inode == seen->last.inode;
+    uint32_t *wanted = context;
+    *wanted = inode == *wanted ? 0 : *wanted;
     return true;
 }
 
-static bool is_listener(void *context, const struct proc_connection *listener)
-{
-    struct seen *seen = context;
-    if (listener->local_port == seen->last.local_port)
-        seen->last = *listener;
-    return true;
-}
-
-static void a_listener_is_found_and_so_is_who_has_it(void **state)
+static void a_socket_is_listed_while_the_process_has_it(void **state)
 {
     (void)state;
-    struct sockaddr_in6 name = {.sin6_family = AF_INET6}; /* ::, which takes IPv4 too */
-    socklen_t size = sizeof(name);
-    int listener = socket(AF_INET6, SOCK_STREAM, 0);
-    if (listener < 0)
-        skip(); /* no IPv6 here */
-    assert_int_equal(bind(listener, (struct sockaddr *)&name, sizeof(name)), 0);
-    assert_int_equal(listen(listener, 1), 0);
-    assert_int_equal(getsockname(listener, (struct sockaddr *)&name, &size), 0);
-    struct seen seen = {.last = {.local = 1, .local_port = ntohs(name.sin6_port)}};
-    assert_int_equal(proc_each_listener(is_listener, &seen), 0);
-    assert_int_equal(seen.last.local, 0);
-    assert_compare(seen.last.inode, >, 0);
-    proc_each_socket(getpid(), is_inode, &seen);
-    assert_int_equal(seen.count, 1);
-    close(listener);
-    proc_each_socket(getpid(), is_inode, &seen);
-    assert_int_equal(seen.count, 1);
+    struct stat file;
+    int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+    assert_int_equal(fstat(fd, &file), 0);
+    uint32_t while_open = (uint32_t)file.st_ino, when_closed = while_open;
+    proc_each_socket(getpid(), is_inode, &while_open);
+    close(fd);
+    proc_each_socket(getpid(), is_inode, &when_closed);
+    assert_int_equal(while_open, 0);
+    assert_int_equal(when_closed, file.st_ino);
 }
 
 static int start(const char *script, struct process *process, struct error *error)
@@ -481,10 +344,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stat_lines),
-        cmocka_unit_test(diag_messages),
-        cmocka_unit_test(a_real_connection_is_listed_while_it_lasts),
-        cmocka_unit_test(mapped_addresses_are_seen_as_what_they_mean),
-        cmocka_unit_test(a_listener_is_found_and_so_is_who_has_it),
+        cmocka_unit_test(a_socket_is_listed_while_the_process_has_it),
         cmocka_unit_test(output_goes_to_the_log),
         cmocka_unit_test(a_failed_exec_is_reported),
         cmocka_unit_test(a_kill_takes_all_that_was_started),

@@ -1,6 +1,7 @@
-/* Questions to an engine. HTTP/1.0 has neither chunks nor a second request, so the answer is all
- * that comes: severd needs no library of a client for it. */
-#include "proxy/adopt/runtime.h"
+/* Requests to a socket use HTTP/1.0. It has no chunks and no second request, so the response is
+ * everything up to the end of the stream, and no HTTP library is needed. A command writes to files
+ * instead of pipes, because processes that podman leaves running may keep them open. */
+#include "proxy/wire/runtime_call.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,16 +15,22 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proxy/adopt/space.h"
 #include "proxy/base/address.h"
 #include "proxy/base/foreign_json.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
+#include "proxy/base/wait.h"
 
-enum { RESPONSE_MAX = 64 << 20, RESPONSE_S = 30, LOOK_MS = 1000 };
+enum { RESPONSE_MAX = 64 << 20, RESPONSE_S = 30, HTTP_ERRORS = 400 };
 
-/* The path has no version, for there is none that both old and new engines accept. */
+const char *runtime_socket_path(const char *runtime)
+{
+    size_t length = strlen(RUNTIME_SOCKET);
+    return strncmp(runtime, RUNTIME_SOCKET, length) ? NULL : runtime + length;
+}
+
+/* The path has no version, because there is none that both old and new runtimes accept. */
 static int send_request(struct runtime_call *call, const char *runtime, const char *before,
                         const char *name, const char *behind)
 {
@@ -32,11 +39,15 @@ static int send_request(struct runtime_call *call, const char *runtime, const ch
     if (result)
         return result;
     call->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct text request = {0};
+    text_append(&request, "%s /containers/%s%s%s HTTP/1.0\r\nHost: engine\r\n%s\r\n",
+                call->changes ? "POST" : "GET", before, name, behind,
+                call->changes ? "Content-Length: 0\r\n" : "");
     if (call->fd < 0 || connect(call->fd, (struct sockaddr *)&address.storage, address.length) ||
-        dprintf(call->fd, "GET /containers/%s%s%s HTTP/1.0\r\nHost: engine\r\n\r\n", before, name,
-                behind) < 0)
-        return -errno;
-    return 0;
+        send(call->fd, request.data, request.length, MSG_NOSIGNAL) < 0)
+        result = -errno;
+    text_free(&request);
+    return result;
 }
 
 static int spawn(struct runtime_call *call, const char *const *words)
@@ -51,7 +62,7 @@ static int spawn(struct runtime_call *call, const char *const *words)
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_adddup2(&actions, call->output, STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, call->complaint, STDERR_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, call->errors, STDERR_FILENO);
     int result = posix_spawnp(&call->child, words[0], &actions, &attributes,
                               (char *const *)(uintptr_t)words, environ);
     posix_spawn_file_actions_destroy(&actions);
@@ -59,14 +70,15 @@ static int spawn(struct runtime_call *call, const char *const *words)
     return -result;
 }
 
-static int run_command(struct runtime_call *call, const char *runtime, const char *container)
+static int run_command(struct runtime_call *call, const char *runtime, const char *verb,
+                       const char *container)
 {
     const char *const list[] = {runtime, "ps", "--format", "json", "--all", NULL};
-    const char *const inspect[] = {runtime, "container", "inspect", "--", container, NULL};
+    const char *const one[] = {runtime, "container", verb, "--", container, NULL};
     if ((call->output = memfd_create("output", MFD_CLOEXEC)) < 0 ||
-        (call->complaint = memfd_create("complaint", MFD_CLOEXEC)) < 0)
+        (call->errors = memfd_create("errors", MFD_CLOEXEC)) < 0)
         return -errno;
-    int result = spawn(call, container ? inspect : list);
+    int result = spawn(call, container ? one : list);
     if (result == 0 && (call->fd = kernel_open_process(call->child)) < 0)
         return -errno;
     return result;
@@ -76,8 +88,9 @@ static struct runtime_call new_call(void)
 {
     return (struct runtime_call){.fd = -1,
                                  .output = -1,
-                                 .complaint = -1,
-                                 .deadline_ns = monotonic_now_ns() + RESPONSE_S * NS_PER_S};
+                                 .errors = -1,
+                                 .timeout_s = RESPONSE_S,
+                                 .begin_ns = monotonic_now_ns()};
 }
 
 static int end_if_failed(struct runtime_call *call, int result, struct error *error)
@@ -92,7 +105,7 @@ int runtime_call_begin(struct runtime_call *call, const char *runtime, const cha
                        struct error *error)
 {
     *call = new_call();
-    int result = !runtime_socket_path(runtime) ? run_command(call, runtime, container)
+    int result = !runtime_socket_path(runtime) ? run_command(call, runtime, "inspect", container)
                  : container                   ? send_request(call, runtime, "", container, "/json")
                                                : send_request(call, runtime, "json?all=1", "", "");
     return end_if_failed(call, result, error);
@@ -106,6 +119,16 @@ int runtime_call_search(struct runtime_call *call, const char *runtime, const ch
     return end_if_failed(call, result, NULL);
 }
 
+int runtime_call_change(struct runtime_call *call, const char *runtime, const char *verb,
+                        const char *container, struct error *error)
+{
+    *call = new_call();
+    call->changes = true;
+    int result = runtime_socket_path(runtime) ? send_request(call, runtime, container, "/", verb)
+                                              : run_command(call, runtime, verb, container);
+    return end_if_failed(call, result, error);
+}
+
 void runtime_call_end(struct runtime_call *call)
 {
     if (call->child > 0) {
@@ -113,13 +136,13 @@ void runtime_call_end(struct runtime_call *call)
         waitpid(call->child, NULL, 0);
     }
     call->child = 0;
-    space_close_fd(&call->fd);
-    space_close_fd(&call->output);
-    space_close_fd(&call->complaint);
-    text_free(&call->answer);
+    kernel_close(&call->fd);
+    kernel_close(&call->output);
+    kernel_close(&call->errors);
+    text_free(&call->response);
 }
 
-/* 0 at the end, or -errno. */
+/* Returns 0 at the end of the file, or -errno. */
 static int read_rest(int fd, struct text *text)
 {
     char buffer[16384];
@@ -139,7 +162,8 @@ static json_t *parse(const char *text)
     return json;
 }
 
-static int report_refusal(unsigned status, const char *body, struct error *error)
+static int report_refusal(struct runtime_call *call, unsigned status, const char *body,
+                          struct error *error)
 {
     json_t *refusal = parse(body);
     const char *said = json_string_value(json_object_get(refusal, "message"));
@@ -147,76 +171,86 @@ static int report_refusal(unsigned status, const char *body, struct error *error
     int result =
         error_set(error, status == 404 ? -ENOENT : -EIO, "it responded with status %u%s%.200s",
                   status, reason[0] ? ": " : "", reason);
+    snprintf(call->reason, sizeof(call->reason), "%s", reason);
     free(reason);
     json_decref(refusal);
     return result;
 }
 
-int runtime_read_http(const struct text *response, json_t **answer, struct error *error)
+int runtime_read_http(struct runtime_call *call, json_t **value, struct error *error)
 {
+    const struct text *response = &call->response;
     unsigned status;
     const char *body = strstr(text_get(response), "\r\n\r\n");
     if (!body || sscanf(text_get(response), "HTTP/%*s %3u", &status) != 1)
         return error_set(error, -EIO, "its response is not HTTP");
+    if (call->changes && status < HTTP_ERRORS)
+        return 0;
     if (status != 200)
-        return report_refusal(status, body, error);
-    *answer = parse(body);
-    return *answer ? 0 : error_set(error, -EIO, "its response is not JSON");
+        return report_refusal(call, status, body, error);
+    *value = parse(body);
+    return *value ? 0 : error_set(error, -EIO, "its response is not JSON");
 }
 
-static int read_socket(struct runtime_call *call, json_t **answer, struct error *error)
+static int read_socket(struct runtime_call *call, json_t **value, struct error *error)
 {
-    int result = read_rest(call->fd, &call->answer);
+    int result = read_rest(call->fd, &call->response);
     if (result)
         return result == -EAGAIN ? result : error_set(error, -EIO, "%s", strerror(-result));
-    return runtime_read_http(&call->answer, answer, error);
+    return runtime_read_http(call, value, error);
 }
 
 static const char *read_file(struct runtime_call *call, int fd)
 {
-    text_clear(&call->answer);
+    text_clear(&call->response);
     lseek(fd, 0, SEEK_SET);
-    read_rest(fd, &call->answer);
-    return text_get(&call->answer);
+    read_rest(fd, &call->response);
+    return text_get(&call->response);
 }
 
-/* Of a container that is not there podman prints an empty list. */
-static int read_command(struct runtime_call *call, json_t **answer, struct error *error)
+/* podman prints an empty list for a container that does not exist. */
+static int read_command(struct runtime_call *call, json_t **value, struct error *error)
 {
-    if (waitpid(call->child, NULL, WNOHANG) == 0)
+    int status = -1;
+    if (waitpid(call->child, &status, WNOHANG) == 0)
         return -EAGAIN;
     call->child = 0;
-    *answer = parse(read_file(call, call->output));
-    if (*answer)
+    const char *errors = read_file(call, call->errors),
+               *reason = strstr(errors, "Error: ") ?: errors;
+    snprintf(call->reason, sizeof(call->reason), "%.*s", (int)strcspn(reason, "\n"), reason);
+    if (call->changes ? status == 0 : (*value = parse(read_file(call, call->output))) != NULL)
         return 0;
-    const char *said = read_file(call, call->complaint), *reason = strstr(said, "Error: ");
-    said = reason ? reason : said;
-    return error_set(error, -EIO, "it reported '%.*s'", (int)strcspn(said, "\n"), said);
+    if (!call->reason[0])
+        return error_set(error, -EIO, "it gave no reason");
+    return error_set(error, -EIO, "it reported '%s'", call->reason);
 }
 
-int runtime_call_continue(struct runtime_call *call, json_t **answer, struct error *error)
+int runtime_call_continue(struct runtime_call *call, json_t **value, struct error *error)
 {
-    int result = call->child ? read_command(call, answer, error) : read_socket(call, answer, error);
-    if (result == -EAGAIN && monotonic_now_ns() > call->deadline_ns)
-        result = error_set(error, -EIO, "it did not respond within %d s", RESPONSE_S);
+    int result = call->child ? read_command(call, value, error) : read_socket(call, value, error);
+    if (result == -EAGAIN && monotonic_now_ns() > call->begin_ns + call->timeout_s * NS_PER_S)
+        result = error_set(error, -EIO, "it did not respond within %u s", call->timeout_s);
     if (result != -EAGAIN)
         runtime_call_end(call);
     return result;
 }
 
-int runtime_ask(const char *runtime, const char *container, int stop, json_t **answer,
-                struct error *error)
+int runtime_call_wait(struct runtime_call *call, int stop, json_t **value, struct error *error)
 {
-    struct runtime_call call;
-    int result = runtime_call_begin(&call, runtime, container, error);
-    if (result)
-        return result;
-    while ((result = runtime_call_continue(&call, answer, error)) == -EAGAIN) {
-        struct pollfd fds[] = {{.fd = stop, .events = POLLIN}, {.fd = call.fd, .events = POLLIN}};
-        if (poll(fds, 2, LOOK_MS) > 0 && fds[0].revents) {
-            runtime_call_end(&call);
+    int result;
+    while ((result = runtime_call_continue(call, value, error)) == -EAGAIN) {
+        if (wait_ready(call->fd, POLLIN, stop, monotonic_now_ns() + NS_PER_S) == -ECANCELED) {
+            runtime_call_end(call);
             return error_set(error, -ECANCELED, "the request was cancelled");
         }
     }
     return result;
+}
+
+int runtime_ask(const char *runtime, const char *container, int stop, json_t **value,
+                struct error *error)
+{
+    struct runtime_call call;
+    return runtime_call_begin(&call, runtime, container, error)
+               ?: runtime_call_wait(&call, stop, value, error);
 }

@@ -1,0 +1,167 @@
+/* Theory of operation. A listing takes one dump for each address family. The response is a series
+ * of datagrams with many messages each, and ends with NLMSG_DONE. Every request has a new sequence
+ * number, so the remains of an abandoned dump on the same socket are ignored. */
+#include "proxy/base/sock_diag.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <linux/inet_diag.h>
+#include <linux/rtnetlink.h>
+#include <linux/sock_diag.h>
+
+enum { DATAGRAM_BYTES = 32768 };
+
+static struct address address_of(uint8_t family, const uint32_t host[4], uint16_t port)
+{
+    struct sockaddr_in ipv4 = {.sin_family = AF_INET, .sin_port = port, .sin_addr = {host[0]}};
+    struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6, .sin6_port = port};
+    struct address address = {.length = family == AF_INET ? sizeof(ipv4) : sizeof(ipv6)};
+    memcpy(&ipv6.sin6_addr, host, sizeof(ipv6.sin6_addr));
+    memcpy(&address.storage, family == AF_INET ? (void *)&ipv4 : (void *)&ipv6, address.length);
+    return address;
+}
+
+/* Copies as much of an attribute as fits, because its size depends on the kernel's version. Returns
+ * false if the message does not have the attribute. */
+static bool read_attribute(const struct nlmsghdr *message, unsigned type, void *value, size_t size)
+{
+    struct rtattr attribute;
+    size_t at = NLMSG_LENGTH(sizeof(struct inet_diag_msg)), end = message->nlmsg_len;
+    for (; at + sizeof(attribute) <= end; at += RTA_ALIGN(attribute.rta_len)) {
+        memcpy(&attribute, (const char *)message + at, sizeof(attribute));
+        if (attribute.rta_len < sizeof(attribute) || attribute.rta_len > end - at)
+            break;
+        size_t length = attribute.rta_len - sizeof(attribute);
+        if (attribute.rta_type == type && length > 0) {
+            memcpy(value, (const char *)message + at + sizeof(attribute),
+                   length < size ? length : size);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the same results as sock_diag_parse. */
+static int parse_message(const struct nlmsghdr *message, sock_diag_fn fn, void *context)
+{
+    const void *payload = (const char *)message + NLMSG_HDRLEN;
+    const struct inet_diag_msg *body = payload;
+    const struct nlmsgerr *refusal = payload;
+    if (message->nlmsg_type == NLMSG_DONE)
+        return 0;
+    if (message->nlmsg_type == NLMSG_ERROR &&
+        message->nlmsg_len >= NLMSG_LENGTH(sizeof(*refusal)) && refusal->error < 0)
+        return refusal->error;
+    if (message->nlmsg_type != SOCK_DIAG_BY_FAMILY ||
+        message->nlmsg_len < NLMSG_LENGTH(sizeof(*body)))
+        return -EBADMSG;
+    struct tcp_info info = {0};
+    struct inet_diag_sockopt options = {0};
+    struct sock_diag_socket found = {
+        .local = address_of(body->idiag_family, body->id.idiag_src, body->id.idiag_sport),
+        .remote = address_of(body->idiag_family, body->id.idiag_dst, body->id.idiag_dport),
+        .state = body->idiag_state,
+        .user = body->idiag_uid,
+        .inode = body->idiag_inode,
+        .has_options = read_attribute(message, INET_DIAG_SOCKOPT, &options, sizeof(options))};
+    read_attribute(message, INET_DIAG_INFO, &info, sizeof(info));
+    found.retransmits = info.tcpi_total_retrans;
+    found.freebind = options.freebind;
+    return fn(context, &found) ? 1 : -ECANCELED;
+}
+
+int sock_diag_parse(const void *datagram, size_t length, uint32_t sequence, sock_diag_fn fn,
+                    void *context)
+{
+    int result = 1;
+    for (size_t at = 0; result == 1 && at < length;) {
+        const struct nlmsghdr *message = (const void *)((const char *)datagram + at);
+        if (length - at < sizeof(*message) || message->nlmsg_len < sizeof(*message) ||
+            message->nlmsg_len > length - at)
+            return -EBADMSG;
+        if (message->nlmsg_seq == sequence)
+            result = parse_message(message, fn, context);
+        at += NLMSG_ALIGN(message->nlmsg_len);
+    }
+    return result;
+}
+
+static int query(int fd, uint16_t flags, struct inet_diag_req_v2 body, sock_diag_fn fn,
+                 void *context)
+{
+    static _Atomic uint32_t sequence;
+    _Alignas(struct nlmsghdr) char buffer[DATAGRAM_BYTES];
+    struct {
+        struct nlmsghdr header;
+        struct inet_diag_req_v2 body;
+    } request = {{sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | flags, ++sequence, 0},
+                 body};
+    request.body.sdiag_protocol = IPPROTO_TCP;
+    int result = send(fd, &request, sizeof(request), MSG_NOSIGNAL) < 0 ? -errno : 1;
+    while (result == 1) {
+        ssize_t got = TEMP_FAILURE_RETRY(recv(fd, buffer, sizeof(buffer), MSG_DONTWAIT));
+        result = got <= 0
+                     ? (got ? -errno : 0)
+                     : sock_diag_parse(buffer, (size_t)got, request.header.nlmsg_seq, fn, context);
+    }
+    return result;
+}
+
+static int list(int fd, struct inet_diag_req_v2 body, sock_diag_fn fn, void *context)
+{
+    body.sdiag_family = AF_INET;
+    int result = query(fd, NLM_F_DUMP, body, fn, context);
+    if (result)
+        return result == -ECANCELED ? 0 : result;
+    body.sdiag_family = AF_INET6; /* The kernel may lack this family. */
+    result = query(fd, NLM_F_DUMP, body, fn, context);
+    return result == -ECANCELED || result == -ENOENT || result == -EAFNOSUPPORT ? 0 : result;
+}
+
+int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context)
+{
+    struct inet_diag_req_v2 body = {.idiag_ext = 1 << (INET_DIAG_INFO - 1), .idiag_states = states};
+    return list(fd, body, fn, context);
+}
+
+int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context)
+{
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    if (fd < 0)
+        return -errno;
+    int result = list(fd, (struct inet_diag_req_v2){.idiag_states = states}, fn, context);
+    close(fd);
+    return result;
+}
+
+static bool keep_first(void *context, const struct sock_diag_socket *found)
+{
+    *(struct sock_diag_socket *)context = *found;
+    return false;
+}
+
+bool sock_diag_find(const struct address *local, const struct address *remote,
+                    struct sock_diag_socket *found)
+{
+    struct inet_diag_req_v2 body = {
+        .idiag_states = UINT32_MAX,
+        .id = {.idiag_sport = htons(address_port(local)),
+               .idiag_dport = htons(address_port(remote)),
+               .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}}};
+    uint8_t *source = (uint8_t *)body.id.idiag_src, *destination = (uint8_t *)body.id.idiag_dst;
+    body.sdiag_family = address_get_ipv4(local, source) ? AF_INET : AF_INET6;
+    if (body.sdiag_family == AF_INET)
+        address_get_ipv4(remote, destination);
+    else if (address_get_ipv6(local, source))
+        address_get_ipv6(remote, destination);
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    if (fd < 0)
+        return false;
+    int result = query(fd, 0, body, keep_first, found);
+    close(fd);
+    return result == -ECANCELED;
+}
