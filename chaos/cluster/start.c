@@ -122,15 +122,15 @@ static bool says(struct real_cluster *lab, size_t node, const char *line)
     return result;
 }
 
-static bool tells_ready(const struct real_cluster *lab)
+static bool reports_ready(const struct real_cluster *lab)
 {
-    return system_type_of(lab->experiment->cluster.system)->tells_ready;
+    return system_type_of(lab->experiment->cluster.system)->reports_ready;
 }
 
 static bool is_ready(struct real_cluster *lab, size_t node)
 {
-    return tells_ready(lab) ? says(lab, node, "ready:1")
-                            : cluster_node_answers(lab, node, ASK_TIMEOUT_NS);
+    return reports_ready(lab) ? says(lab, node, "ready:1")
+                              : cluster_node_answers(lab, node, ASK_TIMEOUT_NS);
 }
 
 /* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
@@ -175,7 +175,7 @@ static int blame_node(struct real_cluster *lab, size_t i, struct error *error)
     int code = cluster_query_info(lab, i, ASK_TIMEOUT_NS, &info);
     if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
         text_append(&why, "is not ready: it answers %s", waiting);
-    else if (!tells_ready(lab))
+    else if (!reports_ready(lab))
         text_append(&why, "does not answer PING");
     else if (code < 0)
         text_append(&why, "is not ready: it does not answer");

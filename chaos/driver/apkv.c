@@ -1,4 +1,4 @@
-/* apkv speaks the Redis protocol (chaos/workload/exchange.h). */
+/* This is the driver for apkv, which speaks the Redis protocol (chaos/workload/exchange.h). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,5 @@
-/* Theory of operation
- *
- * What happens before the clients start and after they have stopped: both ask nodes, one after the
- * other, each from its own place, until one gives the answer that is wanted. */
+/* This file does the work before the clients start and after they stop. Both phases query the nodes
+ * one after the other, each from its own network location, until one gives the desired response. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -26,7 +24,7 @@ struct visit {
     uint64_t deadline_ns;
     int code;
     struct error error;
-    struct text told;
+    struct text status;
     int64_t *values; /* of a queue, from all visits */
     size_t count, unanswered;
 };
@@ -131,7 +129,7 @@ int workload_prepare(const struct workload_setup *setup, uint64_t deadline_ns, i
 
 static void ask_role(struct visit *visit, void *client)
 {
-    visit->code = visit->driver->tell(client, visit->deadline_ns, &visit->told);
+    visit->code = visit->driver->tell(client, visit->deadline_ns, &visit->status);
 }
 
 static void ask_elements(struct visit *visit, void *client)
@@ -172,28 +170,28 @@ struct election {
     char named[EXPERIMENT_NODES_MAX][ADDRESS_TEXT_MAX]; /* HOST:PORT, by this node's sentinel */
 };
 
-static void note_reported(const struct workload_setup *setup, size_t node, const struct text *told,
-                          struct election *election)
+static void note_reported(const struct workload_setup *setup, size_t node,
+                          const struct text *status, struct election *election)
 {
     bool alone = !setup->leader_line && setup->node_count == 1;
     if (alone || (setup->leader_line &&
-                  resp_info_has_line(text_get(told), told->length, setup->leader_line))) {
+                  resp_info_has_line(text_get(status), status->length, setup->leader_line))) {
         election->leaders++;
         election->node = node;
     }
     election->answered[node] = true;
-    resp_info_field(text_get(told), told->length, "sentinel_master", election->named[node],
+    resp_info_field(text_get(status), status->length, "sentinel_master", election->named[node],
                     sizeof(election->named[node]));
 }
 
 /* By its name, too: sentinels can be told to go by names. */
-static bool means(const struct workload_setup *setup, const char *told, size_t node)
+static bool means(const struct workload_setup *setup, const char *status, size_t node)
 {
     struct address address;
     size_t length = strlen(setup->nodes[node]);
-    if (strncmp(told, setup->nodes[node], length) == 0 && told[length] == ':')
+    if (strncmp(status, setup->nodes[node], length) == 0 && status[length] == ':')
         return true;
-    return address_parse(told, &address, NULL) == 0 &&
+    return address_parse(status, &address, NULL) == 0 &&
            (address_same_host(&address, &setup->targets[node]) ||
             address_same_host(&address, direct_address(setup, node)));
 }
@@ -228,12 +226,12 @@ static int find_leader(const struct workload_setup *setup, struct visit *visit,
 {
     struct election election = {0};
     for (size_t i = 0; i < setup->node_count; i++) {
-        text_clear(&visit->told);
+        text_clear(&visit->status);
         int code = make_visit(visit, i, ASK_TIMEOUT_NS, deadline_ns, ask_role);
         if (code == -ECANCELED)
             return code;
         if (code == 0)
-            note_reported(setup, i, &visit->told, &election);
+            note_reported(setup, i, &visit->status, &election);
     }
     *node = election.node;
     return decide(setup, &election, error);
@@ -297,7 +295,7 @@ int workload_read_final(const struct workload_setup *setup, uint64_t deadline_ns
         if (!over)
             report_when_due(setup, &said, &reported_ns);
     }
-    text_free(&visit.told);
+    text_free(&visit.status);
     if (code < 0)
         free(visit.values);
     if (code == -ECANCELED)

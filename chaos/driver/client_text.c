@@ -1,5 +1,5 @@
-/* Programs that are not ours, by Maelstrom's protocol: what they are asked, and what their answers
- * mean (chaos/doc/CLIENTS.md). */
+/* This file builds requests for external client programs and interprets their responses. They use
+ * Maelstrom's protocol (chaos/doc/CLIENTS.md). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -356,8 +356,8 @@ void driver_interpret_txn(struct history_operation *operation, bool sent, const 
         driver_decline(operation);
     if (operation->outcome != HISTORY_OK)
         return;
-    size_t told = json_array_size(json_object_get(answer, txns->balances ? "value" : "txn"));
-    if (told > txn->count || (told < txn->count && !txns->balances))
+    size_t returned = json_array_size(json_object_get(answer, txns->balances ? "value" : "txn"));
+    if (returned > txn->count || (returned < txn->count && !txns->balances))
         operation->outcome = HISTORY_UNKNOWN; /* it was done, but nobody knows what it saw */
     if (operation->outcome != HISTORY_OK || !take_reads(answer, txns))
         set_strange(operation, answer);

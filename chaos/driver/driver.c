@@ -1,4 +1,4 @@
-/* What drivers share. */
+/* All drivers share these helpers. */
 #include "chaos/driver/driver.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* How the clients of each system talk to it: a driver for each, of blocking calls with deadlines.
- * Where a server asks who they are, clients say what driver_take_login has found.
+/* Each system has a driver, which consists of blocking calls with deadlines. If a server requires
+ * authentication, clients use the credentials that driver_take_login has found.
  *
- * A client is for one thread, which may move between calls (to another network namespace: a
- * connection stays where it was made). It connects when it needs to, and drops a connection whose
- * answer it did not wait for: that must never be taken for the answer to the next question. */
+ * A client belongs to one thread. The thread may change its network namespace between calls, but a
+ * connection stays where it was made. A client connects on demand. It drops a connection whose
+ * response it did not wait for, so that it can't mistake that response for the next one. */
 #ifndef SEVER_CHAOS_DRIVER_DRIVER_H
 #define SEVER_CHAOS_DRIVER_DRIVER_H
 

@@ -1,4 +1,4 @@
-/* Whose driver is which. */
+/* This table maps each system to its driver. */
 #include "chaos/driver/driver.h"
 
 #define ROW(NAME, name) [EXPERIMENT_##NAME] = &driver_##name

@@ -1,19 +1,16 @@
-/* Theory of operation
+/* This driver implements registers with range, put and txn of the v3 API's JSON gateway. A
+ * transaction or a string append first reads all of its keys at one revision, and then writes the
+ * new values if none of the keys has changed since. It thus takes effect atomically at its second
+ * request or not at all, and only that request can have an unknown outcome.
  *
- * Registers, by range, put and txn of the v3 API's JSON gateway. A transaction, or what appends to
- * a string, first reads all keys that it touches, at one revision, and then writes the new texts if
- * none has been written since. So it happens as a whole at its second request, or not at all; only
- * that one's end can be unknown.
+ * Each client has one curl handle. Every operation uses a new connection, because libcurl silently
+ * resends a request when a reused connection closes without a response, and a write that is sent
+ * twice is two writes. Status queries are safe to repeat, so they keep their connection.
  *
- * One curl handle for each client. Operations go out on a new connection each: libcurl sends a
- * request again, by itself, when a connection that it used before ends without an answer, and a
- * write that was sent twice is two writes. What may be asked twice (who are you) keeps its
- * connection.
+ * A request is known not to have been sent as long as there was no connection.
  *
- * Whether a request was sent: certainly not while there was no connection.
- *
- * A client logs in (driver_password) only when a request was refused for want of a token, and then
- * sends that again: a login needs the majority, and takes longer than a sign of life may. */
+ * A client logs in (driver_password) only after a request was refused for lack of a token, and then
+ * resends that request. A login needs a majority and takes longer than a liveness check may. */
 #include <curl/curl.h>
 #include <errno.h>
 #include <jansson.h>

@@ -1,6 +1,6 @@
-/* What is said to etcd's JSON gateway, and what its answers mean: pure.
- * The API: https://etcd.io/docs/v3.4/dev-guide/api_grpc_gateway/. Keys and values are base64 there,
- * and members that have their type's zero value are left out. */
+/* This pure code builds requests for etcd's JSON gateway and interprets its responses. Keys and
+ * values are in base64, and fields with their type's zero value are omitted. The API is described
+ * at https://etcd.io/docs/v3.4/dev-guide/api_grpc_gateway/. */
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>

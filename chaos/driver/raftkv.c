@@ -1,5 +1,5 @@
-/* raftkv speaks the Redis protocol (chaos/workload/exchange.h). A set is a list under one key, in
- * the order in which Raft's log has the additions. */
+/* This is the driver for raftkv, which speaks the Redis protocol (chaos/workload/exchange.h). A set
+ * is a list under one key, with the additions in the order of Raft's log. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

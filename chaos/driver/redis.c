@@ -1,4 +1,4 @@
-/* Redis (what clients say to it: chaos/workload/exchange.h), and what Sentinel says beside it. */
+/* This is the driver for Redis (chaos/workload/exchange.h). It also queries Sentinel. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

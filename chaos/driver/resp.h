@@ -1,4 +1,4 @@
-/* A small blocking client of the Redis protocol (chaos/workload/resp.h), with deadlines. */
+/* This is a small blocking client of the Redis protocol (chaos/workload/resp.h) with deadlines. */
 #ifndef SEVER_CHAOS_DRIVER_RESP_H
 #define SEVER_CHAOS_DRIVER_RESP_H
 

@@ -1,3 +1,4 @@
+/* This file connects, logs in and carries the requests of an exchange to the server. */
 #include "chaos/driver/resp_client.h"
 
 #include <errno.h>
@@ -59,7 +60,7 @@ int resp_client_connect(struct resp_client *self, struct resp_connection *connec
 }
 
 /* bound: on the connection that there is. */
-static int send_request(struct resp_client *self, const struct text *question, bool bound,
+static int send_request(struct resp_client *self, const struct text *request, bool bound,
                         uint64_t deadline_ns, struct resp_reply *reply, bool *sent,
                         struct error *error)
 {
@@ -70,7 +71,7 @@ static int send_request(struct resp_client *self, const struct text *question, b
         code = resp_client_connect(self, &self->connection, place->target, deadline_ns, error);
     if (code < 0)
         return code;
-    code = resp_send(&self->connection, question, deadline_ns, place->abort_fd, reply, sent, error);
+    code = resp_send(&self->connection, request, deadline_ns, place->abort_fd, reply, sent, error);
     if (code < 0)
         resp_close(&self->connection);
     return code;
@@ -80,16 +81,16 @@ int resp_client_call(struct resp_client *self, const char *const *words, size_t 
                      uint64_t deadline_ns, struct resp_reply *reply, bool *sent,
                      struct error *error)
 {
-    struct text question = {0};
-    resp_append_command(&question, words, count);
-    int code = send_request(self, &question, false, deadline_ns, reply, sent, error);
-    text_free(&question);
+    struct text request = {0};
+    resp_append_command(&request, words, count);
+    int code = send_request(self, &request, false, deadline_ns, reply, sent, error);
+    text_free(&request);
     return code;
 }
 
 /* ---- operations ------------------------------------------------------------------------------ */
 
-static void converse(struct resp_client *self, struct talk *talk, uint64_t deadline_ns)
+static void converse(struct resp_client *self, struct exchange *exchange, uint64_t deadline_ns)
 {
     struct resp_reply reply;
     struct error error;
@@ -97,10 +98,10 @@ static void converse(struct resp_client *self, struct talk *talk, uint64_t deadl
     do {
         reply = (struct resp_reply){.kind = RESP_NIL, .text = ""};
         error = (struct error){0};
-        answer.code = send_request(self, &talk->question, talk->bound, deadline_ns, &reply,
+        answer.code = send_request(self, &exchange->request, exchange->bound, deadline_ns, &reply,
                                    &answer.sent, &error);
-    } while (exchange_take(talk, &answer));
-    if (talk->spoiled)
+    } while (exchange_take(exchange, &answer));
+    if (exchange->spoiled)
         resp_close(&self->connection);
 }
 
@@ -108,11 +109,11 @@ int resp_client_exchange(struct resp_client *self, enum experiment_system system
                          struct history_operation *operation, struct txn_history *txns,
                          uint64_t deadline_ns)
 {
-    struct talk talk;
-    exchange_begin(&talk, system, driver_prefix(&self->place), operation, txns);
-    converse(self, &talk, deadline_ns);
-    exchange_end(&talk);
-    return talk.code;
+    struct exchange exchange;
+    exchange_begin(&exchange, system, driver_prefix(&self->place), operation, txns);
+    converse(self, &exchange, deadline_ns);
+    exchange_end(&exchange);
+    return exchange.code;
 }
 
 int resp_client_operate(struct resp_client *self, enum experiment_system system,
@@ -131,15 +132,15 @@ int resp_client_read_set(struct resp_client *self, enum experiment_system system
                          uint64_t deadline_ns, int64_t **values, size_t *count, struct error *error)
 {
     struct history_operation operation = {.function = HISTORY_LIST, .key = HISTORY_SET_KEY};
-    struct talk talk;
-    exchange_begin(&talk, system, driver_prefix(&self->place), &operation, NULL);
-    converse(self, &talk, deadline_ns);
-    exchange_end(&talk);
-    *values = talk.elements;
-    *count = talk.count;
+    struct exchange exchange;
+    exchange_begin(&exchange, system, driver_prefix(&self->place), &operation, NULL);
+    converse(self, &exchange, deadline_ns);
+    exchange_end(&exchange);
+    *values = exchange.elements;
+    *count = exchange.count;
     if (operation.outcome == HISTORY_OK)
         return 0;
-    return error_set(error, talk.code < 0 ? talk.code : -EPROTO, "%s", operation.reason);
+    return error_set(error, exchange.code < 0 ? exchange.code : -EPROTO, "%s", operation.reason);
 }
 
 /* ---- the node -------------------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
-/* A client of a server that speaks the Redis protocol: a connection that is made when it is needed
- * and dropped when a call fails. What the drivers of raftkv, apkv and redis share. */
+/* The drivers of raftkv, apkv and redis share this client of the Redis protocol. It connects on
+ * demand and drops its connection when a call fails. */
 #ifndef SEVER_CHAOS_DRIVER_RESP_CLIENT_H
 #define SEVER_CHAOS_DRIVER_RESP_CLIENT_H
 

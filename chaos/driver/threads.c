@@ -1,22 +1,20 @@
-/* Theory of operation
+/* Each client has its own thread, because a client is a sequential process. The threads share only
+ * two flags and the counters, whose single lock sees a few hundred operations a second. Each thread
+ * keeps its own part of the history, and the parts are merged when the threads are joined.
  *
- * One thread per client, because a client is a sequential process: it thinks, asks, waits. Threads
- * share nothing but the counters (one lock, a few hundred operations a second) and two flags;
- * each keeps its own part of the history, put together when the threads are joined.
+ * A client's time is divided into slots of clients/rate seconds, each with one operation at a
+ * seeded random offset. A client that is late because its node does not respond skips the missed
+ * slots, so that load does not pile up behind a fault and flood the healed cluster. Slots that pass
+ * while it waits for a response are recorded, because an operation that could not even begin was
+ * not served. Omitting them would make a node that hangs look better than one that refuses (Tene's
+ * "coordinated omission").
  *
- * Pace: the time line of each client is cut into slots of clients/rate seconds with one operation
- * in each, at a place drawn by seed. A client that is late (its node does not answer) skips the
- * slots it missed: load does not pile up behind a fault and then flood the healed cluster. Slots
- * that went by while it waited for an answer are written down, because an operation that could not
- * even be begun is one that was not served; leaving them out would make a node that hangs look
- * better than one that refuses (Tene's "coordinated omission").
+ * With `retry`, a client repeats a failed operation until it gets a response, and skips its slots
+ * meanwhile. That models clients that do let load pile up. Each attempt is an operation.
  *
- * With `retry` a client stays with what failed until it is answered, and skips its slots meanwhile:
- * that is how load does pile up where clients are made so. Each attempt is an operation.
- *
- * An operation that was sent and not answered is unknown: the connection is dropped (its answer
- * must never be taken for that of the next) and the process retires, because a process that may
- * still have an operation in flight can't invoke another. The client goes on as a new process.
+ * An operation that was sent but got no response has an unknown outcome. The connection is dropped,
+ * so that the response can't be mistaken for the next one. The client continues as a new process,
+ * because a process that may still have an operation in flight can't invoke another.
  *
  * A client's program may need seconds to restart after a timeout. An operation that is due in that
  * time is not sent, and it is recorded neither in the history nor as a missed slot. */

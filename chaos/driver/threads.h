@@ -1,11 +1,10 @@
-/* The workloads: clients that read, write and compare-and-set keys, add unique elements to a set,
- * run transactions and more, one thread each.
+/* This module runs the clients of a workload, one thread each. They read, write and compare-and-set
+ * keys, add unique elements to a set, run transactions and more.
  *
- * Client k (from 0) talks to node k mod nodes only, through severd, from its own address, and has
- * one operation in flight. The k-th operation of a client (what it does, to which key) depends on
- * the seed and the client alone; when it runs, what it finds, and how often it must be tried where
- * clients try again, is up to the cluster. While all clients of a node hang, one more thread
- * probes it (chaos/workload/probe.h). */
+ * Client k (from 0) connects only to node k mod nodes, through severd and from its own address, and
+ * has one operation in flight. The function and key of its n-th operation depend only on the seed
+ * and the client. The cluster determines when it runs, what it finds and how often it is retried.
+ * While all clients of a node hang, one more thread probes the node (chaos/workload/probe.h). */
 #ifndef SEVER_CHAOS_DRIVER_THREADS_H
 #define SEVER_CHAOS_DRIVER_THREADS_H
 

@@ -1,9 +1,9 @@
-/* A cluster that somebody else has started:
+/* This file reads `adopt`, which names a cluster that someone else has started:
  *
  *   adopt: shop                    # a compose project or service, a container, a PID, a namespace
  *   adopt: [n1=shop/db, n2=4711]   # or a list; severd names the nodes where NODE= is left out
  *
- * It means `network: adopt`, which may be written, too. */
+ * The key implies `network: adopt`, which may also be written. */
 #include <stdio.h>
 #include <string.h>
 

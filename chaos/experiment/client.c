@@ -1,5 +1,5 @@
-/* Reads the `client` section of `system: client`. The client is a program, or a shell command or
- * HTTP request for each operation. chaos/doc/CLIENTS.md describes the format. */
+/* This file reads the `client` section of `system: client`. The client is a program, or a shell
+ * command or HTTP request for each operation. chaos/doc/CLIENTS.md describes the format. */
 #include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,13 +13,13 @@
 enum { CLIENT_WORDS_MAX = 256, ENVIRONMENT_MAX = 128, HEADERS_MAX = 32 };
 
 #define NAME(NAME, name) #name
-static const char *const questions[] = {EXPERIMENT_REQUEST_LIST(NAME)};
+static const char *const request_names[] = {EXPERIMENT_REQUEST_LIST(NAME)};
 static const char *const patterns[] = {EXPERIMENT_PATTERN_LIST(NAME)};
 #undef NAME
 
-const char *experiment_request_name(enum experiment_question question)
+const char *experiment_request_name(enum experiment_request_kind request_kind)
 {
-    return questions[question];
+    return request_names[request_kind];
 }
 
 const char *experiment_pattern_name(enum experiment_pattern pattern)
@@ -154,7 +154,7 @@ static int read_answers(const struct reader *reader, const struct document_node 
         unsigned which;
         result = reader_line(reader, node->items[i], "an answer", 60, &name);
         if (!result)
-            result = reader_one_of(reader, node->items[i], "answer", questions + first,
+            result = reader_one_of(reader, node->items[i], "answer", request_names + first,
                                    EXPERIMENT_REQUESTS - first, &which);
         if (!result)
             reader->experiment->cluster.client.answers[first + which] = true;
@@ -242,11 +242,11 @@ static int read_pattern(const struct reader *reader, const struct document_node 
     return 0;
 }
 
-static bool request_uses(const struct reader *reader, unsigned question, const char *name)
+static bool request_uses(const struct reader *reader, unsigned request_kind, const char *name)
 {
     const struct experiment_request *request =
-        &reader->experiment->cluster.client.requests[question];
-    const char *const *more = variables[question];
+        &reader->experiment->cluster.client.requests[request_kind];
+    const char *const *more = variables[request_kind];
     if (request->command)
         return reader_template_uses(reader, request->command, true, more, name);
     bool uses = reader_template_uses(reader, request->url, false, more, name) ||
@@ -259,15 +259,15 @@ static bool request_uses(const struct reader *reader, unsigned question, const c
 /* An operation that ignores one of its variables does something other than what the history
  * records, and a correct system would be blamed. The need for {key} depends on the workload. */
 static int check_variables(const struct reader *reader, const struct document_node *node,
-                           unsigned question)
+                           unsigned request_kind)
 {
-    for (size_t i = 0; i < EXPERIMENT_VARIABLES_MAX && variables[question][i]; i++) {
-        const char *name = variables[question][i];
-        if (strcmp(name, "key") != 0 && !request_uses(reader, question, name))
+    for (size_t i = 0; i < EXPERIMENT_VARIABLES_MAX && variables[request_kind][i]; i++) {
+        const char *name = variables[request_kind][i];
+        if (strcmp(name, "key") != 0 && !request_uses(reader, request_kind, name))
             return reader_refuse(reader, node,
                                  "'%s' does not use {%s}, so its results cannot be checked: add "
                                  "{%s} (${%s} and {{%s}} are not substituted)",
-                                 questions[question], name, name, name, name);
+                                 request_names[request_kind], name, name, name, name);
     }
     return 0;
 }
@@ -277,11 +277,11 @@ static int read_requests(const struct reader *reader, const struct document_node
     enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 1 };
     struct experiment_client *client = &reader->experiment->cluster.client;
     const char *keys[KEYS] = {[KEYS - 1] = "environment"};
-    memcpy(keys, questions, sizeof(questions));
+    memcpy(keys, request_names, sizeof(request_names));
     memcpy(keys + EXPERIMENT_REQUESTS, patterns, sizeof(patterns));
     int result = reader_check_map(reader, node, "a client without a command", keys, KEYS, 0);
     for (unsigned i = 0; i < EXPERIMENT_REQUESTS && !result; i++) {
-        const struct document_node *part = document_get(node, questions[i]);
+        const struct document_node *part = document_get(node, request_names[i]);
         struct experiment_request *request = &client->requests[i];
         if (!part)
             continue;
@@ -292,7 +292,7 @@ static int read_requests(const struct reader *reader, const struct document_node
         if (part->kind == DOCUMENT_MAP)
             result = read_http(reader, part, variables[i], request);
         else
-            result = read_template(reader, part, questions[i], variables[i], &request->command);
+            result = read_template(reader, part, request_names[i], variables[i], &request->command);
         if (!result && request->command)
             result = check_names(reader, part, variables[i]);
         if (!result)
@@ -332,24 +332,24 @@ int reader_read_client(const struct reader *reader, const struct document_node *
 
 /* -EINVAL with what the client lacks for this workload. */
 static int refuse_lack(const struct reader *reader, const struct document_node *workload,
-                       const char *question)
+                       const char *request_kind)
 {
     const char *kind = workload_type_of(reader->experiment->workload.kind)->name;
-    if (strcmp(question, "txn") == 0)
+    if (strcmp(request_kind, "txn") == 0)
         return reader_refuse(reader, workload,
                              "transactions need a client program: give the client a 'command'");
     return reader_refuse(reader, workload, "the client has no '%s', which the %s workload needs",
-                         question, kind);
+                         request_kind, kind);
 }
 
 /* A bank's read returns all accounts, so it has no key. */
-static bool lacks_key(const struct reader *reader, unsigned question)
+static bool lacks_key(const struct reader *reader, unsigned request_kind)
 {
     const struct experiment *experiment = reader->experiment;
-    const char *first = variables[question][0];
+    const char *first = variables[request_kind][0];
     return experiment->cluster.client.command.count == 0 && experiment->workload.keys > 1 &&
            experiment->workload.kind != EXPERIMENT_BANK && first && strcmp(first, "key") == 0 &&
-           !request_uses(reader, question, "key");
+           !request_uses(reader, request_kind, "key");
 }
 
 /* What clients do is what they are asked for. Without a mix, those of a register do what they can.
@@ -361,12 +361,12 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
     const struct document_node *given = document_get(workload, "mix");
     unsigned sum = 0;
     for (unsigned i = 0; i < EXPERIMENT_MIX_MAX && mix[i].name; i++) {
-        unsigned question = 0;
+        unsigned request_kind = 0;
         if (here->weights[i] == 0)
             continue;
-        while (strcmp(questions[question], mix[i].name) != 0)
-            question++;
-        bool can = reader->experiment->cluster.client.answers[question];
+        while (strcmp(request_names[request_kind], mix[i].name) != 0)
+            request_kind++;
+        bool can = reader->experiment->cluster.client.answers[request_kind];
         if (here->weights[i] && !can && given)
             return reader_refuse(
                 reader, given,
@@ -374,7 +374,7 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
                 mix[i].name);
         if (here->weights[i] && !can && here->kind != EXPERIMENT_REGISTER)
             return refuse_lack(reader, workload, mix[i].name);
-        if (can && lacks_key(reader, question))
+        if (can && lacks_key(reader, request_kind))
             return reader_refuse(
                 reader, document_get(workload, "keys") ? document_get(workload, "keys") : workload,
                 "the workload has %u keys, but '%s' does not use {key}: add {key} "

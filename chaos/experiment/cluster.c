@@ -1,4 +1,4 @@
-/* The cluster section, but for what runs on its nodes (launch.c). */
+/* This file reads the cluster section, except for what runs on the nodes (launch.c). */
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -295,9 +295,9 @@ static int check_start(const struct reader *reader, const struct document_node *
 {
     const struct experiment_cluster *here = &reader->experiment->cluster;
     const struct document_node *start = document_get(cluster, "start");
-    bool told = here->port_count > 0 || (here->speaks && here->system != EXPERIMENT_CLIENT) ||
-                here->client.answers[EXPERIMENT_REQUEST_READY];
-    return !here->one_by_one || told
+    bool detectable = here->port_count > 0 || (here->speaks && here->system != EXPERIMENT_CLIENT) ||
+                      here->client.answers[EXPERIMENT_REQUEST_READY];
+    return !here->one_by_one || detectable
                ? 0
                : reader_refuse(reader, start,
                                "sever can't detect when a node has started: add 'ports', so that "

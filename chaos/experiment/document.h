@@ -1,7 +1,7 @@
-/* A YAML text as a tree whose every value knows its place. Own tree rather than libfyaml's
- * document: it is built from the event stream under limits on depth and on the number of values,
- * aliases included, so that no small text becomes a large tree ("billion laughs"). Merge keys
- * ("<<: *defaults") are resolved while the tree is built, so readers never see them. */
+/* A document is a YAML tree in which every value knows its position. Unlike libfyaml's document, it
+ * is built from the event stream with limits on depth and on the number of values, including
+ * aliases, so a small text can't expand into a huge tree ("billion laughs"). Merge keys ("<<:
+ * *defaults") are resolved while the tree is built, so readers never see them. */
 #ifndef SEVER_CHAOS_EXPERIMENT_DOCUMENT_H
 #define SEVER_CHAOS_EXPERIMENT_DOCUMENT_H
 

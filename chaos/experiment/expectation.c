@@ -1,5 +1,5 @@
-/* What must hold, as sentences: a list of words, matched from the left. The first one tells the
- * kind of expectation, each of which is a row here. */
+/* This file parses expectations, which are sentences whose words are matched from left to right.
+ * The first word selects the kind of expectation, and each kind is a row of a table. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What can be expected of a run. */
+/* This header defines the expectations that a run can be checked against. */
 #ifndef SEVER_CHAOS_EXPERIMENT_EXPECTATION_H
 #define SEVER_CHAOS_EXPERIMENT_EXPECTATION_H
 

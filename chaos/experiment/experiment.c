@@ -1,7 +1,7 @@
-/* Theory of operation. experiment_parse makes a tree of the YAML text (document.c), then reads its
- * sections in the order in which they depend on each other, whatever their order in the file: the
- * cluster names the nodes and ports that workload, timeline and expectations refer to. The first
- * fault found stops the reading; its place is that of the value to change. */
+/* experiment_parse builds a tree from the YAML text (document.c). It then reads the sections in
+ * dependency order, whatever their order in the file, because the workload, timeline and
+ * expectations refer to the cluster's nodes and ports. Reading stops at the first error, which
+ * points to the value that has to change. */
 #include "chaos/experiment/experiment.h"
 
 #include <errno.h>

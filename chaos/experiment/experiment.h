@@ -67,20 +67,20 @@ struct experiment_launch {
 };
 
 /* What a client of `system: client` can be asked: by the workload, and about its node. */
-#define EXPERIMENT_REQUEST_LIST(QUESTION)                                                          \
-    QUESTION(READ, read), QUESTION(WRITE, write), QUESTION(CAS, cas), QUESTION(ADD, add),          \
-        QUESTION(TXN, txn), QUESTION(ENQUEUE, enqueue), QUESTION(DEQUEUE, dequeue),                \
-        QUESTION(SEND, send), QUESTION(POLL, poll), QUESTION(GENERATE, generate),                  \
-        QUESTION(ECHO, echo), QUESTION(TRANSFER, transfer), QUESTION(APPEND, append),              \
-        QUESTION(REMOVE, remove), QUESTION(READY, ready), QUESTION(SETUP, setup),                  \
-        QUESTION(ROLE, role), QUESTION(FINAL, final)
+#define EXPERIMENT_REQUEST_LIST(REQUEST)                                                           \
+    REQUEST(READ, read), REQUEST(WRITE, write), REQUEST(CAS, cas), REQUEST(ADD, add),              \
+        REQUEST(TXN, txn), REQUEST(ENQUEUE, enqueue), REQUEST(DEQUEUE, dequeue),                   \
+        REQUEST(SEND, send), REQUEST(POLL, poll), REQUEST(GENERATE, generate),                     \
+        REQUEST(ECHO, echo), REQUEST(TRANSFER, transfer), REQUEST(APPEND, append),                 \
+        REQUEST(REMOVE, remove), REQUEST(READY, ready), REQUEST(SETUP, setup),                     \
+        REQUEST(ROLE, role), REQUEST(FINAL, final)
 #define EXPERIMENT_REQUEST(NAME, name) EXPERIMENT_REQUEST_##NAME
-enum experiment_question {
+enum experiment_request_kind {
     EXPERIMENT_REQUEST_LIST(EXPERIMENT_REQUEST),
     EXPERIMENT_REQUESTS,
     EXPERIMENT_REQUEST_FIRST_NAMED = EXPERIMENT_REQUEST_READY, /* not asked but when named */
 };
-const char *experiment_request_name(enum experiment_question question);
+const char *experiment_request_name(enum experiment_request_kind kind);
 
 struct experiment_request { /* how a question is put without a program: NULL where it is not */
     char *command;          /* to sh -c; else */

@@ -1,5 +1,5 @@
-/* What runs on each node: command, init, files and further processes, with the overrides of single
- * nodes. Each node gets its own copy, read from where it is written for this node. */
+/* This file reads what runs on each node: its command, init, files and further processes. Each node
+ * gets its own copy, which comes from the node's override if there is one. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

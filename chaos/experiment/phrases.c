@@ -1,3 +1,4 @@
+/* This file splits an expectation into phrases and tries their permutations. */
 #include "chaos/experiment/phrases.h"
 
 #include <assert.h>

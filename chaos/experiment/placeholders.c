@@ -1,3 +1,4 @@
+/* This file collects the variables of a node and substitutes them into templates. */
 #include "chaos/experiment/placeholders.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What stands for {name}, {address}, {peers} and the like in a node's command: pure. */
+/* This pure module expands {name}, {address}, {peers} and other placeholders in node commands. */
 #ifndef SEVER_CHAOS_EXPERIMENT_PLACEHOLDERS_H
 #define SEVER_CHAOS_EXPERIMENT_PLACEHOLDERS_H
 

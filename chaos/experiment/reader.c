@@ -1,3 +1,4 @@
+/* These helpers read typed values from a document and report errors with their positions. */
 #include "chaos/experiment/reader.h"
 
 #include <ctype.h>

@@ -1,7 +1,7 @@
-/* What the files of the experiment reader share: refusals with a place, and typed values.
+/* The files of the experiment reader share these functions for typed values and error reports.
  *
- * Each reader_* that can fail returns 0 or -EINVAL with the reader's error filled, its place
- * "file:line:column" of the value, its message saying what to write instead. */
+ * A reader_* function that can fail returns 0, or -EINVAL after filling the reader's error. The
+ * place is the value's "file:line:column", and the message says what to write instead. */
 #ifndef SEVER_CHAOS_EXPERIMENT_READER_H
 #define SEVER_CHAOS_EXPERIMENT_READER_H
 

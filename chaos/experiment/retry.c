@@ -1,4 +1,4 @@
-/* "never", "every 1s", or "backoff 1s to 16s with jitter". */
+/* This file parses a retry policy: "never", "every 1s", or "backoff 1s to 16s with jitter". */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

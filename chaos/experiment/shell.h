@@ -1,5 +1,5 @@
-/* The syntax of POSIX shell scripts, as far as Sever needs it: to substitute a value as data, and
- * to find the commands of pipelines. Pure. */
+/* This pure module knows enough POSIX shell syntax to substitute a value as data and to find the
+ * commands of pipelines. */
 #ifndef SEVER_CHAOS_EXPERIMENT_SHELL_H
 #define SEVER_CHAOS_EXPERIMENT_SHELL_H
 

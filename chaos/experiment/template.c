@@ -1,10 +1,9 @@
-/* Templates: "{name}" is replaced, "{{" and "}}" are braces.
+/* In a template, "{name}" is replaced, and "{{" and "}}" stand for literal braces.
  *
- * Theory of operation. Commands and files have braces of their own: JSON, a shell's ${x}, awk's
- * {print $1}. What can't be a variable's name, or is unlike any, stays as it is, and so does what
- * follows a '$'. Of braces that stay it is counted how many are open: "}}" closes two of them, and
- * means one brace only where none is. A name that is nearly one of ours is a mistake, and is told.
- */
+ * Commands and files also have their own braces, as in JSON, a shell's ${x} or awk's {print $1}.
+ * Braces are kept if they follow a '$' or if their content can't be, or does not resemble, a
+ * variable's name. Kept braces are counted: "}}" closes two open ones, and stands for a single
+ * brace only if none is open. A name that is close to a known variable is reported as a mistake. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -1,3 +1,4 @@
+/* These tables describe every system and workload that an experiment can name. */
 #include "chaos/experiment/type.h"
 
 #include <assert.h>
@@ -27,7 +28,7 @@ static const struct system_type etcd = {
     .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
     .has_terms = true,
-    .tells_ready = true,
+    .reports_ready = true,
 };
 
 /* Tells INFO replication: "role:master". Ready: who leads has all the others as replicas, the
@@ -40,7 +41,7 @@ static const struct system_type redis = {
                   [EXPERIMENT_KV] = true,
                   TRANSACTIONS},
     .has_sentinels = true,
-    .tells_ready = true,
+    .reports_ready = true,
     .unordered_sets = true,
 };
 
@@ -50,7 +51,7 @@ static const struct system_type postgres = {
     .name = "postgres",
     .leader_line = "role:primary",
     .workloads = {[EXPERIMENT_SET] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
-    .tells_ready = true,
+    .reports_ready = true,
     .unordered_sets = true,
 };
 
@@ -61,7 +62,7 @@ static const struct system_type apkv = {
                   [EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_BANK] = true},
-    .tells_ready = true,
+    .reports_ready = true,
     .leaderless = true,
     .lacks = "cas", /* nobody can say what is there now */
 };
@@ -80,7 +81,7 @@ static const struct system_type client = {
                   [EXPERIMENT_KV] = true,
                   TRANSACTIONS},
     .has_terms = true,
-    .tells_ready = true,
+    .reports_ready = true,
     .answers_by_program = true,
 };
 

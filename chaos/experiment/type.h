@@ -1,10 +1,9 @@
-/* Every system and every workload that experiments know is a row: what the file calls it, what it
- * takes, how it behaves.
+/* Each system and each workload has a table row that gives its name, settings and behaviour.
  *
- * A new one is a name in EXPERIMENT_SYSTEM_LIST (experiment.h) or EXPERIMENT_WORKLOAD_LIST
- * (workload.h), its row in type.c and its file NAME.c: of a system the driver, in chaos/driver;
- * of a workload the choice of what clients do, in chaos/workload. Reader, clients, lab and nemesis
- * go by these; one that is missing doesn't compile, or doesn't link. */
+ * To add one, put its name in EXPERIMENT_SYSTEM_LIST (experiment.h) or EXPERIMENT_WORKLOAD_LIST
+ * (workload.h), add its row to type.c, and write NAME.c: a driver in chaos/driver for a system, or
+ * a generator in chaos/workload for a workload. The reader, clients, cluster and nemesis all use
+ * these, and a missing part causes a compile or link error. */
 #ifndef SEVER_CHAOS_EXPERIMENT_TYPE_H
 #define SEVER_CHAOS_EXPERIMENT_TYPE_H
 
@@ -18,7 +17,7 @@ struct system_type {
     bool workloads[EXPERIMENT_WORKLOADS]; /* for which its driver has clients */
     bool has_terms;                       /* of which nodes tell */
     bool has_sentinels;                   /* which say who leads */
-    bool tells_ready; /* a node says when it is at work; else an answer is enough */
+    bool reports_ready; /* a node says when it is at work; else an answer is enough */
     /* Its clients are programs that connect themselves: they need no port of ours, and an answer
      * may be theirs, not the node's. */
     bool answers_by_program;

@@ -1,3 +1,4 @@
+/* This file splits commands and rejoins values that YAML's punctuation has separated. */
 #include "chaos/experiment/typing.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The workload section. */
+/* This file reads the workload section. */
 #include <stdio.h>
 #include <string.h>
 
@@ -112,7 +112,7 @@ static const char *find_reading_part(enum experiment_workload_kind kind)
 static bool client_answers(const struct experiment_cluster *cluster, const char *name)
 {
     for (unsigned i = 0; cluster->system == EXPERIMENT_CLIENT && i < EXPERIMENT_REQUESTS; i++)
-        if (strcmp(experiment_request_name((enum experiment_question)i), name) == 0)
+        if (strcmp(experiment_request_name((enum experiment_request_kind)i), name) == 0)
             return cluster->client.answers[i];
     return true;
 }

@@ -1,4 +1,4 @@
-/* The kinds of workloads. Each has a row in type.c, and chaos/driver/NAME.c. */
+/* This header lists the workloads. Each has a row in type.c and a file chaos/workload/NAME.c. */
 #ifndef SEVER_CHAOS_EXPERIMENT_WORKLOAD_H
 #define SEVER_CHAOS_EXPERIMENT_WORKLOAD_H
 

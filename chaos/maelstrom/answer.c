@@ -1,21 +1,21 @@
-/* The shape of an answer. As in Maelstrom, a member too many makes it a wrong one. */
+/* This file checks the fields of a response. As in Maelstrom, an extra field is an error. */
 #include "chaos/maelstrom/world.h"
 
 bool maelstrom_response_fits(const struct maelstrom_function *function, struct raw body,
                              struct text *why)
 {
     char type[64], excerpt[MAELSTROM_EXCERPT_BYTES];
-    struct raw told = raw_of(NULL), result = told, extra = told, name, value;
+    struct raw actual_type = raw_of(NULL), result = actual_type, extra = actual_type, name, value;
     snprintf(type, sizeof(type), "%s_ok", function->type);
     while (raw_next(&body, &name) && raw_next(&body, &value)) {
         if (raw_is_string(name, "type"))
-            told = value;
+            actual_type = value;
         else if (function->member && raw_is_string(name, function->member))
             result = value;
         else if (!raw_is_string(name, "msg_id") && !raw_is_string(name, "in_reply_to"))
             extra = name;
     }
-    if (!raw_is_string(told, type))
+    if (!raw_is_string(actual_type, type))
         text_append(why, "is not of type \"%s\"", type);
     else if (function->member && !result.length)
         text_append(why, "lacks \"%s\"", function->member);

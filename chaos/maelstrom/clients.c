@@ -1,9 +1,7 @@
-/* Theory of operation
- *
- * Requests are due at gaps of 0 to 2 / rate; a client asks one node only, one thing at a time. The
- * k-th request has dice of its own, which also name its client. It waits PATIENCE_NS for that one,
- * so that the pace of the machine changes no request, and then goes to any that is free, so that a
- * node that hangs doesn't lower the rate. */
+/* Requests are due at intervals of 0 to 2 / rate. Each client uses one node and has one request in
+ * flight. The k-th request has its own random stream, which also chooses its client. The request
+ * waits PATIENCE_NS for that client, so that the machine's speed changes no request. Then it takes
+ * any idle client, so that a node that hangs does not lower the rate. */
 #include "chaos/maelstrom/world.h"
 
 #define TIMEOUT_NS (5 * NS_PER_S)
@@ -16,7 +14,7 @@ enum { LAST_TRIES = 3, OPERATION_BYTES_MAX = 1 << 30 };
 
 size_t maelstrom_draw(struct maelstrom *test, size_t bound)
 {
-    return (size_t)random_below(random_next(&test->dice), bound);
+    return (size_t)random_below(random_next(&test->random), bound);
 }
 
 size_t maelstrom_draw_key(struct maelstrom *test, size_t *value)
@@ -98,10 +96,10 @@ static void ask_next(void *object)
         test->phase = MAELSTROM_DRAIN;
         return;
     }
-    test->dice = (struct random_stream){
+    test->random = (struct random_stream){
         .key = random_key_fold(random_key_fold_text(options->seed, "request"), test->requests)};
     uint64_t longest_ns = options->rate > 1e-9 ? (uint64_t)(2e9 / options->rate) : INT64_MAX;
-    uint64_t gap_ns = random_below(random_next(&test->dice), longest_ns),
+    uint64_t gap_ns = random_below(random_next(&test->random), longest_ns),
              now_ns = test->events.now_ns;
     size_t index = maelstrom_draw(test, options->concurrency);
     if (now_ns >= test->due_ns + PATIENCE_NS) {

@@ -1,8 +1,7 @@
-/* The messages around a failure, in time: a column for each who takes part, a row for each message.
- *
- * A run has thousands, so it shows of each operation that is blamed the request, the answer, the
- * first messages of its node from then on, and the first that were lost; and the faults that came
- * and went before each row. */
+/* This file draws the messages around a failure, with a column for each participant and a row for
+ * each message. A run has thousands, so for each blamed operation it shows the request, the
+ * response, the node's next messages and the first lost ones. Faults that began or ended appear
+ * between the rows. */
 #include "chaos/maelstrom/world.h"
 #include "proxy/base/plain.h"
 

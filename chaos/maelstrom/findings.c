@@ -1,4 +1,4 @@
-/* What any part of a test has to say: to the log, beside the verdict, or as the verdict. */
+/* The parts of a test use these functions to log, to warn and to set the verdict. */
 #include "chaos/maelstrom/world.h"
 
 void maelstrom_log(struct maelstrom *test, const char *format, ...)

@@ -1,5 +1,5 @@
-/* From a line that a node wrote to a message. As in Maelstrom its "src" is believed: nodes pass a
- * client's request on under the client's name. */
+/* This file turns a line of a node's output into a message. Like Maelstrom, it trusts "src",
+ * because nodes forward a client's request under the client's name. */
 #include "chaos/maelstrom/world.h"
 
 static bool find_address(const struct maelstrom *test, struct raw name, size_t *address)

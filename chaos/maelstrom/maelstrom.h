@@ -1,6 +1,6 @@
-/* A test of nodes that speak Maelstrom's protocol: the network between them, the services, the
- * clients, the faults and the verdict. Pure: whoever has the nodes says what time it is and what
- * they wrote. Processes and real time are live/; under virtual time a seed repeats exactly. */
+/* This pure module tests nodes that speak Maelstrom's protocol. It provides the network, services,
+ * clients, faults and verdict, and the caller supplies the time and the nodes' output. live/ uses
+ * processes and real time. In virtual time, a seed reproduces a test exactly. */
 #ifndef SEVER_CHAOS_MAELSTROM_MAELSTROM_H
 #define SEVER_CHAOS_MAELSTROM_MAELSTROM_H
 

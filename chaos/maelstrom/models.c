@@ -1,3 +1,4 @@
+/* This file lists Maelstrom's additional names for consistency models. */
 #include "chaos/maelstrom/models.h"
 
 #include <string.h>

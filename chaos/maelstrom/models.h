@@ -1,4 +1,4 @@
-/* The consistency models that Maelstrom takes and chaos/check/txn doesn't have. */
+/* Maelstrom accepts these consistency models, which chaos/check/txn does not have. */
 #ifndef SEVER_CHAOS_MAELSTROM_MODELS_H
 #define SEVER_CHAOS_MAELSTROM_MODELS_H
 

@@ -1,4 +1,4 @@
-/* Who is at an address, and the beginning of a text to know it by. */
+/* These functions identify the owner of an address and shorten a text for display. */
 #include "chaos/maelstrom/world.h"
 
 const char *maelstrom_name(const struct maelstrom *test, size_t address,

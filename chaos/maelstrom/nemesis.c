@@ -7,7 +7,7 @@
 
 static uint64_t draw(struct maelstrom_nemesis *self, uint64_t bound)
 {
-    return random_below(random_next(&self->dice), bound);
+    return random_below(random_next(&self->random), bound);
 }
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -108,7 +108,7 @@ static void release_node(struct maelstrom_nemesis *self, struct text *what)
 static bool begin(struct maelstrom_nemesis *self, struct text *what)
 {
     struct shape shape = {0};
-    shape_shuffle(&shape, self->test->node_count, &self->dice);
+    shape_shuffle(&shape, self->test->node_count, &self->random);
     snprintf(self->name, sizeof(self->name), "%s.%zu", self->fault->rule.name, self->times);
     if (self->fault->kind == MAELSTROM_PARTITION || self->fault->kind == MAELSTROM_ONE_WAY)
         return begin_cut(self, &shape, what);
@@ -168,7 +168,7 @@ void maelstrom_nemesis_begin(struct maelstrom *test)
         struct maelstrom_nemesis *self = &test->nemeses[i];
         self->test = test;
         self->fault = &test->options->faults[i];
-        self->dice.key = random_key_fold_text(test->options->seed, self->fault->rule.name);
+        self->random.key = random_key_fold_text(test->options->seed, self->fault->rule.name);
         self->cut = memory_allocate_zeroed(test->node_count * test->node_count, sizeof(bool));
         sim_timer_init(&self->timer, &test->events, on_timer, self);
         sim_timer_set(&self->timer, test->events.now_ns + draw_gap_ns(self));

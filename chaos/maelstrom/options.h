@@ -1,4 +1,4 @@
-/* The command line of `maelstrom test`, as a value. */
+/* This header represents the parsed command line of `maelstrom test`. */
 #ifndef SEVER_CHAOS_MAELSTROM_OPTIONS_H
 #define SEVER_CHAOS_MAELSTROM_OPTIONS_H
 

@@ -1,3 +1,4 @@
+/* This file validates and scans JSON text in place, and writes its canonical form. */
 #include "chaos/maelstrom/raw.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
-/* JSON values as the text that they are written in. A body is handed on untouched and without a
- * tree being built, and its numbers may have any size: ids of 64 or 128 bits are common, and
- * jansson refuses them. */
+/* A raw value is a piece of JSON text. Message bodies are forwarded unchanged, without building a
+ * tree, and their numbers may have any size. IDs of 64 or 128 bits are common, and jansson refuses
+ * them. */
 #ifndef SEVER_CHAOS_MAELSTROM_RAW_H
 #define SEVER_CHAOS_MAELSTROM_RAW_H
 

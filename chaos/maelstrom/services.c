@@ -1,13 +1,11 @@
-/* Theory of operation
+/* A store maps canonical JSON to canonical JSON. A request is evaluated against a value, which
+ * gives the response and the new value. The services differ in which value they use.
  *
- * A store maps canonical JSON to canonical JSON. A request is first tried on a value, which tells
- * its answer and what it would leave; the services differ in which value that is.
+ * seq-kv uses any of the last 32 states that is no older than what the sender has seen, or the
+ * newest if the request changes something. It derives old states by undoing the latest changes.
  *
- * seq-kv tries it on any of the last 32 states that is no older than what the sender has seen, and
- * on the newest if it changes something. Old states are the newest with its last changes undone.
- *
- * lww-kv is two stores, of which either answers. Maelstrom's documents have them merge; its source
- * works the merge out and drops it, so nodes have to cope with replicas that never agree. */
+ * lww-kv has two stores, and either may respond. Maelstrom's documentation says that they merge,
+ * but its code discards the merged result, so nodes must cope with replicas that never converge. */
 #include "chaos/maelstrom/services.h"
 
 #include <inttypes.h>
@@ -22,7 +20,7 @@ enum { STATES = 32, STORES = MAELSTROM_LWW_KV + 2, ENTRY_BYTES = 128 };
 const char *const maelstrom_service_names[] = {"lin-kv", "seq-kv", "lww-kv", "lin-tso"};
 
 struct maelstrom_services {
-    struct random_stream dice;
+    struct random_stream random;
     json_t *stores[STORES];
     size_t bytes;
     uint64_t timestamp;
@@ -93,7 +91,7 @@ static void apply_sequential(struct maelstrom_services *self, const char *sender
     uint64_t state = (uint64_t)json_integer_value(json_object_get(self->seen, sender));
     if (self->newest - state >= STATES)
         state = self->newest - (STATES - 1);
-    state += random_below(random_next(&self->dice), self->newest - state + 1);
+    state += random_below(random_next(&self->random), self->newest - state + 1);
     const char *value = value_in_state(self, state, key);
     if (!writes(request, value) || (value && strcmp(value, text_get(&request->to)) == 0)) {
         append_response(request, value, out);
@@ -126,7 +124,7 @@ static bool ask_store(struct maelstrom_services *self, enum maelstrom_service se
     if (service == MAELSTROM_SEQ_KV)
         apply_sequential(self, sender, &request, out);
     else
-        apply(self, self->stores[service + (lww ? random_next(&self->dice) % 2 : 0)], &request,
+        apply(self, self->stores[service + (lww ? random_next(&self->random) % 2 : 0)], &request,
               out);
     text_free(&request.key);
     text_free(&request.from);
@@ -154,7 +152,7 @@ bool maelstrom_services_response(struct maelstrom_services *services,
 struct maelstrom_services *maelstrom_services_create(uint64_t seed)
 {
     struct maelstrom_services *services = memory_allocate_zeroed(1, sizeof(*services));
-    services->dice.key = random_key_fold_text(seed, "services");
+    services->random.key = random_key_fold_text(seed, "services");
     services->seen = memory_must(json_object());
     for (size_t i = 0; i < STORES; i++)
         services->stores[i] = memory_must(json_object());

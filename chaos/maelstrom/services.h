@@ -1,4 +1,4 @@
-/* The stores that every node may ask: lin-kv, seq-kv, lww-kv and lin-tso. */
+/* Every node may use these services: lin-kv, seq-kv, lww-kv and lin-tso. */
 #ifndef SEVER_CHAOS_MAELSTROM_SERVICES_H
 #define SEVER_CHAOS_MAELSTROM_SERVICES_H
 

@@ -1,4 +1,4 @@
-/* What a node is told each time it has started: who it is, and for broadcast its neighbours. */
+/* After each start, a node is sent its identity and, for broadcast, its neighbours. */
 #include "chaos/maelstrom/world.h"
 
 enum { PATIENCE_S = 10 };

@@ -1,4 +1,4 @@
-/* The results, for people and for machines. JSON has the names of Maelstrom's results.edn. */
+/* This file writes the results as text and as JSON, with the names of Maelstrom's results.edn. */
 #include <jansson.h>
 
 #include "chaos/maelstrom/world.h"

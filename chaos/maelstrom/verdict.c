@@ -1,6 +1,6 @@
-/* The verdict is the worst of: the workload's check, that each kind of request succeeded at least
- * once, --availability, and that the faults put the nodes to the test; in a strict test also of
- * the doubts. */
+/* The verdict is the worst result of four checks: the workload's own, that each kind of request
+ * succeeded at least once, --availability, and that the faults had an effect. In a strict test, the
+ * doubts count too. */
 #include "chaos/maelstrom/world.h"
 
 /* ---- for workloads --------------------------------------------------------------------------- */
@@ -182,7 +182,7 @@ enum maelstrom_verdict maelstrom_check(struct maelstrom *test)
         return MAELSTROM_CRASHED;
     if (test->requests == 0)
         maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: --rate 0 makes no requests");
-    test->workload->judge(test);
+    test->workload->check(test);
     check_successes(test);
     check_faults(test);
     check_silence(test);

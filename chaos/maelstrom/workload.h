@@ -1,5 +1,5 @@
-/* A workload is a row: what its clients ask, what an answer must look like, and how all answers are
- * judged. It stands in workload_NAME.c, and its name in MAELSTROM_WORKLOAD_LIST. */
+/* A workload defines its requests, the form of its responses, and its checker. It is implemented in
+ * workload_NAME.c and listed in MAELSTROM_WORKLOAD_LIST. */
 #ifndef SEVER_CHAOS_MAELSTROM_WORKLOAD_H
 #define SEVER_CHAOS_MAELSTROM_WORKLOAD_H
 
@@ -69,7 +69,7 @@ struct maelstrom_workload {
     /* After the recovery, again and again until it returns false. When it hasn't asked anything,
      * the next call comes a little later. */
     bool (*ask_last)(struct maelstrom *test, struct maelstrom_client *client);
-    void (*judge)(struct maelstrom *test);
+    void (*check)(struct maelstrom *test);
 };
 
 #define MAELSTROM_WORKLOAD_LIST(X)                                                                 \

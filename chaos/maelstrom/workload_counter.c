@@ -1,5 +1,5 @@
-/* g-counter and pn-counter: each last read must be the sum of the additions that were acknowledged,
- * and of any of those that are open. Earlier reads may be anything. */
+/* In g-counter and pn-counter, each final read must be the sum of all acknowledged additions and
+ * any subset of the indeterminate ones. Earlier reads may return anything. */
 #include "chaos/maelstrom/world.h"
 
 enum { READ, ADD };
@@ -55,7 +55,7 @@ static struct sums find_sums(const struct maelstrom *test)
     return sums;
 }
 
-static void judge(struct maelstrom *test)
+static void check(struct maelstrom *test)
 {
     struct sums sums = find_sums(test);
     for (size_t i = 0; i < test->operation_count; i++) {
@@ -85,7 +85,7 @@ static void judge(struct maelstrom *test)
         .name = called,                                                                            \
         .functions = {{"read", "value", raw_is_integer, "an integer", .reads = true},              \
                       {.type = "add", .never_fails = true}},                                       \
-        .ask = ask, .ask_last = maelstrom_read_last, .judge = judge,                               \
+        .ask = ask, .ask_last = maelstrom_read_last, .check = check,                               \
     }
 const struct maelstrom_workload maelstrom_g_counter = COUNTER("g-counter");
 const struct maelstrom_workload maelstrom_pn_counter = COUNTER("pn-counter");

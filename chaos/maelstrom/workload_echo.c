@@ -1,4 +1,4 @@
-/* Each text must come back. Maelstrom does not look at a request that stayed open. */
+/* A node must echo each text. Maelstrom ignores a request that got no response. */
 #include "chaos/maelstrom/world.h"
 
 static void ask(struct maelstrom *test, struct maelstrom_client *client)
@@ -6,7 +6,7 @@ static void ask(struct maelstrom *test, struct maelstrom_client *client)
     maelstrom_ask(client, 0, "\"echo\":\"Please echo %zu\"", maelstrom_draw(test, 128));
 }
 
-static void judge(struct maelstrom *test)
+static void check(struct maelstrom *test)
 {
     struct text echo = {0};
     for (size_t i = 0; i < test->operation_count; i++) {
@@ -33,5 +33,5 @@ const struct maelstrom_workload maelstrom_echo = {
     .name = "echo",
     .functions = {{.type = "echo", .member = "echo"}},
     .ask = ask,
-    .judge = judge,
+    .check = check,
 };

@@ -1,4 +1,4 @@
-/* No id may be given twice. An id is any JSON. */
+/* No ID may be returned twice. An ID can be any JSON value. */
 #include "chaos/maelstrom/world.h"
 
 static void ask(struct maelstrom *test, struct maelstrom_client *client)
@@ -7,7 +7,7 @@ static void ask(struct maelstrom *test, struct maelstrom_client *client)
     maelstrom_ask(client, 0, "%s", "");
 }
 
-static void judge(struct maelstrom *test)
+static void check(struct maelstrom *test)
 {
     struct check_result result = {0};
     struct text id = {0};
@@ -31,5 +31,5 @@ const struct maelstrom_workload maelstrom_unique_ids = {
     .name = "unique-ids",
     .functions = {{.type = "generate", .member = "id"}},
     .ask = ask,
-    .judge = judge,
+    .check = check,
 };

@@ -1,12 +1,12 @@
-/* kafka: logs, by key, to which clients send, and which they poll from where they have got to.
+/* In the kafka workload, clients send messages to keyed logs and poll them from their own offsets.
  *
- * A client follows a few logs, commits what it has polled, and now and then takes others, asking
- * for their committed offsets. Like Maelstrom's it begins them at 0 all the same, so that a wrong
- * committed offset is a warning only. At the end each client polls every log to its end.
+ * A client follows a few logs and commits what it has polled. Occasionally it switches logs and
+ * requests their committed offsets. Like Maelstrom's client, it still starts at 0, so a wrong
+ * committed offset is only a warning. Finally, each client polls every log to its end.
  *
- * check_offsets judges where messages stand. Maelstrom asks less of their order in time than that
- * does, only that one client's sends go forward: so the history has no times, and what is about one
- * client is judged here. */
+ * check_offsets checks the offsets of messages. Maelstrom demands less real-time order than that
+ * checker: only each client's own sends must advance. The history therefore has no times, and this
+ * file checks the rules for a single client. */
 #include "chaos/maelstrom/world.h"
 
 enum { SEND, POLL, COMMIT, LIST };
@@ -402,7 +402,7 @@ static void check_sends(struct maelstrom *test, size_t key, size_t *latest)
         latest[test->operations[log->sent[i].operation].process] = 0;
 }
 
-static void judge(struct maelstrom *test)
+static void check(struct maelstrom *test)
 {
     const struct kafka *self = test->state;
     struct check_result result = {0};
@@ -441,5 +441,5 @@ const struct maelstrom_workload maelstrom_kafka = {
     .ask = ask,
     .learn = learn,
     .ask_last = ask_last,
-    .judge = judge,
+    .check = check,
 };

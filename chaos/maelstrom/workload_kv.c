@@ -91,7 +91,7 @@ static void doubt_errors(struct maelstrom *test)
     history_part_free(&part);
 }
 
-static void judge(struct maelstrom *test)
+static void check(struct maelstrom *test)
 {
     struct check_finding finding;
     make_history(test, maelstrom_is_strict(test), &test->results.history);
@@ -124,5 +124,5 @@ const struct maelstrom_workload maelstrom_lin_kv = {
     .free_state = free,
     .ask = ask,
     .learn = learn,
-    .judge = judge,
+    .check = check,
 };

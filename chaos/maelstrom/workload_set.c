@@ -1,9 +1,9 @@
-/* broadcast and g-set: the numbers from 0 are added to a set, once each, and the set is read.
+/* In broadcast and g-set, clients add each number from 0 upwards to a set once, and read the set.
  *
- * The terms are those of Jepsen's set-full. An element is *known* from when it was acknowledged or
- * first read. It is *stable* when all reads that begin have it; its *stable latency* lasts from the
- * one to the beginning of the last read without it. It is *lost* when a last read lacks it. (Jepsen
- * looks only at the one that began last, so what a single node lacks is found by luck there.) */
+ * As in Jepsen's set-full, an element is *known* once it is acknowledged or read, and *stable* once
+ * all new reads contain it. Its *stable latency* lasts from when it is known until the last read
+ * without it begins. It is *lost* if any final read lacks it. (Jepsen examines only the read that
+ * began last, so it notices a loss on a single node only by luck.) */
 #include "chaos/maelstrom/world.h"
 
 enum { READ, ADD };
@@ -84,7 +84,7 @@ static void print_lost(struct maelstrom *test, const struct element *element, si
     maelstrom_blame(test, (size_t)(element->absent - test->operations));
 }
 
-static void judge(struct maelstrom *test)
+static void check(struct maelstrom *test)
 {
     struct maelstrom_results *results = &test->results;
     struct element *elements = collect(test);
@@ -118,7 +118,7 @@ const struct maelstrom_workload maelstrom_broadcast = {
     .has_topology = true,
     .ask = ask,
     .ask_last = maelstrom_read_last,
-    .judge = judge,
+    .check = check,
 };
 
 const struct maelstrom_workload maelstrom_g_set = {
@@ -127,5 +127,5 @@ const struct maelstrom_workload maelstrom_g_set = {
                   {.type = "add", .never_fails = true}},
     .ask = ask,
     .ask_last = maelstrom_read_last,
-    .judge = judge,
+    .check = check,
 };

@@ -1,5 +1,5 @@
-/* txn-list-append and txn-rw-register: transactions of a few steps, [FUNCTION, KEY, VALUE], which
- * must keep --consistency-models. */
+/* In txn-list-append and txn-rw-register, clients run transactions of a few [FUNCTION, KEY, VALUE]
+ * steps, which must satisfy --consistency-models. */
 #include "chaos/maelstrom/world.h"
 
 enum { FUNCTION, KEY, VALUE, PARTS };
@@ -24,16 +24,17 @@ static void ask(struct maelstrom *test, struct maelstrom_client *client)
     text_free(&steps);
 }
 
-static bool answers(const struct raw *asked, const struct raw *told, const struct maelstrom *test)
+static bool answers(const struct raw *asked, const struct raw *returned,
+                    const struct maelstrom *test)
 {
-    if (raw_integer(told[KEY], -1) != raw_integer(asked[KEY], 0))
+    if (raw_integer(returned[KEY], -1) != raw_integer(asked[KEY], 0))
         return false;
     if (!raw_is_string(asked[FUNCTION], "r"))
-        return raw_is_string(told[FUNCTION], write_of(test)) &&
-               raw_integer(told[VALUE], -1) == raw_integer(asked[VALUE], 0);
-    return raw_is_string(told[FUNCTION], "r") &&
-           (test->workload != &maelstrom_txn_list_append || raw_is_null(told[VALUE]) ||
-            raw_is_array(told[VALUE]));
+        return raw_is_string(returned[FUNCTION], write_of(test)) &&
+               raw_integer(returned[VALUE], -1) == raw_integer(asked[VALUE], 0);
+    return raw_is_string(returned[FUNCTION], "r") &&
+           (test->workload != &maelstrom_txn_list_append || raw_is_null(returned[VALUE]) ||
+            raw_is_array(returned[VALUE]));
 }
 
 static void add_step(struct maelstrom *test, const struct raw *parts)
@@ -67,7 +68,7 @@ static bool add_transaction(struct maelstrom *test, size_t index)
     struct history *history = &test->results.history;
     struct history_operation whole = maelstrom_history_operation(test, operation, HISTORY_TXN);
     struct raw request = raw_member(raw_of(operation->request), "txn"), step, asked[PARTS],
-               told[PARTS];
+               returned[PARTS];
     struct raw answer = operation->outcome == HISTORY_OK ? operation->result : request;
     bool fits = true;
     whole.value = (int64_t)index;
@@ -78,9 +79,9 @@ static bool add_transaction(struct maelstrom *test, size_t index)
                                            .outcome = whole.outcome});
     while (raw_next(&request, &step)) {
         raw_tuple(step, asked, PARTS);
-        fits = fits && raw_next(&answer, &step) && raw_tuple(step, told, PARTS) &&
-               answers(asked, told, test);
-        add_step(test, fits ? told : asked);
+        fits = fits && raw_next(&answer, &step) && raw_tuple(step, returned, PARTS) &&
+               answers(asked, returned, test);
+        add_step(test, fits ? returned : asked);
     }
     return fits && !raw_next(&answer, &step);
 }
@@ -130,7 +131,7 @@ static bool check_partly(struct maelstrom *test, const struct maelstrom_partial_
     return holds;
 }
 
-static void judge(struct maelstrom *test)
+static void check(struct maelstrom *test)
 {
     struct txn_history *txns = test->results.history.txns =
         memory_allocate_zeroed(1, sizeof(*txns));
@@ -167,7 +168,7 @@ static void judge(struct maelstrom *test)
 #define TRANSACTIONS(called)                                                                       \
     {                                                                                              \
         .name = called, .functions = {{"txn", "txn", raw_is_array, .shape = "a list"}},            \
-        .has_history = true, .ask = ask, .judge = judge,                                           \
+        .has_history = true, .ask = ask, .check = check,                                           \
     }
 const struct maelstrom_workload maelstrom_txn_list_append = TRANSACTIONS("txn-list-append");
 const struct maelstrom_workload maelstrom_txn_rw_register = TRANSACTIONS("txn-rw-register");

@@ -37,7 +37,7 @@ struct maelstrom_record {         /* of a message */
 struct maelstrom_nemesis { /* what one fault of the options does and did */
     struct maelstrom *test;
     const struct maelstrom_fault *fault;
-    struct random_stream dice;
+    struct random_stream random;
     struct sim_timer timer;
     bool on;
     bool *cut;                   /* [from * node_count + to] */
@@ -134,7 +134,7 @@ struct maelstrom {
     uint64_t due_ns; /* of that request */
     uint64_t requests;
     uint32_t processes;
-    struct random_stream dice; /* of this request */
+    struct random_stream random; /* of this request */
     struct maelstrom_operation *operations;
     size_t operation_count, operation_bytes;
     struct maelstrom_key {

@@ -1,8 +1,8 @@
-/* apkv under virtual time: the replica and the turn that its server runs, with a journal in
- * memory. Of its sessions there is what workloads use: commands on data.
+/* This file runs apkv's replica and server turn in virtual time, with a journal in memory. Sessions
+ * support only the data commands, which are all that workloads use.
  *
- * Between nodes go the replica's messages, one at a time. The first one on a new connection is
- * empty, in place of the server's HELLO. */
+ * Nodes exchange the replica's messages one at a time. The first message on a new connection is
+ * empty and stands for the server's HELLO. */
 #include "chaos/sim/apkv.h"
 
 #include <errno.h>

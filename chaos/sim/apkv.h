@@ -1,4 +1,4 @@
-/* A look into a node of sim_apkv (system.h) and into its disk, to check invariants. */
+/* Invariant checks use these functions to inspect a node of sim_apkv (system.h) and its disk. */
 #ifndef SEVER_CHAOS_SIM_APKV_H
 #define SEVER_CHAOS_SIM_APKV_H
 

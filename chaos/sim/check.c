@@ -1,4 +1,4 @@
-/* sim_check: what an experiment may ask of a real run alone is refused, with what to do instead. */
+/* sim_check refuses features that only a real run supports, and says what to do instead. */
 #include "chaos/sim/check.h"
 
 #include <errno.h>

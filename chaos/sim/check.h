@@ -1,4 +1,4 @@
-/* What can't be played. */
+/* This check finds the parts of an experiment that can't be simulated. */
 #ifndef SEVER_CHAOS_SIM_CHECK_H
 #define SEVER_CHAOS_SIM_CHECK_H
 

@@ -1,7 +1,5 @@
-/* Theory of operation
- *
- * The clients of chaos/driver/threads.c, whose head tells of slots, retries and processes, as a
- * row of events in place of threads. */
+/* These clients behave like those of chaos/driver/threads.c, but use events instead of threads.
+ * That file explains slots, retries and processes. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,17 +70,17 @@ static bool note(struct sim_client *client)
 {
     struct sim_world *world = client->world;
     struct history_operation *operation = &client->operation;
-    struct talk *talk = &client->session->talk;
+    struct exchange *exchange = &client->session->exchange;
     operation->settled_ns = client->attempt.ended_ns = sim_now(world);
     operation->return_ns =
         operation->outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation->settled_ns;
     if (operation->outcome == HISTORY_UNKNOWN)
         client->process = world->clients->next_process++;
     if (operation->function == HISTORY_LIST && operation->outcome == HISTORY_OK)
-        reads_record(&client->history, operation, talk->elements, talk->count);
-    free(talk->elements);
-    talk->elements = NULL;
-    if (talk->code == -ECANCELED && operation->outcome == HISTORY_FAIL)
+        reads_record(&client->history, operation, exchange->elements, exchange->count);
+    free(exchange->elements);
+    exchange->elements = NULL;
+    if (exchange->code == -ECANCELED && operation->outcome == HISTORY_FAIL)
         return false; /* given up by us before it did anything: tells nothing about the cluster */
     workload_learn(&client->choice, &world->experiment->workload, client->key, &client->history,
                    operation);

@@ -1,9 +1,7 @@
-/* Theory of operation
- *
- * Most events are packets and turns, which are due within a millisecond; a few dozen timers wait
- * for far longer. In one heap each packet would rise past these timers and sink a timer when it
- * goes. So what is due soon stands in a short sorted row while there is room, and the next event is
- * the earlier of that row's and the heap's. */
+/* Most events are packets and turns that are due within a millisecond, while a few dozen timers
+ * wait much longer. In a single heap, each packet would have to move past those timers on insertion
+ * and move one on removal. Events that are due soon therefore go into a short sorted array while it
+ * has room. The next event is the earlier of the array's first and the heap's first. */
 #include "chaos/sim/events.h"
 
 #include <stdlib.h>

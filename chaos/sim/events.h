@@ -1,6 +1,6 @@
-/* What is to happen when, under virtual time: nothing else moves it. Events of the same moment come
- * in the order in which they were made. None is taken back: who has changed its mind finds out when
- * its event comes. */
+/* This event queue is the only thing that advances virtual time. Events of the same instant run in
+ * the order of their creation. An event can't be cancelled, so its handler must check whether it
+ * still applies. */
 #ifndef SEVER_CHAOS_SIM_EVENTS_H
 #define SEVER_CHAOS_SIM_EVENTS_H
 

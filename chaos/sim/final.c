@@ -1,5 +1,5 @@
-/* What is in a set when all is over and healed: read as a real run reads it
- * (chaos/driver/around.c), on who leads, or where the experiment says. */
+/* This file performs the final read of a set after all faults are healed. Like a real run
+ * (chaos/driver/around.c), it reads from the leader or from where the experiment says. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,19 +14,19 @@
 static int find_leader(struct sim_world *world, size_t *node, struct error *error)
 {
     const char *line = world->experiment->cluster.leader_line;
-    struct text told = {0};
+    struct text status = {0};
     size_t leaders = 0;
     for (size_t i = 0; i < world->node_count; i++) {
-        text_clear(&told);
-        bool answers = sim_node_report(&world->nodes[i], &told);
-        bool leads =
-            line ? resp_info_has_line(text_get(&told), told.length, line) : world->node_count == 1;
+        text_clear(&status);
+        bool answers = sim_node_report(&world->nodes[i], &status);
+        bool leads = line ? resp_info_has_line(text_get(&status), status.length, line)
+                          : world->node_count == 1;
         if (!answers || !leads)
             continue;
         leaders++;
         *node = i;
     }
-    text_free(&told);
+    text_free(&status);
     if (leaders == 0 && !line)
         return error_set(error, -EAGAIN,
                          "the leader is unknown: name a node with 'final' in the workload, or add "
@@ -71,8 +71,8 @@ static int try_final(struct sim_world *world, size_t turn, struct error *error)
                          cluster->nodes[session->node], read.reason);
     *final = (struct history_final){.read = true,
                                     .at_ns = sim_now(world),
-                                    .values = session->talk.elements,
-                                    .count = session->talk.count};
+                                    .values = session->exchange.elements,
+                                    .count = session->exchange.count};
     snprintf(final->node, sizeof(final->node), "%s", cluster->nodes[session->node]);
     return 0;
 }

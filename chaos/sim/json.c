@@ -1,3 +1,4 @@
+/* These functions append JSON values to a text and insert the commas between them. */
 #include "chaos/sim/json.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* JSON, written without a library: none is built for WebAssembly. */
+/* This JSON writer exists because no JSON library is built for WebAssembly. */
 #ifndef SEVER_CHAOS_SIM_JSON_H
 #define SEVER_CHAOS_SIM_JSON_H
 

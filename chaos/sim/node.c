@@ -1,8 +1,7 @@
-/* Theory of operation
- *
- * What comes for a node goes in at once, and its turn ends 20 to 120 us later, by seed: so things
- * that come together are dealt with together, and a node can be killed in between. What it sends
- * and answers leaves it then. While it is paused, its mail waits, as in the kernel's buffers. */
+/* A node receives input at once, and its turn ends 20 to 120 us later, depending on the seed. Input
+ * that arrives together is thus handled together, and the node can be killed in between. Its
+ * messages and responses leave when the turn ends. While it is paused, its input waits as it would
+ * in the kernel's buffers. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* Asks each node 20 times a second who it is, as a real run's observer does: directly, so that a
- * node that is cut off is heard, too. */
+/* Like the observer of a real run, this one queries each node's role 20 times a second. It bypasses
+ * the network, so it also reaches a node that is cut off. */
 #include <stdio.h>
 #include <string.h>
 

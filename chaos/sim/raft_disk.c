@@ -1,3 +1,4 @@
+/* This file stores a simulated Raft node's durable state and loads it after a restart. */
 #include "chaos/sim/raft_disk.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The disk of a Raft core, in memory: what it has synced, and finds again after a crash. */
+/* This in-memory disk holds what a Raft core has synced and will find again after a crash. */
 #ifndef SEVER_CHAOS_SIM_RAFT_DISK_H
 #define SEVER_CHAOS_SIM_RAFT_DISK_H
 

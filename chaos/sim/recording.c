@@ -1,3 +1,4 @@
+/* This file records the changes of a simulated run and finds the state at a given time. */
 #include "chaos/sim/recording.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
-/* A run that can be looked at from any moment, as the page does. It is played once, to its end, and
- * each change of a node and each message is noted. To act at some moment is to play it again with
- * one more step: all before that step stays the same. */
+/* A recording lets the web UI inspect a run at any instant. The run is simulated once to its end,
+ * and every node change and message is stored. To intervene, the run is simulated again with one
+ * more step, and everything before that step stays the same. */
 #ifndef SEVER_CHAOS_SIM_RECORDING_H
 #define SEVER_CHAOS_SIM_RECORDING_H
 

@@ -1,4 +1,4 @@
-/* What a recording holds, as JSON. */
+/* This file writes the contents of a recording as JSON. */
 #include <string.h>
 
 #include "chaos/experiment/type.h"

@@ -1,12 +1,9 @@
-/* Theory of operation
+/* A session is a client's connection to its node. No step can cut or delay it, because a partition
+ * keeps clients with their node, so its data always arrives after 0.1 to 0.3 ms. Like a real
+ * client, it connects on demand and disconnects when an operation times out. A late response must
+ * never be mistaken for the response to the next request.
  *
- * A client's connection to its node, of which no step can cut or slow the link: a split takes
- * clients along. So what it carries takes 0.1 to 0.3 ms, and always arrives. It is made when it is
- * needed, and given up with the operation that was not answered in time, as a real client does: an
- * answer that comes later must never be taken for that to the next question.
- *
- * Events carry the number of the question that they are about, and mean nothing when that is over.
- */
+ * Each event carries the number of its request, and is ignored once that request is over. */
 #include <errno.h>
 #include <string.h>
 
@@ -16,7 +13,7 @@ static void later(struct sim_session *session, sim_event_fn *run)
 {
     struct sim_world *world = session->world;
     uint64_t due_ns = sim_now(world) + sim_wire_ns(random_next(&world->turns));
-    sim_events_add(&world->events, due_ns, run, session, session->question);
+    sim_events_add(&world->events, due_ns, run, session, session->request);
 }
 
 static struct sim_node *node_of(const struct sim_session *session)
@@ -35,18 +32,18 @@ static void ask(struct sim_session *session);
 
 static void take(struct sim_session *session, const struct exchange_response *answer)
 {
-    session->question++;
+    session->request++;
     session->waits = false;
     if (answer->code < 0)
         hang_up(session);
-    if (exchange_take(&session->talk, answer)) {
+    if (exchange_take(&session->exchange, answer)) {
         ask(session);
         return;
     }
-    if (session->talk.spoiled)
+    if (session->exchange.spoiled)
         hang_up(session);
     sim_timer_set(&session->timer, SIM_NEVER);
-    exchange_end(&session->talk);
+    exchange_end(&session->exchange);
     session->over = true;
     if (session->done)
         session->done(session);
@@ -65,7 +62,7 @@ static void on_response(void *object, uint64_t number)
 {
     struct sim_session *session = object;
     struct resp_reply reply;
-    if (session->question != number)
+    if (session->request != number)
         return;
     long used = resp_parse_reply(text_get(&session->answer), session->answer.length, &reply);
     if (used <= 0)
@@ -77,30 +74,30 @@ static void on_response(void *object, uint64_t number)
 static void on_end(void *object, uint64_t number)
 {
     struct sim_session *session = object;
-    if (session->question == number)
+    if (session->request == number)
         fail(session, -ECONNRESET, "connection closed");
 }
 
 static void on_refusal(void *object, uint64_t number)
 {
     struct sim_session *session = object;
-    if (session->question == number)
+    if (session->request == number)
         fail(session, -ECONNREFUSED, "connection refused");
 }
 
 static void on_request(void *object, uint64_t number)
 {
     struct sim_session *session = object;
-    const struct text *question = &session->talk.question;
-    if (session->question == number && session->connection)
-        sim_node_take(node_of(session), SIM_REQUEST, session->connection, text_get(question),
-                      question->length);
+    const struct text *request = &session->exchange.request;
+    if (session->request == number && session->connection)
+        sim_node_take(node_of(session), SIM_REQUEST, session->connection, text_get(request),
+                      request->length);
 }
 
 static void on_connected(void *object, uint64_t number)
 {
     struct sim_session *session = object;
-    if (session->question != number || !session->connection)
+    if (session->request != number || !session->connection)
         return;
     session->sent = true;
     later(session, on_request);
@@ -110,7 +107,7 @@ static void on_connected(void *object, uint64_t number)
 static void on_dialled(void *object, uint64_t number)
 {
     struct sim_session *session = object;
-    if (session->question != number)
+    if (session->request != number)
         return;
     if (node_of(session)->state == SIM_DOWN) {
         later(session, on_refusal);
@@ -134,7 +131,7 @@ static void ask(struct sim_session *session)
     session->waits = true;
     session->answered = false;
     session->sent = session->connection != 0;
-    if (session->talk.bound && !session->connection)
+    if (session->exchange.bound && !session->connection)
         later(session, on_end); /* with what was begun on it */
     else
         later(session, session->connection ? on_request : on_dialled);
@@ -145,7 +142,7 @@ void sim_session_operate(struct sim_session *session, struct history_operation *
 {
     struct sim_world *world = session->world;
     session->over = false;
-    exchange_begin(&session->talk, world->experiment->cluster.system, "", operation, txns);
+    exchange_begin(&session->exchange, world->experiment->cluster.system, "", operation, txns);
     sim_timer_set(&session->timer, deadline_ns);
     ask(session);
 }
@@ -190,6 +187,6 @@ void sim_session_init(struct sim_session *session, struct sim_world *world, size
 void sim_session_free(struct sim_session *session)
 {
     if (session->waits)
-        exchange_end(&session->talk);
+        exchange_end(&session->exchange);
     text_free(&session->answer);
 }

@@ -1,3 +1,4 @@
+/* The simulated systems share these helpers for arguments, node names and replies. */
 #include "chaos/sim/system.h"
 
 #include <errno.h>

@@ -1,10 +1,10 @@
-/* What the simulator asks of a system: its nodes as objects without clocks, sockets or files. One
- * row and one file each, raftkv.c and apkv.c, around the same code that the real servers run.
+/* A simulated system provides its nodes as objects without clocks, sockets or files. Each system
+ * has one table row and one file (raftkv.c, apkv.c), which wraps the code of the real server.
  *
- * In a turn, messages and commands go in as they come; `turn` then ends it, as the server's loop
- * does, and hands out what is to be sent and answered. What had to be durable for that is then on
- * the node's disk. A node that is stopped without a turn has lost what came since the last one, but
- * not its disk. */
+ * During a turn, a node receives messages and commands as they arrive. `turn` then ends the turn,
+ * as the server's loop does, and emits the outgoing messages and responses. Whatever must be
+ * durable for those is on the node's disk by then. A node that is stopped in mid-turn loses the
+ * input since its last turn, but keeps its disk. */
 #ifndef SEVER_CHAOS_SIM_SYSTEM_H
 #define SEVER_CHAOS_SIM_SYSTEM_H
 

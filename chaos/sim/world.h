@@ -1,4 +1,4 @@
-/* What the files of this folder share. All of it is one run's: nothing is static. */
+/* The files of the simulator share this state. All of it belongs to one run, and none is static. */
 #ifndef SEVER_CHAOS_SIM_WORLD_H
 #define SEVER_CHAOS_SIM_WORLD_H
 
@@ -43,12 +43,12 @@ struct sim_session {
     size_t index, node;
     unsigned connection;    /* by which the node knows it; 0: there is none */
     uint64_t connections;   /* so far */
-    uint64_t question;      /* the number of the one that is under way */
+    uint64_t request;       /* the number of the one that is under way */
     struct sim_timer timer; /* for the end of its patience */
     bool waits, answered;   /* for an answer; it is on its way */
     bool sent;              /* the node may have seen the question */
     struct text answer;
-    struct talk talk;
+    struct exchange exchange;
     bool over;                                 /* the operation is judged */
     void (*done)(struct sim_session *session); /* then; may be NULL */
 };
@@ -114,7 +114,7 @@ void sim_node_take(struct sim_node *node, enum sim_mail_kind kind, size_t from, 
 void sim_session_init(struct sim_session *session, struct sim_world *world, size_t index);
 void sim_session_free(struct sim_session *session);
 /* Does an operation on its node. operation, txns: as exchange_begin's; elements are then in
- * `talk`. */
+ * `exchange`. */
 void sim_session_operate(struct sim_session *session, struct history_operation *operation,
                          struct txn_history *txns, uint64_t deadline_ns);
 void sim_session_give_up(struct sim_session *session); /* the one that is under way */

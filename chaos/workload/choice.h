@@ -1,4 +1,4 @@
-/* How the clients of one workload choose what they do: a file for each, NAME.c. Pure. */
+/* Each workload has a pure generator, in NAME.c, that chooses its clients' operations. */
 #ifndef SEVER_CHAOS_WORKLOAD_CHOICE_H
 #define SEVER_CHAOS_WORKLOAD_CHOICE_H
 

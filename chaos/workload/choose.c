@@ -1,4 +1,4 @@
-/* The pure parts of every workload: what clients do next, and when. */
+/* This pure code, which all workloads share, decides what each client does next and when. */
 #include <assert.h>
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* Whether the cluster knows what it was asked for. */
+/* This check detects a cluster that does not support the commands of the workload. */
 #include <errno.h>
 #include <string.h>
 

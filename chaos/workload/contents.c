@@ -1,6 +1,5 @@
-/* What a transaction does to the text under a key, for servers that get all of it at once: its
- * steps are played here, on what was read before. A list is "3 7 9", a register or an account "7".
- * Pure. */
+/* This pure code applies a transaction's steps to the text that was read from a key, for servers
+ * that read and write whole values. A list is "3 7 9", and a register or an account is "7". */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>

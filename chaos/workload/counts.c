@@ -1,10 +1,11 @@
+/* This file counts operations by outcome and keeps the reason for the latest failure. */
 #include <stdio.h>
 #include <string.h>
 
 #include "chaos/workload/workload.h"
 
 /* Of a refusal: a code such as NOQUORUM says it all, ERR and ERROR do not. */
-static size_t telling_length(const char *reason)
+static size_t significant_length(const char *reason)
 {
     size_t word = strspn(reason, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
     bool code = word > 1 && reason[word] == ' ' && strncmp(reason, "ERR", 3) != 0;
@@ -40,6 +41,6 @@ void workload_count(struct workload_counts *counts, const struct history_operati
     if (operation->reason[0] &&
         (operation->outcome == HISTORY_FAIL || operation->outcome == HISTORY_UNKNOWN)) {
         snprintf(counts->reason, sizeof(counts->reason), "%.*s",
-                 (int)telling_length(operation->reason), operation->reason);
+                 (int)significant_length(operation->reason), operation->reason);
     }
 }

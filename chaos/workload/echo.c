@@ -1,4 +1,4 @@
-/* Clients say something, and want to hear it again. */
+/* Clients send a value and expect the same value back. */
 #include "chaos/workload/choice.h"
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,

@@ -1,4 +1,4 @@
-/* Operations of one question, and which have more. */
+/* This file performs single-request operations and dispatches those that need several. */
 #include "chaos/workload/exchange.h"
 
 #include <errno.h>
@@ -21,7 +21,7 @@ static void interpret_removal(struct history_operation *operation, int code, boo
 
 static const struct {
     const char *command;
-    interpret_fn *judge;
+    interpret_fn *interpret;
 } known[HISTORY_FUNCTIONS] = {
     [HISTORY_READ] = {"GET", driver_interpret_register},
     [HISTORY_WRITE] = {"SET", driver_interpret_register},
@@ -34,11 +34,11 @@ static const struct {
 };
 
 /* A command's key is its first argument; WATCH has nothing but keys. */
-void exchange_ask(struct talk *talk, const char *const *words, size_t count)
+void exchange_ask(struct exchange *exchange, const char *const *words, size_t count)
 {
     size_t keys = strcmp(words[0], "WATCH") == 0 ? count : 1;
-    text_clear(&talk->question);
-    resp_append_prefixed(&talk->question, words, count, talk->prefix, keys);
+    text_clear(&exchange->request);
+    resp_append_prefixed(&exchange->request, words, count, exchange->prefix, keys);
 }
 
 static bool counts(const struct history_operation *operation)
@@ -46,18 +46,18 @@ static bool counts(const struct history_operation *operation)
     return strcmp(operation->key, HISTORY_COUNTER_KEY) == 0;
 }
 
-static bool take_one(struct talk *talk, const struct exchange_response *answer)
+static bool take_one(struct exchange *exchange, const struct exchange_response *answer)
 {
-    struct history_operation *operation = talk->operation;
-    interpret_fn *judge =
-        counts(operation) ? driver_interpret_count : known[operation->function].judge;
-    judge(operation, answer->code, answer->sent, answer->reply, answer->message);
+    struct history_operation *operation = exchange->operation;
+    interpret_fn *interpret =
+        counts(operation) ? driver_interpret_count : known[operation->function].interpret;
+    interpret(operation, answer->code, answer->sent, answer->reply, answer->message);
     return false;
 }
 
-static void ask_one(struct talk *talk)
+static void ask_one(struct exchange *exchange)
 {
-    const struct history_operation *operation = talk->operation;
+    const struct history_operation *operation = exchange->operation;
     char value[HISTORY_PIECE_MAX], expected[24];
     const char *command = known[operation->function].command;
     bool reads = history_reads(operation->function), swaps = operation->function == HISTORY_CAS;
@@ -70,18 +70,19 @@ static void ask_one(struct talk *talk)
     if (counts(operation) && !reads)
         command = "INCRBY";
     const char *words[] = {command, operation->key, swaps ? expected : value, value};
-    exchange_ask(talk, words, reads ? 2 : swaps ? 4 : 3);
-    talk->take = take_one;
+    exchange_ask(exchange, words, reads ? 2 : swaps ? 4 : 3);
+    exchange->take = take_one;
 }
 
 /* ---- all elements of a set ------------------------------------------------------------------- */
 
-static bool read_members(struct talk *talk, const struct resp_reply *reply)
+static bool read_members(struct exchange *exchange, const struct resp_reply *reply)
 {
     const char *at = reply->text, *end = reply->text + reply->length;
     if (reply->kind != RESP_ARRAY)
         return false;
-    talk->elements = memory_allocate_zeroed((size_t)reply->integer + 1, sizeof(*talk->elements));
+    exchange->elements =
+        memory_allocate_zeroed((size_t)reply->integer + 1, sizeof(*exchange->elements));
     while (at < end) {
         struct resp_reply element;
         char digits[24];
@@ -90,14 +91,14 @@ static bool read_members(struct talk *talk, const struct resp_reply *reply)
             return false;
         memcpy(digits, element.text, element.length);
         digits[element.length] = '\0';
-        talk->elements[talk->count++] = strtoll(digits, NULL, 10);
+        exchange->elements[exchange->count++] = strtoll(digits, NULL, 10);
         at += used;
     }
     return true;
 }
 
 /* raftkv has them as a list under one key. */
-static bool read_list(struct talk *talk, const struct resp_reply *reply)
+static bool read_list(struct exchange *exchange, const struct resp_reply *reply)
 {
     struct txn_history txns = {.lists = true};
     struct txn_operation list = {0};
@@ -107,67 +108,67 @@ static bool read_list(struct talk *talk, const struct resp_reply *reply)
     text_append_bytes(&text, reply->text, reply->kind == RESP_BULK ? reply->length : 0);
     driver_take_read(&txns, &list, text_get(&text));
     text_free(&text);
-    talk->count = list.length;
-    talk->elements = memory_allocate_zeroed(list.length + 1, sizeof(*talk->elements));
+    exchange->count = list.length;
+    exchange->elements = memory_allocate_zeroed(list.length + 1, sizeof(*exchange->elements));
     if (list.length)
-        memcpy(talk->elements, txns.elements, list.length * sizeof(*talk->elements));
+        memcpy(exchange->elements, txns.elements, list.length * sizeof(*exchange->elements));
     txn_history_free(&txns);
     return true;
 }
 
-static bool take_elements(struct talk *talk, const struct exchange_response *answer,
-                          bool (*read)(struct talk *talk, const struct resp_reply *reply))
+static bool take_elements(struct exchange *exchange, const struct exchange_response *answer,
+                          bool (*read)(struct exchange *exchange, const struct resp_reply *reply))
 {
     const struct resp_reply *reply = answer->reply;
     bool error = answer->code == 0 && reply->kind == RESP_ERROR;
     const char *why = answer->code < 0 ? answer->message : error ? reply->text : "unexpected reply";
-    talk->operation->reason[0] = '\0';
-    talk->operation->outcome = HISTORY_OK;
-    if (answer->code == 0 && read(talk, reply))
+    exchange->operation->reason[0] = '\0';
+    exchange->operation->outcome = HISTORY_OK;
+    if (answer->code == 0 && read(exchange, reply))
         return false;
-    talk->operation->outcome = HISTORY_FAIL;
-    driver_set_reason(talk->operation, why, error ? reply->length : strlen(why));
-    free(talk->elements);
-    talk->elements = NULL;
-    talk->count = 0;
+    exchange->operation->outcome = HISTORY_FAIL;
+    driver_set_reason(exchange->operation, why, error ? reply->length : strlen(why));
+    free(exchange->elements);
+    exchange->elements = NULL;
+    exchange->count = 0;
     return false;
 }
 
-static bool take_members(struct talk *talk, const struct exchange_response *answer)
+static bool take_members(struct exchange *exchange, const struct exchange_response *answer)
 {
-    return take_elements(talk, answer, read_members);
+    return take_elements(exchange, answer, read_members);
 }
 
-static bool take_list(struct talk *talk, const struct exchange_response *answer)
+static bool take_list(struct exchange *exchange, const struct exchange_response *answer)
 {
-    return take_elements(talk, answer, read_list);
+    return take_elements(exchange, answer, read_list);
 }
 
-static void ask_elements(struct talk *talk, bool listed)
+static void ask_elements(struct exchange *exchange, bool listed)
 {
     const char *words[] = {listed ? "GET" : "SMEMBERS", HISTORY_SET_KEY};
-    exchange_ask(talk, words, 2);
-    talk->take = listed ? take_list : take_members;
+    exchange_ask(exchange, words, 2);
+    exchange->take = listed ? take_list : take_members;
 }
 
 /* ---- all ------------------------------------------------------------------------------------- */
 
-void exchange_begin(struct talk *talk, enum experiment_system system, const char *prefix,
+void exchange_begin(struct exchange *exchange, enum experiment_system system, const char *prefix,
                     struct history_operation *operation, struct txn_history *txns)
 {
-    *talk = (struct talk){.prefix = prefix, .operation = operation, .txns = txns};
+    *exchange = (struct exchange){.prefix = prefix, .operation = operation, .txns = txns};
     if (operation->function == HISTORY_TXN)
-        (system == EXPERIMENT_APKV ? exchange_begin_bank : exchange_begin_transaction)(talk);
+        (system == EXPERIMENT_APKV ? exchange_begin_bank : exchange_begin_transaction)(exchange);
     else if (operation->function == HISTORY_LIST)
-        ask_elements(talk, system == EXPERIMENT_RAFTKV);
+        ask_elements(exchange, system == EXPERIMENT_RAFTKV);
     else if (operation->function == HISTORY_ADD && system == EXPERIMENT_RAFTKV)
-        exchange_begin_addition(talk);
+        exchange_begin_addition(exchange);
     else
-        ask_one(talk);
+        ask_one(exchange);
 }
 
-bool exchange_take(struct talk *talk, const struct exchange_response *answer)
+bool exchange_take(struct exchange *exchange, const struct exchange_response *answer)
 {
-    talk->code = answer->code;
-    return talk->take(talk, answer) || exchange_adds_again(talk);
+    exchange->code = answer->code;
+    return exchange->take(exchange, answer) || exchange_adds_again(exchange);
 }

@@ -1,9 +1,9 @@
-/* What a client says to a server of the Redis protocol (raftkv, apkv, redis) to do one operation,
- * and what it makes of the answers: one question or several, each after the answer to the last.
- * Pure: whoever has the connection carries them, in real time or in virtual.
+/* An exchange is the sequence of requests and responses by which a client performs one operation
+ * over the Redis protocol (raftkv, apkv, redis). Each request follows the previous response. The
+ * code is pure: the caller owns the connection, in real or virtual time.
  *
- *   exchange_begin, then send `question` and give its answer to exchange_take, until that returns
- * false. */
+ * Call exchange_begin. Then send `request` and pass the response to exchange_take, until that
+ * returns false. */
 #ifndef SEVER_CHAOS_WORKLOAD_EXCHANGE_H
 #define SEVER_CHAOS_WORKLOAD_EXCHANGE_H
 
@@ -21,9 +21,9 @@ struct exchange_response {          /* as resp_call has it */
     const char *message;            /* without */
 };
 
-struct talk {
-    struct text question; /* to be sent now: a command */
-    bool bound;           /* on the connection of the last one only, which has what was begun */
+struct exchange {
+    struct text request; /* to be sent now: a command */
+    bool bound;          /* on the connection of the last one only, which has what was begun */
     /* When it is over: */
     int code;          /* 0, or the negative errno for which there was no answer */
     bool spoiled;      /* what was begun is still on the connection, which has to be closed */
@@ -33,7 +33,7 @@ struct talk {
     const char *prefix;
     struct history_operation *operation;
     struct txn_history *txns, own;
-    bool (*take)(struct talk *talk, const struct exchange_response *answer);
+    bool (*take)(struct exchange *exchange, const struct exchange_response *answer);
     uint32_t step;                   /* of the transaction, from 0 */
     struct exchange_change *changes; /* that it makes */
     uint32_t change_count, changing; /* those that were told */
@@ -43,17 +43,17 @@ struct talk {
 /* The operation's function, key, value and expected are set; exchange_take fills outcome, value and
  * reason. txns: of a transaction, which is its last one; its reads are filled in. prefix: what the
  * server has before each key. All must outlive the talk. */
-void exchange_begin(struct talk *talk, enum experiment_system system, const char *prefix,
+void exchange_begin(struct exchange *exchange, enum experiment_system system, const char *prefix,
                     struct history_operation *operation, struct txn_history *txns);
 /* True: there is another question. */
-bool exchange_take(struct talk *talk, const struct exchange_response *answer);
-void exchange_end(struct talk *talk); /* at any time */
+bool exchange_take(struct exchange *exchange, const struct exchange_response *answer);
+void exchange_end(struct exchange *exchange); /* at any time */
 
 /* For the files of conversations: makes these words the next question; and begins one. */
-void exchange_ask(struct talk *talk, const char *const *words, size_t count);
-void exchange_begin_transaction(struct talk *talk); /* talk_txn.c */
-void exchange_begin_addition(struct talk *talk);    /* to a list, by a transaction */
-bool exchange_adds_again(struct talk *talk);        /* for another one was quicker */
-void exchange_begin_bank(struct talk *talk);        /* talk_bank.c */
+void exchange_ask(struct exchange *exchange, const char *const *words, size_t count);
+void exchange_begin_transaction(struct exchange *exchange); /* talk_txn.c */
+void exchange_begin_addition(struct exchange *exchange);    /* to a list, by a transaction */
+bool exchange_adds_again(struct exchange *exchange);        /* for another one was quicker */
+void exchange_begin_bank(struct exchange *exchange);        /* talk_bank.c */
 
 #endif

@@ -1,5 +1,5 @@
-/* A bank on apkv, which has no transactions: its client looks, and then changes one account after
- * the other. */
+/* apkv has no transactions, so its bank client reads first and then changes the accounts one at a
+ * time. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,11 +8,11 @@
 
 #define ACCOUNTS "bank" /* a hash, whose fields are what accounts have more or less than at first */
 
-static struct txn_operation *steps_of(const struct talk *talk, uint32_t *count)
+static struct txn_operation *steps_of(const struct exchange *exchange, uint32_t *count)
 {
-    const struct txn *txn = &talk->txns->txns[talk->txns->count - 1];
+    const struct txn *txn = &exchange->txns->txns[exchange->txns->count - 1];
     *count = txn->count;
-    return &talk->txns->operations[txn->operation];
+    return &exchange->txns->operations[txn->operation];
 }
 
 static bool is_wrong(const struct exchange_response *answer)
@@ -20,11 +20,12 @@ static bool is_wrong(const struct exchange_response *answer)
     return answer->code < 0 || answer->reply->kind == RESP_ERROR;
 }
 
-static bool give_up(struct talk *talk, const struct exchange_response *answer)
+static bool give_up(struct exchange *exchange, const struct exchange_response *answer)
 {
     const char *why = answer->code < 0 ? answer->message : answer->reply->text;
-    talk->operation->outcome = talk->changed ? HISTORY_UNKNOWN : HISTORY_FAIL;
-    driver_set_reason(talk->operation, why, answer->code < 0 ? strlen(why) : answer->reply->length);
+    exchange->operation->outcome = exchange->changed ? HISTORY_UNKNOWN : HISTORY_FAIL;
+    driver_set_reason(exchange->operation, why,
+                      answer->code < 0 ? strlen(why) : answer->reply->length);
     return false;
 }
 
@@ -39,12 +40,12 @@ static bool take_balance(const struct resp_reply *reply, int64_t *value)
 }
 
 /* All accounts at once, as this server has them. */
-static bool take_accounts(struct talk *talk, const struct exchange_response *answer)
+static bool take_accounts(struct exchange *exchange, const struct exchange_response *answer)
 {
     uint32_t count;
-    struct txn_operation *steps = steps_of(talk, &count);
+    struct txn_operation *steps = steps_of(exchange, &count);
     if (is_wrong(answer) || answer->reply->kind != RESP_ARRAY)
-        return give_up(talk, answer);
+        return give_up(exchange, answer);
     for (uint32_t i = 0; i < count; i++) {
         steps[i].length = 1;
         steps[i].value = TXN_BALANCE;
@@ -55,60 +56,60 @@ static bool take_accounts(struct talk *talk, const struct exchange_response *ans
         at += resp_parse_reply(at, (size_t)(end - at), &field);
         at += resp_parse_reply(at, (size_t)(end - at), &value);
         for (uint32_t i = 0; i < count; i++)
-            if (resp_reply_is(&field, txn_key_name(talk->txns, steps[i].key)))
+            if (resp_reply_is(&field, txn_key_name(exchange->txns, steps[i].key)))
                 take_balance(&value, &steps[i].value);
     }
-    talk->operation->outcome = HISTORY_OK;
+    exchange->operation->outcome = HISTORY_OK;
     return false;
 }
 
-static void ask_change(struct talk *talk)
+static void ask_change(struct exchange *exchange)
 {
     uint32_t count;
-    const struct txn_operation *step = &steps_of(talk, &count)[talk->step++];
+    const struct txn_operation *step = &steps_of(exchange, &count)[exchange->step++];
     char by[24];
     snprintf(by, sizeof(by), "%lld", (long long)step->value);
     exchange_ask(
-        talk, (const char *const[]){"HINCRBY", ACCOUNTS, txn_key_name(talk->txns, step->key), by},
-        4);
+        exchange,
+        (const char *const[]){"HINCRBY", ACCOUNTS, txn_key_name(exchange->txns, step->key), by}, 4);
 }
 
-static bool take_change(struct talk *talk, const struct exchange_response *answer)
+static bool take_change(struct exchange *exchange, const struct exchange_response *answer)
 {
     uint32_t count;
-    steps_of(talk, &count);
-    talk->changed |= answer->sent;
+    steps_of(exchange, &count);
+    exchange->changed |= answer->sent;
     if (is_wrong(answer))
-        return give_up(talk, answer);
-    talk->operation->outcome = HISTORY_OK;
-    if (talk->step == count)
+        return give_up(exchange, answer);
+    exchange->operation->outcome = HISTORY_OK;
+    if (exchange->step == count)
         return false;
-    ask_change(talk);
+    ask_change(exchange);
     return true;
 }
 
-static bool take_first(struct talk *talk, const struct exchange_response *answer)
+static bool take_first(struct exchange *exchange, const struct exchange_response *answer)
 {
     uint32_t count;
     int64_t balance;
     if (is_wrong(answer) || !take_balance(answer->reply, &balance))
-        return give_up(talk, answer);
-    if (balance + steps_of(talk, &count)[0].value < 0) {
-        driver_decline(talk->operation);
+        return give_up(exchange, answer);
+    if (balance + steps_of(exchange, &count)[0].value < 0) {
+        driver_decline(exchange->operation);
         return false;
     }
-    talk->take = take_change;
-    ask_change(talk);
+    exchange->take = take_change;
+    ask_change(exchange);
     return true;
 }
 
-void exchange_begin_bank(struct talk *talk)
+void exchange_begin_bank(struct exchange *exchange)
 {
     uint32_t count;
-    const struct txn_operation *steps = steps_of(talk, &count);
+    const struct txn_operation *steps = steps_of(exchange, &count);
     bool reads = steps[0].length != TXN_WRITES;
     const char *words[] = {reads ? "HGETALL" : "HGET", ACCOUNTS,
-                           txn_key_name(talk->txns, steps[0].key)};
-    exchange_ask(talk, words, reads ? 2 : 3);
-    talk->take = reads ? take_accounts : take_first;
+                           txn_key_name(exchange->txns, steps[0].key)};
+    exchange_ask(exchange, words, reads ? 2 : 3);
+    exchange->take = reads ? take_accounts : take_first;
 }

@@ -1,10 +1,8 @@
-/* Theory of operation
- *
- * Transactions over the Redis protocol. One watches all keys that it touches (WATCH), reads them
- * (GET), and queues what it makes of them (MULTI, SET) for EXEC, which does nothing when one of
- * them has changed meanwhile. What only reads ends with EXEC, too: else it saw no one moment. All
- * of this is one connection's: what comes after WATCH never goes out on a new one, and one on which
- * something went wrong before EXEC is closed, which ends what was begun there. */
+/* A transaction over the Redis protocol watches all of its keys (WATCH), reads them (GET), and
+ * queues its writes (MULTI, SET) for EXEC, which does nothing if a watched key has changed. A
+ * read-only transaction also ends with EXEC, because otherwise its reads might not be a snapshot.
+ * All of this belongs to one connection. Requests after WATCH are never sent on a new connection,
+ * and an error before EXEC closes the connection, which aborts the transaction. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,165 +50,168 @@ void driver_interpret_exec(struct history_operation *operation, int code, bool e
     }
 }
 
-static const struct txn *txn_of(const struct talk *talk)
+static const struct txn *txn_of(const struct exchange *exchange)
 {
-    return &talk->txns->txns[talk->txns->count - 1];
+    return &exchange->txns->txns[exchange->txns->count - 1];
 }
 
-static uint32_t key_at(const struct talk *talk, uint32_t step)
+static uint32_t key_at(const struct exchange *exchange, uint32_t step)
 {
-    return talk->txns->operations[txn_of(talk)->operation + step].key;
+    return exchange->txns->operations[txn_of(exchange)->operation + step].key;
 }
 
 /* The answer is none of these kinds: an error, or none; one of another kind counts as none. */
 static bool is_wrong(const struct exchange_response *answer, enum resp_kind kind,
-                     enum resp_kind other, struct exchange_response *judged)
+                     enum resp_kind other, struct exchange_response *checked)
 {
-    *judged = *answer;
+    *checked = *answer;
     if (answer->code < 0 || answer->reply->kind == RESP_ERROR)
         return true;
     if (answer->reply->kind == kind || answer->reply->kind == other)
         return false;
-    judged->code = -EPROTO;
-    judged->message = "unexpected reply";
+    checked->code = -EPROTO;
+    checked->message = "unexpected reply";
     return true;
 }
 
 /* Something went wrong before EXEC: it did not happen. */
-static bool give_up(struct talk *talk, const struct exchange_response *answer)
+static bool give_up(struct exchange *exchange, const struct exchange_response *answer)
 {
-    driver_interpret_exec(talk->operation, answer->code, false, answer->reply, answer->message);
-    talk->code = answer->code;
-    talk->spoiled = true;
+    driver_interpret_exec(exchange->operation, answer->code, false, answer->reply, answer->message);
+    exchange->code = answer->code;
+    exchange->spoiled = true;
     return false;
 }
 
-static bool take_end(struct talk *talk, const struct exchange_response *answer)
+static bool take_end(struct exchange *exchange, const struct exchange_response *answer)
 {
-    struct exchange_response judged;
-    talk->spoiled = is_wrong(answer, RESP_ARRAY, RESP_NIL, &judged);
-    talk->code = judged.code;
-    driver_interpret_exec(talk->operation, judged.code, talk->change_count > 0 && answer->sent,
-                          answer->reply, judged.message);
+    struct exchange_response checked;
+    exchange->spoiled = is_wrong(answer, RESP_ARRAY, RESP_NIL, &checked);
+    exchange->code = checked.code;
+    driver_interpret_exec(exchange->operation, checked.code,
+                          exchange->change_count > 0 && answer->sent, answer->reply,
+                          checked.message);
     return false;
 }
 
 /* After MULTI, and after each SET. */
-static bool take_queued(struct talk *talk, const struct exchange_response *answer)
+static bool take_queued(struct exchange *exchange, const struct exchange_response *answer)
 {
-    struct exchange_response judged;
-    if (is_wrong(answer, RESP_STATUS, RESP_STATUS, &judged))
-        return give_up(talk, &judged);
-    if (talk->changing == talk->change_count) {
-        exchange_ask(talk, (const char *const[]){"EXEC"}, 1);
-        talk->take = take_end;
+    struct exchange_response checked;
+    if (is_wrong(answer, RESP_STATUS, RESP_STATUS, &checked))
+        return give_up(exchange, &checked);
+    if (exchange->changing == exchange->change_count) {
+        exchange_ask(exchange, (const char *const[]){"EXEC"}, 1);
+        exchange->take = take_end;
         return true;
     }
-    const struct exchange_change *change = &talk->changes[talk->changing++];
+    const struct exchange_change *change = &exchange->changes[exchange->changing++];
     const char *words[] = {"SET", change->key, text_get(&change->value)};
-    exchange_ask(talk, words, 3);
+    exchange_ask(exchange, words, 3);
     return true;
 }
 
 /* The next key that no earlier step has; when there is none, what it makes of them. */
-static bool read_next(struct talk *talk)
+static bool read_next(struct exchange *exchange)
 {
-    while (talk->step < txn_of(talk)->count && !driver_is_first(talk->txns, talk->step))
-        talk->step++;
-    if (talk->step < txn_of(talk)->count) {
-        const char *words[] = {"GET", txn_key_name(talk->txns, key_at(talk, talk->step))};
-        exchange_ask(talk, words, 2);
+    while (exchange->step < txn_of(exchange)->count &&
+           !driver_is_first(exchange->txns, exchange->step))
+        exchange->step++;
+    if (exchange->step < txn_of(exchange)->count) {
+        const char *words[] = {"GET",
+                               txn_key_name(exchange->txns, key_at(exchange, exchange->step))};
+        exchange_ask(exchange, words, 2);
         return true;
     }
-    exchange_ask(talk, (const char *const[]){"MULTI"}, 1);
-    talk->take = take_queued;
+    exchange_ask(exchange, (const char *const[]){"MULTI"}, 1);
+    exchange->take = take_queued;
     return true;
 }
 
 /* Keeps what the transaction makes of what is there. */
-static bool take_value(struct talk *talk, const struct exchange_response *answer)
+static bool take_value(struct exchange *exchange, const struct exchange_response *answer)
 {
-    struct exchange_response judged;
+    struct exchange_response checked;
     const struct resp_reply *reply = answer->reply;
-    if (is_wrong(answer, RESP_BULK, RESP_NIL, &judged))
-        return give_up(talk, &judged);
+    if (is_wrong(answer, RESP_BULK, RESP_NIL, &checked))
+        return give_up(exchange, &checked);
     bool there = reply->kind == RESP_BULK;
-    uint32_t key = key_at(talk, talk->step++);
-    struct exchange_change *change = &talk->changes[talk->change_count];
-    int changes = driver_play(talk->txns, key, there ? reply->text : "", there ? reply->length : 0,
-                              &change->value);
+    uint32_t key = key_at(exchange, exchange->step++);
+    struct exchange_change *change = &exchange->changes[exchange->change_count];
+    int changes = driver_play(exchange->txns, key, there ? reply->text : "",
+                              there ? reply->length : 0, &change->value);
     if (changes == -ERANGE) {
-        driver_decline(talk->operation);
-        talk->spoiled = true;
+        driver_decline(exchange->operation);
+        exchange->spoiled = true;
         return false;
     }
-    change->key = txn_key_name(talk->txns, key);
-    talk->change_count += changes > 0;
-    return read_next(talk);
+    change->key = txn_key_name(exchange->txns, key);
+    exchange->change_count += changes > 0;
+    return read_next(exchange);
 }
 
-static bool take_watch(struct talk *talk, const struct exchange_response *answer)
+static bool take_watch(struct exchange *exchange, const struct exchange_response *answer)
 {
     if (answer->code < 0 || answer->reply->kind != RESP_STATUS)
-        return give_up(talk, answer);
-    talk->bound = true;
-    talk->take = take_value;
-    return read_next(talk);
+        return give_up(exchange, answer);
+    exchange->bound = true;
+    exchange->take = take_value;
+    return read_next(exchange);
 }
 
-void exchange_begin_transaction(struct talk *talk)
+void exchange_begin_transaction(struct exchange *exchange)
 {
-    uint32_t steps = txn_of(talk)->count;
+    uint32_t steps = txn_of(exchange)->count;
     const char **words = memory_allocate_zeroed(steps + 1, sizeof(*words));
     size_t count = 0;
     words[count++] = "WATCH";
     for (uint32_t i = 0; i < steps; i++)
-        if (driver_is_first(talk->txns, i))
-            words[count++] = txn_key_name(talk->txns, key_at(talk, i));
-    exchange_ask(talk, words, count);
+        if (driver_is_first(exchange->txns, i))
+            words[count++] = txn_key_name(exchange->txns, key_at(exchange, i));
+    exchange_ask(exchange, words, count);
     free(words);
-    talk->changes = memory_allocate_zeroed(steps + 1, sizeof(*talk->changes));
-    talk->take = take_watch;
+    exchange->changes = memory_allocate_zeroed(steps + 1, sizeof(*exchange->changes));
+    exchange->take = take_watch;
 }
 
-static void free_changes(struct talk *talk)
+static void free_changes(struct exchange *exchange)
 {
-    for (uint32_t i = 0; talk->changes && i <= txn_of(talk)->count; i++)
-        text_free(&talk->changes[i].value);
-    free(talk->changes);
-    talk->changes = NULL;
+    for (uint32_t i = 0; exchange->changes && i <= txn_of(exchange)->count; i++)
+        text_free(&exchange->changes[i].value);
+    free(exchange->changes);
+    exchange->changes = NULL;
 }
 
-void exchange_end(struct talk *talk)
+void exchange_end(struct exchange *exchange)
 {
-    free_changes(talk);
-    txn_history_free(&talk->own);
-    text_free(&talk->question);
+    free_changes(exchange);
+    txn_history_free(&exchange->own);
+    text_free(&exchange->request);
 }
 
 /* ---- an element of a list -------------------------------------------------------------------- */
 
-void exchange_begin_addition(struct talk *talk)
+void exchange_begin_addition(struct exchange *exchange)
 {
-    const struct history_operation *operation = talk->operation;
-    talk->own.lists = true;
-    talk->txns = &talk->own;
-    txn_begin(&talk->own, &(struct txn){0});
-    txn_add(&talk->own, &(struct txn_operation){.key = txn_key(&talk->own, operation->key),
-                                                .length = TXN_WRITES,
-                                                .value = operation->value});
-    exchange_begin_transaction(talk);
+    const struct history_operation *operation = exchange->operation;
+    exchange->own.lists = true;
+    exchange->txns = &exchange->own;
+    txn_begin(&exchange->own, &(struct txn){0});
+    txn_add(&exchange->own, &(struct txn_operation){.key = txn_key(&exchange->own, operation->key),
+                                                    .length = TXN_WRITES,
+                                                    .value = operation->value});
+    exchange_begin_transaction(exchange);
 }
 
-bool exchange_adds_again(struct talk *talk)
+bool exchange_adds_again(struct exchange *exchange)
 {
-    const struct history_operation *operation = talk->operation;
-    if (talk->txns != &talk->own || talk->code < 0 || operation->outcome != HISTORY_FAIL ||
-        strcmp(operation->reason, DRIVER_OVERTAKEN) != 0)
+    const struct history_operation *operation = exchange->operation;
+    if (exchange->txns != &exchange->own || exchange->code < 0 ||
+        operation->outcome != HISTORY_FAIL || strcmp(operation->reason, DRIVER_OVERTAKEN) != 0)
         return false;
-    free_changes(talk);
-    talk->step = talk->change_count = talk->changing = 0;
-    talk->bound = false;
-    exchange_begin_transaction(talk);
+    free_changes(exchange);
+    exchange->step = exchange->change_count = exchange->changing = 0;
+    exchange->bound = false;
+    exchange_begin_transaction(exchange);
     return true;
 }

@@ -1,3 +1,4 @@
+/* This file merges the histories of all clients into one. */
 #include "chaos/experiment/type.h"
 #include "chaos/workload/workload.h"
 

@@ -1,4 +1,4 @@
-/* Clients read strings, put new ones, and append to them, each piece one that nobody else has. */
+/* Clients read, replace and append to strings. Every piece that they write is unique. */
 #include <stdio.h>
 
 #include "chaos/workload/choice.h"

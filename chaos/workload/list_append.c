@@ -1,8 +1,8 @@
-/* Transactions that read lists, and append to them what nobody else appends: who can see which
- * shows in each list (Elle's list-append).
+/* Transactions read lists and append unique elements, so each list shows which transactions a
+ * reader has seen. This is Elle's list-append workload.
  *
- * A list that grows without end makes each read longer than the last one. So every client goes on
- * to other keys after some transactions, all of them at about the same time. */
+ * A list that grew forever would make each read longer than the last. All clients therefore move on
+ * to other keys after some transactions, at about the same time. */
 #include "chaos/workload/choice.h"
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,

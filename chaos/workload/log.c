@@ -1,5 +1,5 @@
-/* Clients send messages to logs, and poll each from where they were last; now and then from its
- * beginning, as somebody does who is new. */
+/* Clients send messages to logs and poll each log from their last offset. Occasionally they poll
+ * from the beginning, as a new consumer would. */
 #include <stdio.h>
 
 #include "chaos/workload/choice.h"

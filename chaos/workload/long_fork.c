@@ -1,10 +1,9 @@
-/* Clients write to keys, each of which is written once, and read all keys of a group at once. Do
- * two of them see two writes in different order? Jepsen's long-fork asks that, too.
+/* Clients write each key once and read whole groups of keys at once. Like Jepsen's long-fork, the
+ * workload looks for two readers that see two writes in different orders.
  *
- * Every client goes through the same groups, and stays with one for some slots. The writers of a
- * group are those whose turn it is, and they write halfway, at about the same time: who reads next
- * to it can see some of them. Who had to wait for an answer, or to try again, leaves out what the
- * others did meanwhile. */
+ * All clients visit the same groups and stay with each for some slots. They take turns as writers,
+ * and a group's writers all write about halfway through, so concurrent readers may see only some
+ * writes. A client that was delayed by a response or a retry skips the slots that it missed. */
 #include "chaos/workload/choice.h"
 
 enum { STAY = 12 /* slots, without those in which a client writes */ };

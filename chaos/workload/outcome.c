@@ -1,3 +1,4 @@
+/* This file derives the outcome, value and reason of an operation from a Redis protocol reply. */
 #include "chaos/workload/outcome.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* What the answer of a server means for the operation that was asked for. Pure. */
+/* These pure functions derive the outcome of an operation from the server's response. */
 #ifndef SEVER_CHAOS_WORKLOAD_OUTCOME_H
 #define SEVER_CHAOS_WORKLOAD_OUTCOME_H
 

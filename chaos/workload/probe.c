@@ -1,3 +1,4 @@
+/* This file decides when a prober is active and which operation it sends. */
 #include "chaos/workload/probe.h"
 
 #include "chaos/experiment/type.h"

@@ -1,4 +1,4 @@
-/* Clients put messages that nobody else puts into one queue, and take some out. */
+/* Clients enqueue unique messages in one queue and dequeue some of them. */
 #include <stdio.h>
 
 #include "chaos/workload/choice.h"

@@ -1,4 +1,4 @@
-/* Registers are read, written, and compared with what the client last saw there. */
+/* Clients read and write registers, and compare-and-set them against the last value they saw. */
 #include "chaos/workload/choice.h"
 #include "chaos/workload/outcome.h"
 #include "proxy/base/text.h"

@@ -1,3 +1,4 @@
+/* This file parses RESP2 replies, encodes commands and reads the fields of INFO. */
 #include "chaos/workload/resp.h"
 
 #include <errno.h>

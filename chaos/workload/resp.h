@@ -1,7 +1,7 @@
-/* The text of the Redis protocol (RESP2): commands out as arrays of bulk strings, replies back,
- * arrays of them included, but not arrays in arrays. Pure; only what workloads need.
+/* This pure codec covers the part of the Redis protocol (RESP2) that workloads need. It encodes
+ * commands as arrays of bulk strings and parses replies, including arrays but not nested arrays.
  *
- * The protocol: https://redis.io/docs/latest/develop/reference/protocol-spec/ */
+ * The specification is at https://redis.io/docs/latest/develop/reference/protocol-spec/ */
 #ifndef SEVER_CHAOS_WORKLOAD_RESP_H
 #define SEVER_CHAOS_WORKLOAD_RESP_H
 

@@ -1,5 +1,5 @@
-/* When a client asks again. With exponential backoff whoever fails waits twice as long as the last
- * time, and with full jitter no two wait alike. */
+/* This file decides when a client retries. Exponential backoff doubles the wait after each failure,
+ * and full jitter makes clients wait for different times. */
 #include "chaos/workload/workload.h"
 
 uint64_t workload_retry_due(const struct workload_client *client,

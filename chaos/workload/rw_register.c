@@ -1,4 +1,4 @@
-/* Transactions that read and write registers, each write with a value of its own. */
+/* Transactions read and write registers, and every write has a unique value. */
 #include "chaos/workload/choice.h"
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,

@@ -1,5 +1,5 @@
-/* The set workload. Each client adds elements that no other client adds. It may also read the whole
- * set, and remove an element that it has added or read. */
+/* In the set workload, each client adds elements that no other client adds. It may also read the
+ * whole set, and remove an element that it has added or read. */
 #include <stdio.h>
 
 #include "chaos/history/reads.h"

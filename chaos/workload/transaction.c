@@ -1,4 +1,4 @@
-/* What the workloads share whose clients run transactions of a few steps. */
+/* The workloads whose clients run short transactions share this code. */
 #include <stdio.h>
 
 #include "chaos/workload/choice.h"

@@ -1,4 +1,4 @@
-/* Clients ask for identifiers. */
+/* Clients request unique identifiers. */
 #include "chaos/workload/choice.h"
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,

@@ -1,5 +1,5 @@
-/* What the clients of each workload do next, and when: a file for each workload, NAME.c. Pure, so
- * that clients under virtual time choose as those of a real run. */
+/* A workload decides what each client does next and when, and has its own file, NAME.c. The code is
+ * pure, so that simulated clients make the same choices as real ones. */
 #ifndef SEVER_CHAOS_WORKLOAD_WORKLOAD_H
 #define SEVER_CHAOS_WORKLOAD_WORKLOAD_H
 

@@ -1,12 +1,10 @@
-/* Theory of operation
+/* One thread serves all nodes, with two pipes for each. Each iteration reads their output, advances
+ * the test to the current time, and writes each node's pending input at once. Input that a node
+ * does not accept stays in a buffer, so nothing blocks. Standard error goes straight to a file,
+ * which --log-stderr follows.
  *
- * One thread and two pipes a node. Each turn reads what nodes wrote, lets the test catch up with
- * the clock, and writes to each node all that has come for it at once. Nothing waits for a node:
- * what it doesn't take stays in a buffer. Standard error goes straight to its file, which
- * --log-stderr follows.
- *
- * A turn counts for TURN_NS at most. When this process is held up (by a pager, by SIGSTOP), the
- * test's time stands too, so that no request times out while it or its answer lies here. */
+ * An iteration counts for at most TURN_NS. If a pager or SIGSTOP holds up this process, the test's
+ * time stops too, so that no request times out while it or its response waits here. */
 #include "chaos/maelstrom/live/live.h"
 
 #include <errno.h>
@@ -131,7 +129,7 @@ static void read_from(struct live *self, size_t index)
 static bool show_log(struct live *self, struct node *node)
 {
     char bytes[LOG_BYTES];
-    struct text told = {0};
+    struct text prefixed = {0};
     if (node->logged > lseek(node->log, 0, SEEK_END))
         node->logged = LOG_FILE_KEPT_BYTES; /* its middle was dropped: continue at the marker */
     ssize_t length = pread(node->log, bytes, sizeof(bytes), node->logged);
@@ -140,11 +138,11 @@ static bool show_log(struct live *self, struct node *node)
     node->logged += length;
     for (const char *at = bytes; fill_line(&node->log_line, &at, bytes + length);
          text_clear(&node->log_line)) {
-        text_clear(&told);
-        text_append(&told, "%9s:  %s", node->name, text_get(&node->log_line));
-        self->setup->log(NULL, text_get(&told));
+        text_clear(&prefixed);
+        text_append(&prefixed, "%9s:  %s", node->name, text_get(&node->log_line));
+        self->setup->log(NULL, text_get(&prefixed));
     }
-    text_free(&told);
+    text_free(&prefixed);
     return true;
 }
 

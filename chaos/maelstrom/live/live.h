@@ -1,4 +1,4 @@
-/* A test whose nodes are processes, in real time. */
+/* This module runs a test in real time, with a process for each node. */
 #ifndef SEVER_CHAOS_MAELSTROM_LIVE_LIVE_H
 #define SEVER_CHAOS_MAELSTROM_LIVE_LIVE_H
 

@@ -1,3 +1,4 @@
+/* This file creates a node's clock page and the environment that makes the node read it. */
 #include "chaos/maelstrom/live/node_clock.h"
 
 #include <errno.h>
@@ -43,12 +44,12 @@ static const char *file_name(const struct node_clock *self)
     return self->path.length ? strrchr(text_get(&self->path), '/') + 1 : "";
 }
 
-int node_clock_create(struct node_clock *self, int directory_fd, const char *folder,
+int node_clock_create(struct node_clock *self, int directory_fd, const char *directory,
                       const char *name, struct error *error)
 {
-    text_append(&self->path, "%s/%s.clock", folder, name);
+    text_append(&self->path, "%s/%s.clock", directory, name);
     make_environment(self);
-    self->folder = directory_fd;
+    self->directory = directory_fd;
     return clock_page_create(directory_fd, file_name(self), &self->page, error);
 }
 
@@ -82,7 +83,7 @@ int node_clock_set(struct node_clock *self, const struct process *process,
 
 void node_clock_destroy(struct node_clock *self)
 {
-    clock_page_destroy(self->page, self->folder, file_name(self));
+    clock_page_destroy(self->page, self->directory, file_name(self));
     text_free(&self->path);
     for (size_t i = 0; i < NODE_CLOCK_VARIABLES; i++)
         text_free(&self->variables[i]);

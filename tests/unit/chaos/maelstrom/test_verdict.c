@@ -116,7 +116,7 @@ static void a_counter_may_have_any_of_its_open_additions(void **state)
             possible |= told == (i & 1) * open[0] + (i >> 1 & 1) * open[1] + (i >> 2) * open[2];
         snprintf(members, sizeof(members), "%" PRId64, sum + told);
         rig.test->operations[rig.test->operation_count - 1].result = raw_of(members);
-        maelstrom_pn_counter.judge(rig.test);
+        maelstrom_pn_counter.check(rig.test);
         assert_int_equal(rig.test->results.verdict, possible ? CHECK_PASS : CHECK_FAIL);
     }
 }

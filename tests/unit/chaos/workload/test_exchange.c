@@ -7,8 +7,8 @@
 #include "chaos/workload/exchange.h"
 
 struct line {
-    const char *question; /* words, each followed by a space */
-    const char *answer;   /* NULL: none came */
+    const char *request; /* words, each followed by a space */
+    const char *answer;  /* NULL: none came */
 };
 
 /* "*2\r\n$3\r\nGET\r\n$1\r\na\r\n" is "GET a ". */
@@ -25,25 +25,25 @@ static void read_words(const char *command, struct text *words)
 }
 
 /* Plays the lines, of which the last one must end it. */
-static void converse(struct talk *talk, const struct line *lines, size_t count)
+static void converse(struct exchange *exchange, const struct line *lines, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct text words = {0};
         struct resp_reply reply = {.kind = RESP_NIL, .text = ""};
         const char *text = lines[i].answer;
-        read_words(text_get(&talk->question), &words);
-        assert_string_equal(text_get(&words), lines[i].question);
+        read_words(text_get(&exchange->request), &words);
+        assert_string_equal(text_get(&words), lines[i].request);
         text_free(&words);
         if (text)
             assert_int_equal(resp_parse_reply(text, strlen(text), &reply), strlen(text));
         struct exchange_response answer = {
             .code = text ? 0 : -ETIMEDOUT, .sent = true, .reply = &reply, .message = "timed out"};
-        assert_int_equal(exchange_take(talk, &answer), i + 1 < count);
+        assert_int_equal(exchange_take(exchange, &answer), i + 1 < count);
     }
-    exchange_end(talk);
+    exchange_end(exchange);
 }
-#define CONVERSE(talk, ...)                                                                        \
-    converse(talk, (const struct line[]){__VA_ARGS__},                                             \
+#define CONVERSE(exchange, ...)                                                                    \
+    converse(exchange, (const struct line[]){__VA_ARGS__},                                         \
              sizeof((const struct line[]){__VA_ARGS__}) / sizeof(struct line))
 
 static void one_question(void **state)
@@ -70,10 +70,10 @@ static void one_question(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct history_operation operation = {
             .function = cases[i].function, .value = 5, .expected = 4};
-        struct talk talk;
+        struct exchange exchange;
         snprintf(operation.key, sizeof(operation.key), "%s", cases[i].key);
-        exchange_begin(&talk, EXPERIMENT_REDIS, "", &operation, NULL);
-        converse(&talk, &cases[i].line, 1);
+        exchange_begin(&exchange, EXPERIMENT_REDIS, "", &operation, NULL);
+        converse(&exchange, &cases[i].line, 1);
         assert_int_equal(operation.outcome, cases[i].outcome);
     }
 }
@@ -90,16 +90,16 @@ static void all_elements(void **state)
     };
     for (size_t i = 0; i < 2; i++) {
         struct history_operation operation = {.function = HISTORY_LIST, .key = "set"};
-        struct talk talk;
-        exchange_begin(&talk, cases[i].system, "", &operation, NULL);
-        converse(&talk, &cases[i].line, 1);
+        struct exchange exchange;
+        exchange_begin(&exchange, cases[i].system, "", &operation, NULL);
+        converse(&exchange, &cases[i].line, 1);
         assert_int_equal(operation.outcome, HISTORY_OK);
-        assert_int_equal(talk.count, 2);
-        assert_int_equal(talk.elements[0], 3);
-        assert_int_equal(talk.elements[1], 12);
-        free(talk.elements);
-        exchange_begin(&talk, cases[i].system, "", &operation, NULL);
-        CONVERSE(&talk, {cases[i].line.question, "-LOADING wait\r\n"});
+        assert_int_equal(exchange.count, 2);
+        assert_int_equal(exchange.elements[0], 3);
+        assert_int_equal(exchange.elements[1], 12);
+        free(exchange.elements);
+        exchange_begin(&exchange, cases[i].system, "", &operation, NULL);
+        CONVERSE(&exchange, {cases[i].line.request, "-LOADING wait\r\n"});
         assert_int_equal(operation.outcome, HISTORY_FAIL);
         assert_string_equal(operation.reason, "LOADING wait");
     }
@@ -107,7 +107,7 @@ static void all_elements(void **state)
 
 /* ---- transactions ---------------------------------------------------------------------------- */
 
-static void begin_txn(struct txn_history *txns, struct talk *talk,
+static void begin_txn(struct txn_history *txns, struct exchange *exchange,
                       struct history_operation *operation)
 {
     *txns = (struct txn_history){.lists = true};
@@ -117,7 +117,7 @@ static void begin_txn(struct txn_history *txns, struct talk *talk,
     txn_add(txns, &(struct txn_operation){.key = txn_key(txns, "b")});
     txn_add(txns, &(struct txn_operation){.key = txn_key(txns, "a")});
     *operation = (struct history_operation){.function = HISTORY_TXN};
-    exchange_begin(talk, EXPERIMENT_RAFTKV, "", operation, txns);
+    exchange_begin(exchange, EXPERIMENT_RAFTKV, "", operation, txns);
 }
 
 static void a_transaction(void **state)
@@ -126,13 +126,14 @@ static void a_transaction(void **state)
     struct txn_history txns;
     struct history_operation operation;
     struct text seen = {0};
-    struct talk talk;
-    begin_txn(&txns, &talk, &operation);
-    assert_false(talk.bound);
-    CONVERSE(&talk, {"WATCH a b ", "+OK\r\n"}, {"GET a ", "$3\r\n3 7\r\n"}, {"GET b ", "$-1\r\n"},
-             {"MULTI ", "+OK\r\n"}, {"SET a 3 7 9 ", "+QUEUED\r\n"}, {"EXEC ", "*1\r\n+OK\r\n"});
-    assert_true(talk.bound);
-    assert_false(talk.spoiled);
+    struct exchange exchange;
+    begin_txn(&txns, &exchange, &operation);
+    assert_false(exchange.bound);
+    CONVERSE(&exchange, {"WATCH a b ", "+OK\r\n"}, {"GET a ", "$3\r\n3 7\r\n"},
+             {"GET b ", "$-1\r\n"}, {"MULTI ", "+OK\r\n"}, {"SET a 3 7 9 ", "+QUEUED\r\n"},
+             {"EXEC ", "*1\r\n+OK\r\n"});
+    assert_true(exchange.bound);
+    assert_false(exchange.spoiled);
     assert_int_equal(operation.outcome, HISTORY_OK);
     txn_write(&txns, 0, false, &seen);
     assert_string_equal(text_get(&seen), "[[\"append\",\"a\",9],[\"r\",\"b\",[]],"
@@ -146,12 +147,13 @@ static void each_key_has_the_prefix_and_nothing_else_has(void **state)
     (void)state;
     struct txn_history txns;
     struct history_operation operation;
-    struct talk talk;
-    begin_txn(&txns, &talk, &operation);
-    exchange_end(&talk);
-    exchange_begin(&talk, EXPERIMENT_REDIS, "p_", &operation, &txns);
-    CONVERSE(&talk, {"WATCH p_a p_b ", "+OK\r\n"}, {"GET p_a ", "$-1\r\n"}, {"GET p_b ", "$-1\r\n"},
-             {"MULTI ", "+OK\r\n"}, {"SET p_a 9 ", "+QUEUED\r\n"}, {"EXEC ", "*1\r\n+OK\r\n"});
+    struct exchange exchange;
+    begin_txn(&txns, &exchange, &operation);
+    exchange_end(&exchange);
+    exchange_begin(&exchange, EXPERIMENT_REDIS, "p_", &operation, &txns);
+    CONVERSE(&exchange, {"WATCH p_a p_b ", "+OK\r\n"}, {"GET p_a ", "$-1\r\n"},
+             {"GET p_b ", "$-1\r\n"}, {"MULTI ", "+OK\r\n"}, {"SET p_a 9 ", "+QUEUED\r\n"},
+             {"EXEC ", "*1\r\n+OK\r\n"});
     txn_history_free(&txns);
 }
 
@@ -160,16 +162,16 @@ static void a_transaction_without_its_end_did_not_happen(void **state)
     (void)state;
     struct txn_history txns;
     struct history_operation operation;
-    struct talk talk;
-    begin_txn(&txns, &talk, &operation);
-    CONVERSE(&talk, {"WATCH a b ", "+OK\r\n"}, {"GET a ", NULL});
-    assert_true(talk.spoiled);
-    assert_int_equal(talk.code, -ETIMEDOUT);
+    struct exchange exchange;
+    begin_txn(&txns, &exchange, &operation);
+    CONVERSE(&exchange, {"WATCH a b ", "+OK\r\n"}, {"GET a ", NULL});
+    assert_true(exchange.spoiled);
+    assert_int_equal(exchange.code, -ETIMEDOUT);
     assert_int_equal(operation.outcome, HISTORY_FAIL);
     txn_history_free(&txns);
 
-    begin_txn(&txns, &talk, &operation);
-    CONVERSE(&talk, {"WATCH a b ", "+OK\r\n"}, {"GET a ", "$-1\r\n"}, {"GET b ", "$-1\r\n"},
+    begin_txn(&txns, &exchange, &operation);
+    CONVERSE(&exchange, {"WATCH a b ", "+OK\r\n"}, {"GET a ", "$-1\r\n"}, {"GET b ", "$-1\r\n"},
              {"MULTI ", "+OK\r\n"}, {"SET a 9 ", "+QUEUED\r\n"}, {"EXEC ", NULL});
     assert_int_equal(operation.outcome, HISTORY_UNKNOWN);
     txn_history_free(&txns);
@@ -179,9 +181,9 @@ static void an_addition_to_a_list_is_tried_until_nobody_is_quicker(void **state)
 {
     (void)state;
     struct history_operation operation = {.function = HISTORY_ADD, .key = "set", .value = 5};
-    struct talk talk;
-    exchange_begin(&talk, EXPERIMENT_RAFTKV, "", &operation, NULL);
-    CONVERSE(&talk, {"WATCH set ", "+OK\r\n"}, {"GET set ", "$-1\r\n"}, {"MULTI ", "+OK\r\n"},
+    struct exchange exchange;
+    exchange_begin(&exchange, EXPERIMENT_RAFTKV, "", &operation, NULL);
+    CONVERSE(&exchange, {"WATCH set ", "+OK\r\n"}, {"GET set ", "$-1\r\n"}, {"MULTI ", "+OK\r\n"},
              {"SET set 5 ", "+QUEUED\r\n"}, {"EXEC ", "*-1\r\n"}, {"WATCH set ", "+OK\r\n"},
              {"GET set ", "$1\r\n3\r\n"}, {"MULTI ", "+OK\r\n"}, {"SET set 3 5 ", "+QUEUED\r\n"},
              {"EXEC ", "*1\r\n+OK\r\n"});
@@ -190,7 +192,7 @@ static void an_addition_to_a_list_is_tried_until_nobody_is_quicker(void **state)
 
 /* ---- a bank without transactions ------------------------------------------------------------- */
 
-static void begin_transfer(struct txn_history *txns, struct talk *talk,
+static void begin_transfer(struct txn_history *txns, struct exchange *exchange,
                            struct history_operation *operation)
 {
     *txns = (struct txn_history){.balances = true};
@@ -200,7 +202,7 @@ static void begin_transfer(struct txn_history *txns, struct talk *talk,
     txn_add(txns,
             &(struct txn_operation){.key = txn_key(txns, "k2"), .length = TXN_WRITES, .value = 30});
     *operation = (struct history_operation){.function = HISTORY_TXN};
-    exchange_begin(talk, EXPERIMENT_APKV, "", operation, txns);
+    exchange_begin(exchange, EXPERIMENT_APKV, "", operation, txns);
 }
 
 static void a_transfer_on_apkv(void **state)
@@ -208,19 +210,19 @@ static void a_transfer_on_apkv(void **state)
     (void)state;
     struct txn_history txns;
     struct history_operation operation;
-    struct talk talk;
-    begin_transfer(&txns, &talk, &operation);
-    CONVERSE(&talk, {"HGET bank k1 ", "$3\r\n-70\r\n"}, {"HINCRBY bank k1 -30 ", ":-100\r\n"},
+    struct exchange exchange;
+    begin_transfer(&txns, &exchange, &operation);
+    CONVERSE(&exchange, {"HGET bank k1 ", "$3\r\n-70\r\n"}, {"HINCRBY bank k1 -30 ", ":-100\r\n"},
              {"HINCRBY bank k2 30 ", ":30\r\n"});
     assert_int_equal(operation.outcome, HISTORY_OK);
     txn_history_free(&txns);
-    begin_transfer(&txns, &talk, &operation);
-    CONVERSE(&talk, {"HGET bank k1 ", "$3\r\n-71\r\n"});
+    begin_transfer(&txns, &exchange, &operation);
+    CONVERSE(&exchange, {"HGET bank k1 ", "$3\r\n-71\r\n"});
     assert_int_equal(operation.outcome, HISTORY_MISMATCH);
     assert_string_equal(operation.reason, DRIVER_DECLINED);
     txn_history_free(&txns);
-    begin_transfer(&txns, &talk, &operation);
-    CONVERSE(&talk, {"HGET bank k1 ", "$-1\r\n"}, {"HINCRBY bank k1 -30 ", ":-30\r\n"},
+    begin_transfer(&txns, &exchange, &operation);
+    CONVERSE(&exchange, {"HGET bank k1 ", "$-1\r\n"}, {"HINCRBY bank k1 -30 ", ":-30\r\n"},
              {"HINCRBY bank k2 30 ", NULL});
     assert_int_equal(operation.outcome, HISTORY_UNKNOWN); /* half of it is there */
     txn_history_free(&txns);
