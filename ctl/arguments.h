@@ -1,4 +1,4 @@
-/* The command line in parts: options, which may stand anywhere, and the other words in order.
+/* Splits severctl's command line into options, which may stand anywhere, and the other words.
  * The strings point into argv, except for values that were joined from several words. */
 #ifndef SEVER_CTL_ARGUMENTS_H
 #define SEVER_CTL_ARGUMENTS_H
@@ -7,64 +7,83 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proxy/base/error.h"
+#include "proxy/base/option.h"
 
-/* More than an int has bits: kept in uint64_t. */
+/* Each row defines an option, its bit OPTION_NAME, and the member of struct arguments that gets its
+ * value. A command accepts the options whose bits are in its row of command_table.c. */
+/* clang-format off */
+#define ARGUMENTS_OPTIONS(ROW)                                                                     \
+    ROW(JSON, json, "--json", NULL, "print severd's response as JSON")                             \
+    ROW(URL, url, "--url", "URL", "severd's http://host:port or unix:path [SEVER_URL]")            \
+    ROW(HELP, help, "--help", NULL, "print this help")                                             \
+    ROW(VERSION, version, "--version", NULL, "print the version")                                  \
+    ROW(NAME, name, "--name", "NAME", "set the name (default: cut-1, latency-1, ...)")             \
+    ROW(FOR, span, "--for", "DURATION", "remove it automatically after this time")                 \
+    ROW(ADDRESS, address, "--address", "ADDRESS", "add a source address of the node (up to 4)")    \
+    ROW(CLIENT, client, "--client", NULL, "make the node a client, not a cluster member")          \
+    ROW(FROM, from, "--from", "NODE", "name the connecting node (default: by source address)")     \
+    ROW(TO, to, "--to", "NODE", "name the node at the upstream address")                           \
+    ROW(UDP, udp, "--udp", NULL, "proxy UDP instead of TCP")                                       \
+    ROW(SPREAD, spread, "--spread", NULL, "spread the connections over all worker threads")        \
+    ROW(CLOSE_UNREACHED, close_unreached, "--close-unreached", NULL,                               \
+        "send FIN, not RST, if the upstream is unreachable")                                       \
+    ROW(JITTER, jitter, "--jitter", "DURATION", "vary the time randomly by this much")             \
+    ROW(DISTRIBUTION, distribution, "--distribution", "D",                                         \
+        "draw jitter as uniform, normal, pareto or paretonormal")                                  \
+    ROW(TABLE, table, "--table", "FILE", "draw jitter from a netem distribution file (.dist)")     \
+    ROW(CORRELATION, correlation, "--correlation", "PERCENT",                                      \
+        "repeat the previous random value this often")                                             \
+    ROW(REORDER, reorder, "--reorder", NULL, "let jitter reorder datagrams and packets")           \
+    ROW(BURST, burst, "--burst", "SIZE", "let this much pass at once, such as 64KiB")              \
+    ROW(QUEUE, queue, "--queue", "SIZE", "limit the queue, such as 64KiB or 100packets")           \
+    ROW(SHARED, shared, "--shared", NULL, "share the rate among the route's connections")          \
+    ROW(TOXICITY, toxicity, "--toxicity", "PERCENT",                                               \
+        "affect only this fraction of the connections")                                            \
+    ROW(FIRST, first, "--first", "N", "affect only the next N connections")                        \
+    ROW(AFTER, after, "--after", "DURATION", "affect a connection only once it is this old")       \
+    ROW(MATCH, match, "--match", "FILTER", "affect only matching packets, such as 'udp port 53'")  \
+    ROW(ROUTE, route, "--route", "NAME", "put the fault on this route instead of a link")          \
+    ROW(DIRECTION, direction, "--direction", "D",                                                  \
+        "choose both, upstream or downstream (with --route)")                                      \
+    ROW(CLIENTS, clients, "--clients", "NAMES", "also create these client nodes, such as c1,c2")   \
+    ROW(SUBNET, subnet, "--subnet", "NETWORKS", "set the subnets, such as 10.77.0.0/24,fd77::/64") \
+    ROW(SUBNET6, subnet6, "--subnet6", "NETWORK", "set the IPv6 subnet, or none for IPv4 only")    \
+    ROW(MTU, mtu, "--mtu", "BYTES", "set the MTU of the nodes' interfaces (default: 1500)")        \
+    ROW(PRIVATE, private_directories, "--private", "PATHS",                                        \
+        "give each node its own directories, such as /run")                                        \
+    ROW(LISTEN, listen, "--listen", "ADDRESS",                                                     \
+        "listen on this host address (default: 127.0.0.1:0)")                                      \
+    ROW(HOST, host, "--host", NULL, "add this host as the node gateway (needs root)")              \
+    ROW(HOST_PORT, host_ports, "--host-port", "PORTS",                                             \
+        "forward these loopback ports to the host, such as 5432")                                  \
+    ROW(OUT, out, "--out", NULL, "forward from the nodes to a service on this host")               \
+    ROW(WRITE, write, "--write", "FILE", "write a pcapng file (also -w); - is standard output")    \
+    ROW(COUNT, count, "--count", "N", "stop after N packets")                                      \
+    ROW(DURATION, duration, "--duration", "DURATION", "stop after this time")                      \
+    ROW(SNAPLEN, snaplen, "--snaplen", "BYTES",                                                    \
+        "keep this much of each packet, at least 14 bytes")                                        \
+    ROW(FORCE, force, "--force", NULL, "ignore the version number in the file")                    \
+    ROW(ANYWAY, anyway, "--anyway", NULL, "run the program even if its clock can't be shifted")    \
+    ROW(PRIVILEGED, privileged, "--privileged", NULL,                                              \
+        "keep capabilities that affect more than the node")
+/* clang-format on */
+
+#define ARGUMENTS_BIT(index) (UINT64_C(1) << (index))
+#define ARGUMENTS_INDEX(NAME, ...) ARGUMENTS_INDEX_##NAME,
+#define ARGUMENTS_ENUMERATOR(NAME, ...) OPTION_##NAME = ARGUMENTS_BIT(ARGUMENTS_INDEX_##NAME),
+#define ARGUMENTS_MEMBER(NAME, member, ...) const char *member;
+enum { ARGUMENTS_OPTIONS(ARGUMENTS_INDEX) ARGUMENTS_OPTION_COUNT };
+_Static_assert(ARGUMENTS_OPTION_COUNT <= 64, "each option needs a bit of a uint64_t");
 enum option_bit {
-    OPTION_JSON = 1 << 0,
-    OPTION_URL = 1 << 1,
-    OPTION_HELP = 1 << 2,
-    OPTION_VERSION = 1 << 3,
-    OPTION_NAME = 1 << 4,
-    OPTION_ADDRESS = 1 << 5,
-    OPTION_CLIENT = 1 << 6,
-    OPTION_FROM = 1 << 7,
-    OPTION_TO = 1 << 8,
-    OPTION_UDP = 1 << 9,
-    OPTION_DISTRIBUTION = 1 << 10,
-    OPTION_BURST = 1 << 11,
-    OPTION_QUEUE = 1 << 12,
-    OPTION_ROUTE = 1 << 13,
-    OPTION_DIRECTION = 1 << 14,
-    OPTION_FORCE = 1 << 15,
-    OPTION_ANYWAY = 1 << 16,
-    OPTION_TABLE = 1 << 17,
-    OPTION_CORRELATION = 1 << 18,
-    OPTION_REORDER = 1 << 19,
-    OPTION_SHARED = 1 << 20,
-    OPTION_TOXICITY = 1 << 21,
-    OPTION_FIRST = 1 << 22,
-    OPTION_AFTER = 1 << 23,
-    OPTION_MATCH = 1 << 24,
-    OPTION_SPREAD = 1 << 25,
-    OPTION_CLIENTS = 1 << 26,
-    OPTION_SUBNET = 1 << 27,
-    OPTION_MTU = 1 << 28,
-    OPTION_LISTEN = 1 << 29,
-    OPTION_WRITE = 1 << 30,
-    OPTION_COUNT = INT64_C(1) << 31,
-    OPTION_DURATION = INT64_C(1) << 32,
-    OPTION_SNAPLEN = INT64_C(1) << 33,
-    OPTION_SUBNET6 = INT64_C(1) << 34,
-    OPTION_CLOSE_UNREACHED = INT64_C(1) << 35,
-    OPTION_PRIVILEGED = INT64_C(1) << 36,
-    OPTION_PRIVATE = INT64_C(1) << 37,
-    OPTION_FOR = INT64_C(1) << 38,
-    OPTION_HOST = INT64_C(1) << 39,
-    OPTION_HOST_PORT = INT64_C(1) << 40,
-    OPTION_OUT = INT64_C(1) << 41,
-    OPTION_JITTER = INT64_C(1) << 42,
-    OPTION_COMMON = OPTION_JSON | OPTION_URL | OPTION_HELP | OPTION_VERSION,
+    ARGUMENTS_OPTIONS(ARGUMENTS_ENUMERATOR) OPTION_COMMON =
+        OPTION_JSON | OPTION_URL | OPTION_HELP | OPTION_VERSION,
 };
 
 enum { ARGUMENTS_WORDS_MAX = 1024, ARGUMENTS_ADDRESSES_MAX = 16, ARGUMENTS_JOINED_MAX = 1024 };
 
 struct arguments {
-    uint64_t given; /* enum option_bit */
-    const char *url, *name, *from, *to, *distribution, *burst, *queue, *route, *direction;
-    const char *jitter, *table, *correlation, *toxicity, *first, *after, *match;
-    const char *clients, *subnet, *subnet6, *mtu, *listen, *private_directories, *host_ports;
-    const char *write, *count, *duration, *snaplen, *span;
+    uint64_t given;                     /* enum option_bit */
+    ARGUMENTS_OPTIONS(ARGUMENTS_MEMBER) /* NULL for a flag, or if the option was not given */
     const char *addresses[ARGUMENTS_ADDRESSES_MAX];
     size_t address_count;
     const char *words[ARGUMENTS_WORDS_MAX]; /* the command comes first */
@@ -74,16 +93,8 @@ struct arguments {
     size_t joined_length;
 };
 
-struct option_shape {
-    enum option_bit bit;
-    const char *name;  /* "--json" */
-    const char *value; /* "URL"; NULL when the option takes none */
-    size_t field;      /* of its value in struct arguments, when it takes one */
-    const char *help;
-};
-
-extern const struct option_shape option_shapes[];
-extern const size_t option_count;
+/* The row with index i has the bit ARGUMENTS_BIT(i). */
+extern const struct option_row arguments_options[];
 
 /* argv: without the program's name, count words. -EINVAL for an unknown option, a value that is
  * missing or one too many, an option given twice, a word (before "--") that is no printable text.

@@ -72,14 +72,14 @@ const char *command_nearest(const char *name)
 
 static void append_options(struct text *text, uint64_t options)
 {
-    for (size_t i = 0; i < option_count; i++) {
-        const struct option_shape *shape = &option_shapes[i];
-        if (!(shape->bit & options))
+    for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
+        const struct option_row *row = &arguments_options[i];
+        if (!(ARGUMENTS_BIT(i) & options))
             continue;
         char left[64];
-        snprintf(left, sizeof(left), "%s%s%s", shape->name, shape->value ? " " : "",
-                 shape->value ? shape->value : "");
-        text_append(text, "  %-20s %s\n", left, shape->help);
+        snprintf(left, sizeof(left), "%s%s%s", row->name, row->value ? " " : "",
+                 row->value ? row->value : "");
+        text_append(text, "  %-20s %s\n", left, row->help);
     }
 }
 

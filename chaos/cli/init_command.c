@@ -10,27 +10,43 @@
 
 #include "chaos/cli/init_files.h"
 #include "chaos/cli/wrap_options.h"
-#include "chaos/run/commands.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/options.h"
 #include "proxy/base/text.h"
 
-static void print_usage(FILE *out)
+static void append_choices(struct text *out)
 {
-    fprintf(out, "usage: sever init SYSTEM [--out DIR]\n"
-                 "       sever init [--client TYPE] [OPTION...] [--out DIR] -- COMMAND...\n\n"
-                 "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n\n"
-                 "SYSTEM is one of these examples:\n");
+    text_append(out, "SYSTEM is one of these examples:\n");
     for (size_t i = 0; i < init_system_count; i++)
-        fprintf(out, "  %-10s %s\n", init_systems[i].name, init_systems[i].what);
-    fprintf(out,
-            "\nFor any other system, COMMAND starts one node. It takes the same variables and\n"
-            "OPTIONs as in `sever wrap` (--nodes, --port, --peers, --file, --private, ...).\n"
-            "TYPE selects the client that you then adapt to your system (see CLIENTS.md):\n");
+        text_append(out, "  %-10s %s\n", init_systems[i].name, init_systems[i].what);
+    text_append(
+        out, "\nFor any other system, COMMAND starts one node. It takes the same variables as in\n"
+             "`sever wrap`. TYPE selects the client that you then adapt (see CLIENTS.md):\n");
     for (size_t i = 0; i < init_client_count; i++)
-        fprintf(out, "  %-10s %s\n", init_clients[i].name, init_clients[i].what);
-    fprintf(out, "\nThe exit status is 0, or 2 if the files could not be written.\n");
+        text_append(out, "  %-10s %s\n", init_clients[i].name, init_clients[i].what);
+    text_append(out, "\n");
 }
+
+#define AT(member) OPTION_FIELD(struct wrap_options, member)
+static const struct option_row rows[] = {
+    {"--client", "TYPE", "The client to start from.", option_read_text, AT(client)},
+    {"--out", "DIR", "Write the files to this new or empty directory.", option_read_nonempty,
+     AT(out)},
+    /* These options of `sever wrap` are read only to explain that they do not apply. */
+    {"--clients", "K", NULL, option_read_integer, AT(clients)},
+    {"--subnet", "NETWORK", NULL, option_read_text, AT(subnet)},
+    {"--page", "PORT", NULL, option_read_integer, AT(page_port), .minimum = 1},
+    {0}};
+
+static const struct command_line line = {
+    .usage = "usage: sever init SYSTEM [--out DIR]\n"
+             "       sever init [OPTION]... -- COMMAND...\n\n"
+             "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n",
+    .append_list = append_choices,
+    .options = {rows, wrap_cluster_options},
+    .notes = "The exit status is 0, or 2 if the files could not be written.\n",
+    .maximum = 1,
+    .has_rest = true,
+};
 
 /* Writes the files and the schema. files[0] is the experiment, which gets a first line that refers
  * editors to the schema. The directory is `out`, or `name` if `out` is NULL. */
@@ -161,7 +177,7 @@ static int write_for_command(const struct wrap_options *options, const struct in
     struct experiment parsed = {0};
     struct error cause = {0};
     const char *program = options->command[0], *slash = strrchr(program, '/');
-    run_append_slug(slash ? slash + 1 : program, &name);
+    directory_append_slug(slash ? slash + 1 : program, &name);
     append_experiment(options, client, text_get(&name), &experiment);
     const struct init_file files[INIT_FILES_MAX] = {
         {"experiment.yaml", text_get(&experiment), false}, client->program};
@@ -190,40 +206,25 @@ static int refuse_system(const char *name, struct error *error)
     return -EINVAL;
 }
 
-/* Removes "--client TYPE" from the arguments. All other options are those of `sever wrap`. */
-static int take_client(int *argc, char **argv, const struct init_client **client,
-                       struct error *error)
+static int find_client(const char *type, const struct init_client **client, struct error *error)
 {
-    for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
-        bool joined = strncmp(argv[i], "--client=", strlen("--client=")) == 0;
-        if (!joined && strcmp(argv[i], "--client") != 0)
-            continue;
-        const char *type = joined ? strchr(argv[i], '=') + 1 : i + 1 < *argc ? argv[i + 1] : "";
-        for (size_t k = 0; k < init_client_count; k++)
-            if (strcasecmp(init_clients[k].name, type) == 0)
-                *client = &init_clients[k];
-        if (!*client)
-            return error_set(error, -EINVAL, "--client takes program, shell or http, not '%s'",
-                             type);
-        int words = joined ? 1 : 2;
-        *argc -= words;
-        memmove(&argv[i], &argv[i + words], (size_t)(*argc - i + 1) * sizeof(*argv));
-        break;
-    }
-    return 0;
+    for (*client = init_clients; *client < init_clients + init_client_count; ++*client)
+        if (!type || strcasecmp((*client)->name, type) == 0)
+            return 0;
+    return error_set(error, -EINVAL, "--client takes program, shell or http, not '%s'", type);
 }
 
 /* Refuses options that would have no effect on the files that are written. */
-static int check(const struct wrap_options *options, bool has_client, struct error *error)
+static int check(const struct wrap_options *options, struct error *error)
 {
     if (options->clients != 1 || options->subnet || options->page_port)
         return error_set(error, -EINVAL,
                          "--clients, --subnet and --page apply only to sever wrap. Leave them out, "
                          "and edit the experiment instead");
-    if (options->file && (options->command_count || has_client))
+    if (options->file && (options->command_count || options->client))
         return error_set(error, -EINVAL,
                          "the example '%s' has its own command and client. Leave out %s",
-                         options->file, has_client ? "--client" : "everything after --");
+                         options->file, options->client ? "--client" : "everything after --");
     return 0;
 }
 
@@ -233,18 +234,14 @@ int init_command(int argc, char **argv)
     char *files[EXPERIMENT_FILES_MAX] = {0};
     struct error error = {0};
     const struct init_client *client = NULL;
-    int code = take_client(&argc, argv, &client, &error);
-    if (code == 0 && argc < 2)
+    int code = wrap_parse_options(&line, argc, argv, &options, &error);
+    if (argc < 2)
         code = error_set(&error, -EINVAL,
                          "name an example or give a command; `sever init --help` shows both forms");
     if (code == 0)
-        code = wrap_parse_options(argc, argv, &options, &error);
-    if (code == 0 && options.help) {
-        print_usage(stdout);
-        return (int)command_end_output(REPORT_PASS);
-    }
+        code = find_client(options.client, &client, &error);
     if (code == 0)
-        code = check(&options, client != NULL, &error);
+        code = check(&options, &error);
     const struct init_system *system = code == 0 && options.file ? find_system(options.file) : NULL;
     if (code == 0 && system)
         code = write_files(options.out, system->name, system->files, &error);
@@ -253,12 +250,8 @@ int init_command(int argc, char **argv)
     else if (code == 0)
         code = find_files(&options, files, &error);
     if (code == 0 && !options.file)
-        code = write_for_command(&options, client ? client : &init_clients[0], &error);
+        code = write_for_command(&options, client, &error);
     for (size_t i = 0; i < EXPERIMENT_FILES_MAX; i++)
         free(files[i]);
-    if (code < 0) {
-        command_print_error(&error);
-        return REPORT_CANNOT_RUN;
-    }
-    return (int)command_end_output(REPORT_PASS);
+    return code ? command_stop(&line, code, &error) : (int)command_end_output(REPORT_PASS);
 }

@@ -8,21 +8,27 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cli/commands.h"
 #include "chaos/cli/lessons.h"
-#include "chaos/run/commands.h"
 #include "chaos/run/directory.h"
+#include "chaos/run/run.h"
 #include "proxy/base/safe_path.h"
 
-static void print_usage(FILE *out)
+static void append_lessons(struct text *out)
 {
-    fprintf(out, "usage: sever lesson [NAME | all]\n\n"
-                 "Runs one lesson, or all of them in order. Each takes 5 to 20 seconds.\n\n");
     for (size_t i = 0; i < lesson_count; i++)
-        fprintf(out, "  %-10s %s\n", lessons[i].name, lessons[i].what);
-    fprintf(out, "\nIn a terminal, a lesson waits for your guess before it runs. It leaves its\n"
-                 "files in sever-results, so you can change them and run them again.\n"
-                 "exit status: 0 the expected result, 1 another result, 2 cannot run\n");
+        text_append(out, "  %-10s %s\n", lessons[i].name, lessons[i].what);
 }
+
+static const struct command_line command_line = {
+    .usage = "usage: sever lesson [NAME | all]\n\n"
+             "Runs one lesson, or all of them in order. Each takes 5 to 20 seconds.\n",
+    .append_list = append_lessons,
+    .notes = "In a terminal, a lesson waits for your guess before it runs. It leaves its\n"
+             "files in sever-results, so you can change them and run them again.\n"
+             "exit status: 0 the expected result, 1 another result, 2 cannot run\n",
+    .maximum = 1,
+};
 
 /* Prints text, wrapped to the width of the terminal. */
 static void print_paragraph(const char *text)
@@ -70,21 +76,17 @@ static void ask(const struct lesson *lesson)
         ;
 }
 
-/* Runs `sever run FILE --out FOLDER/run -- ARGUMENT...`. */
+/* Runs the lesson's experiment, and puts the results into the subdirectory `run`. */
 static enum report_outcome play(const struct lesson *lesson, const char *folder)
 {
     struct text file = {0}, out = {0};
-    char run[] = "run", end[] = "--", *argv[8] = {run};
-    int argc = 1;
     text_append(&file, "%s/%s", folder, lesson->files[0].name);
-    text_append(&out, "--out=%s/run", folder);
-    argv[argc++] = file.data;
-    argv[argc++] = out.data;
-    if (lesson->arguments[0])
-        argv[argc++] = end;
-    for (size_t i = 0; lesson->arguments[i]; i++)
-        argv[argc++] = (char *)(uintptr_t)lesson->arguments[i];
-    enum report_outcome outcome = (enum report_outcome)run_command(argc, argv);
+    text_append(&out, "%s/run", folder);
+    struct run_options options = {
+        .file = file.data, .out = out.data, .extra = (char **)(uintptr_t)lesson->arguments};
+    while (lesson->arguments[options.extra_count])
+        options.extra_count++;
+    enum report_outcome outcome = run_experiment(&options);
     text_free(&file);
     text_free(&out);
     return outcome;
@@ -196,21 +198,17 @@ static enum report_outcome give_all(void)
 
 int lesson_command(int argc, char **argv)
 {
-    const struct lesson *lesson = NULL;
-    bool help = argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
-    if (argc < 2 || help) {
-        print_usage(stdout);
-        return (int)command_end_output(REPORT_PASS);
-    }
-    if (argc == 2 && strcmp(argv[1], "all") == 0)
+    struct option_words words;
+    struct error error = {0};
+    int code = command_parse(&command_line, argc, argv, NULL, &words, &error);
+    if (code != 0 || words.operand_count == 0)
+        return command_stop(&command_line, code ? code : COMMAND_HELP, &error);
+    if (strcmp(words.operands[0], "all") == 0)
         return (int)give_all();
     for (size_t i = 0; i < lesson_count; i++)
-        if (strcmp(argv[1], lessons[i].name) == 0)
-            lesson = &lessons[i];
-    if (!lesson || argc > 2) {
-        command_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list",
-                           argv[lesson ? 2 : 1]);
-        return REPORT_CANNOT_RUN;
-    }
-    return (int)give(lesson);
+        if (strcmp(words.operands[0], lessons[i].name) == 0)
+            return (int)give(&lessons[i]);
+    command_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list",
+                       words.operands[0]);
+    return REPORT_CANNOT_RUN;
 }

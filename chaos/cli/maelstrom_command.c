@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cli/commands.h"
 #include "chaos/cluster/process/process.h"
 #include "chaos/maelstrom/live/live.h"
-#include "chaos/run/commands.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/monotonic.h"

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "chaos/run/commands.h"
+#include "chaos/cli/commands.h"
 #include "chaos/run/directory.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"

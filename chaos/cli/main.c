@@ -1,11 +1,12 @@
-/* sever: runs chaos experiments, checks histories, wraps clusters. */
+/* The program `sever` runs chaos experiments and checks histories. This file selects the
+ * subcommand. */
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/cli/commands.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/report/report.h"
-#include "chaos/run/commands.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/version.h"
 #include "proxy/wire/token.h"
@@ -16,7 +17,7 @@ static const struct subcommand {
     const char *what;
 } subcommands[] = {
     {"run", run_command, "run an experiment: start a cluster, inject faults, check the results"},
-    {"sim", sim_command, "run an experiment in a fast, deterministic simulation"},
+    {"sim", run_command, "run an experiment in a fast, deterministic simulation"},
     {"page", page_command, "open the simulator in a browser"},
     {"check", check_command, "check recorded histories against a consistency model"},
     {"report", report_command, "rebuild the HTML report of a run"},
@@ -53,12 +54,12 @@ static const char *advice_for(const char *word)
         if (strcmp(word, of_severctl[i]) == 0)
             return "it is a command of severctl";
     }
-    return "write run, sim, page, check, report, diff, lesson, wrap, init or maelstrom";
+    return "sever --help lists the commands";
 }
 
 int main(int argc, char **argv)
 {
-    wire_token_forget(); /* what runs under test is not to drive some severd of ours */
+    wire_token_forget(); /* The system under test must not be able to control a severd. */
     kernel_let_libc_fall_back();
     if (argc < 2) {
         print_usage(stderr);

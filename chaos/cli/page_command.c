@@ -1,4 +1,4 @@
-/* `sever page`: opens the simulator's page, which `make page` has put beside the programs. */
+/* `sever page` opens the simulator's web UI, which `make page` has put beside the programs. */
 #include <errno.h>
 #include <limits.h>
 #include <spawn.h>
@@ -6,21 +6,25 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/run/commands.h"
+#include "chaos/cli/commands.h"
 #include "proxy/base/text_file.h"
 
 enum { PAGE_BYTES_MAX = 16 << 20 };
 
-static void print_usage(FILE *out)
-{
-    fprintf(out, "usage: sever page [--out FILE]\n\n"
-                 "Opens the simulator in a browser, where you can partition a cluster with the\n"
-                 "mouse and watch the servers react. The page is a single HTML file that works\n"
-                 "offline, and its path is printed. Sever starts the browser named by $BROWSER,\n"
-                 "or else the desktop's default browser.\n\n"
-                 "  --out FILE  copy the page to FILE instead, for example to publish it\n\n"
-                 "exit status: 0 success, 2 error\n");
-}
+static const struct option_row rows[] = {
+    {"--out", "FILE", "copy the page to FILE instead, for example to publish it", option_read_text,
+     .size = sizeof(const char *)},
+    {0}};
+
+static const struct command_line line = {
+    .usage = "usage: sever page [--out FILE]\n\n"
+             "Opens the simulator in a browser, where you can partition a cluster with the\n"
+             "mouse and watch the servers react. The page is a single HTML file that works\n"
+             "offline, and its path is printed. Sever starts the browser named by $BROWSER,\n"
+             "or else the desktop's default browser.\n",
+    .options = {rows},
+    .notes = "exit status: 0 success, 2 error\n",
+};
 
 /* PREFIX/bin/sever has PREFIX/share/sever/page.html, installed or not. */
 static int find_page(struct text *path, struct error *error)
@@ -81,15 +85,12 @@ int page_command(int argc, char **argv)
 {
     struct text path = {0};
     struct error error = {0};
-    const char *out = argc == 3 && strcmp(argv[1], "--out") == 0 ? argv[2] : NULL;
-    if (argc == 2 && strncmp(argv[1], "--out=", 6) == 0)
-        out = argv[1] + 6;
-    if (argc > 1 && !out) {
-        bool help = strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0;
-        print_usage(help ? stdout : stderr);
-        return help ? REPORT_PASS : REPORT_CANNOT_RUN;
-    }
-    int code = find_page(&path, &error);
+    struct option_words words;
+    const char *out = NULL;
+    int code = command_parse(&line, argc, argv, &out, &words, &error);
+    if (code != 0)
+        return command_stop(&line, code, &error);
+    code = find_page(&path, &error);
     if (code == 0 && out)
         code = copy_page(text_get(&path), out, &error);
     else if (code == 0)

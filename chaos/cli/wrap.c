@@ -11,14 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cli/commands.h"
 #include "chaos/cli/wrap_options.h"
 #include "chaos/cli/wrap_watch.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/process.h"
-#include "chaos/run/commands.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/options.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/address.h"
 #include "proxy/base/monotonic.h"
@@ -36,66 +35,6 @@ struct wrap {
     struct real_cluster *lab;
     bool begun; /* the first node, or what severd says of its own end: the folder has something */
 };
-
-static void print_usage(FILE *out)
-{
-    fprintf(
-        out,
-        "usage: sever wrap [--nodes N|NAMES] [--port [NAME=]PORT]... [--peers ENTRY]\n"
-        "                  [--file TEMPLATE]... [--user NAME] [--private PATH]... [--privileged]\n"
-        "                  [--one-by-one] [--once COMMAND] [--clients K] [--subnet NETWORK]\n"
-        "                  [--page PORT] [--out DIR] -- COMMAND...\n"
-        "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
-        "                  [-- ARGUMENT...]\n\n"
-        "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
-        "and all traffic between nodes passes through severd. From another terminal, use\n"
-        "severctl to inject partitions, latency and packet loss. Ctrl-C stops everything.\n"
-        "\n"
-        "Example:\n"
-        "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n"
-        "\n"
-        "Options:\n"
-        "  --nodes N|NAMES     The number of nodes (n1, n2, ...), or names such as a,b,c.\n"
-        "                      The default is 3.\n"
-        "  --port [NAME=]PORT  A port that every node listens on. It is published on this\n"
-        "                      host and is available as {port.NAME}. Can be repeated.\n"
-        "  --peers ENTRY       The format of each entry in {peers}, for example\n"
-        "                      '{name}=http://{address}:2380'.\n"
-        "  --file TEMPLATE     A configuration file with variables. Each node gets its own\n"
-        "                      expanded copy in {dir}. Can be repeated.\n"
-        "  --user NAME         Run the commands as this user. Requires root.\n"
-        "  --private PATH      Give each node its own empty copy of a directory, such as\n"
-        "                      /run. Can be repeated.\n"
-        "  --privileged        Let the commands keep capabilities that reach beyond their\n"
-        "                      node, such as mounting file systems.\n"
-        "  --one-by-one        Wait until a node's ports are open before starting the next.\n"
-        "  --once COMMAND      After all nodes have started, run this shell command on the\n"
-        "                      first node until it succeeds. Use it to form the cluster.\n"
-        "  --clients K         The number of extra nodes without a command, for use with\n"
-        "                      severctl lab exec. The default is 1.\n"
-        "  --subnet NETWORK    The lab's subnets. The default is 10.77.0.0/24,fd77::/64.\n"
-        "                      Write 10.77.0.0/24,none for IPv4 only.\n"
-        "  --page PORT         Serve a web UI for injecting faults on 127.0.0.1:PORT.\n"
-        "  --out DIR           A new or empty directory for logs and data. The default is\n"
-        "                      a new directory, ./sever-results/wrap-COMMAND.\n"
-        "  FILE                An experiment file. Only its cluster section is used. The\n"
-        "                      ARGUMENTs are appended to the cluster's command.\n"
-        "\n"
-        "Variables in COMMAND:\n"
-        "  {name}, {id}        The node's name and number.\n"
-        "  {address}           The node's address. {address.n1} is the address of n1.\n"
-        "  {dir}               The node's own data directory.\n"
-        "  {peers}             The list of all nodes.\n"
-        "\n"
-        "If a node exits, the others keep running. severctl lab status shows its exit\n"
-        "status, and severctl lab restart NODE starts it again. sever wrap ends when the\n"
-        "last node exits, unless a partition is active at that time.\n"
-        "\n"
-        "Exit status:\n"
-        "  0  It was stopped by a signal, or every command exited with status 0.\n"
-        "  1  All commands have ended, and at least one of them failed.\n"
-        "  2  The cluster could not be run.\n");
-}
 
 /* ---- output ---------------------------------------------------------------------------------- */
 
@@ -309,10 +248,10 @@ static int make_directory(struct wrap *wrap, struct error *error)
     const char *command = wrap->experiment.cluster.launches[0].command.items[0];
     const char *slash = strrchr(command, '/');
     text_append(&name, "wrap-");
-    run_append_slug(wrap->options.file ? wrap->experiment.name
-                    : slash            ? slash + 1
-                                       : command,
-                    &name);
+    directory_append_slug(wrap->options.file ? wrap->experiment.name
+                          : slash            ? slash + 1
+                                             : command,
+                          &name);
     wrap->kept = wrap->options.out && access(wrap->options.out, F_OK) == 0;
     wrap->folder = directory_make(wrap->options.out, text_get(&name), &wrap->directory,
                                   &wrap->absolute, error);
@@ -416,13 +355,10 @@ int wrap_command(int argc, char **argv)
     struct wrap wrap = {0};
     struct error error = {0};
     enum report_outcome outcome = REPORT_CANNOT_RUN;
-    int code = wrap_parse_options(argc, argv, &wrap.options, &error);
-    if (code == 0 && wrap.options.help) {
-        print_usage(stdout);
-        return (int)command_end_output(REPORT_PASS);
-    }
-    if (code == 0)
-        code = wrap.abort_fd = signals_open(&error);
+    int code = wrap_parse_options(&wrap_command_line, argc, argv, &wrap.options, &error);
+    if (code != 0)
+        return command_stop(&wrap_command_line, code, &error);
+    code = wrap.abort_fd = signals_open(&error);
     if (code >= 0)
         code = read_cluster(&wrap, &error);
     if (code == 0)

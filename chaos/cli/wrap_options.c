@@ -1,3 +1,4 @@
+/* Reads the command line of `sever wrap`, and turns its options into a cluster section. */
 #include "chaos/cli/wrap_options.h"
 
 #include <errno.h>
@@ -7,7 +8,6 @@
 
 #include <jansson.h>
 
-#include "chaos/run/option_value.h"
 #include "proxy/base/text.h"
 
 static int parse_number(const char *text, unsigned maximum, unsigned *number)
@@ -20,81 +20,87 @@ static int parse_number(const char *text, unsigned maximum, unsigned *number)
     return 0;
 }
 
-/* Options that may be given several times. -EINVAL, 0; 1: it is none of them. */
-static int take_repeated(int argc, char **argv, int *at, struct wrap_options *options,
-                         struct error *missing, struct error *error)
-{
-    const struct {
-        const char *name, *what;
-        const char **values;
-        size_t *count, most;
-    } lists[] = {
-        {"--port", "ports per node", options->ports, &options->port_count, EXPERIMENT_PORTS_MAX},
-        {"--file", "files per node", options->files, &options->file_count, EXPERIMENT_FILES_MAX},
-        {"--private", "private directories", options->private_directories, &options->private_count,
-         WRAP_PRIVATE_MAX}};
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        const char *value = option_value(argc, argv, at, lists[i].name, missing);
-        if (!value)
-            continue;
-        if (!*value && missing->code)
-            return error_set(error, -EINVAL, "%s", missing->message);
-        if (!*value)
-            return error_set(error, -EINVAL, "%s is empty", lists[i].name);
-        if (*lists[i].count == lists[i].most)
-            return error_set(error, -EINVAL, "at most %zu %s are allowed", lists[i].most,
-                             lists[i].what);
-        lists[i].values[(*lists[i].count)++] = value;
-        return 0;
-    }
-    return 1;
-}
+#define AT(member) OPTION_FIELD(struct wrap_options, member)
+#define LIST(member, counter)                                                                      \
+    option_read_list, AT(member), .count = offsetof(struct wrap_options, counter)
+const struct option_row wrap_cluster_options[] = {
+    {"--nodes", "N|NAMES",
+     "The number of nodes (n1, n2, ...), or names such as a,b,c. The default is 3.",
+     option_read_nonempty, AT(nodes)},
+    {"--port", "[NAME=]PORT",
+     "A port that every node listens on. It is published on this host and is available as "
+     "{port.NAME}. Can be repeated.",
+     LIST(ports, port_count)},
+    {"--peers", "ENTRY",
+     "The format of each entry in {peers}, for example '{name}=http://{address}:2380'.",
+     option_read_nonempty, AT(peers)},
+    {"--file", "TEMPLATE",
+     "A configuration file with variables. Each node gets its own expanded copy in {dir}. Can be "
+     "repeated.",
+     LIST(files, file_count)},
+    {"--user", "NAME", "Run the commands as this user. Requires root.", option_read_nonempty,
+     AT(user)},
+    {"--private", "PATH",
+     "Give each node its own empty copy of a directory, such as /run. Can be repeated.",
+     LIST(private_directories, private_count)},
+    {"--privileged", NULL,
+     "Let the commands keep capabilities that reach beyond their node, such as mounting file "
+     "systems.",
+     option_read_flag, AT(privileged)},
+    {"--one-by-one", NULL, "Wait until a node's ports are open before starting the next.",
+     option_read_flag, AT(one_by_one)},
+    {"--once", "COMMAND",
+     "After all nodes have started, run this shell command on the first node until it succeeds. "
+     "Use it to form the cluster.",
+     option_read_nonempty, AT(once)},
+    {0}};
+static const struct option_row lab_options[] = {
+    {"--clients", "K",
+     "The number of extra nodes without a command, for use with severctl lab exec. The default is "
+     "1.",
+     option_read_integer, AT(clients), .maximum = WRAP_CLIENTS_MAX},
+    {"--subnet", "NETWORK",
+     "The lab's subnets. The default is 10.77.0.0/24,fd77::/64. Write 10.77.0.0/24,none for IPv4 "
+     "only.",
+     option_read_nonempty, AT(subnet)},
+    {"--page", "PORT", "Serve a web UI for injecting faults on 127.0.0.1:PORT.",
+     option_read_integer, AT(page_port), .minimum = 1, .maximum = UINT16_MAX},
+    {"--out", "DIR",
+     "A new or empty directory for logs and data. The default is a new directory, "
+     "./sever-results/wrap-COMMAND.",
+     option_read_nonempty, AT(out)},
+    {0}};
 
-static int set_clients(struct wrap_options *options, const char *value, struct error *error)
-{
-    if (parse_number(value, WRAP_CLIENTS_MAX, &options->clients) == 0)
-        return 0;
-    return error_set(error, -EINVAL, "--clients %s: write a number up to %d", value,
-                     WRAP_CLIENTS_MAX);
-}
-
-static int set_page(struct wrap_options *options, const char *value, struct error *error)
-{
-    if (parse_number(value, UINT16_MAX, &options->page_port) == 0 && options->page_port)
-        return 0;
-    return error_set(error, -EINVAL, "--page %s: write a port, such as 8080", value);
-}
-
-/* Takes the option at argv[*at]. 1: it is none with a value; 0, -EINVAL. */
-static int take_option(int argc, char **argv, int *at, struct wrap_options *options,
-                       struct error *error)
-{
-    const struct {
-        const char *name;
-        const char **value;
-    } texts[] = {{"--nodes", &options->nodes},   {"--peers", &options->peers},
-                 {"--subnet", &options->subnet}, {"--user", &options->user},
-                 {"--once", &options->once},     {"--out", &options->out}};
-    struct error missing = {0};
-    const char *value = NULL;
-    for (size_t i = 0; !value && i < sizeof(texts) / sizeof(texts[0]); i++) {
-        value = option_value(argc, argv, at, texts[i].name, &missing);
-        if (value)
-            *texts[i].value = value;
-    }
-    int code = value ? 0 : 1;
-    if (code)
-        code = take_repeated(argc, argv, at, options, &missing, error);
-    if (code == 1 && (value = option_value(argc, argv, at, "--clients", &missing)))
-        code = missing.code ? 0 : set_clients(options, value, error);
-    if (code == 1 && (value = option_value(argc, argv, at, "--page", &missing)))
-        code = missing.code ? 0 : set_page(options, value, error);
-    if (value && !missing.code && !*value)
-        error_set(&missing, -EINVAL, "%s is empty", argv[*at]);
-    if (missing.code)
-        return error_set(error, -EINVAL, "%s", missing.message);
-    return code;
-}
+const struct command_line wrap_command_line = {
+    .usage = "usage: sever wrap [OPTION]... -- COMMAND...\n"
+             "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
+             "                  [-- ARGUMENT...]\n\n"
+             "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
+             "and all traffic between nodes passes through severd. From another terminal, use\n"
+             "severctl to inject partitions, latency and packet loss. Ctrl-C stops everything.\n"
+             "\n"
+             "Example:\n"
+             "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n",
+    .options = {wrap_cluster_options, lab_options},
+    .notes = "FILE is an experiment file. Only its cluster section is used, and the ARGUMENTs\n"
+             "are appended to the cluster's command.\n\n"
+             "Variables in COMMAND:\n"
+             "  {name}, {id}        The node's name and number.\n"
+             "  {address}           The node's address. {address.n1} is the address of n1.\n"
+             "  {dir}               The node's own data directory.\n"
+             "  {peers}             The list of all nodes.\n"
+             "\n"
+             "If a node exits, the others keep running. severctl lab status shows its exit\n"
+             "status, and severctl lab restart NODE starts it again. sever wrap ends when the\n"
+             "last node exits, unless a partition is active at that time.\n"
+             "\n"
+             "Exit status:\n"
+             "  0  It was stopped by a signal, or every command exited with status 0.\n"
+             "  1  All commands have ended, and at least one of them failed.\n"
+             "  2  The cluster could not be run.\n",
+    .maximum = 1,
+    .has_rest = true,
+};
 
 bool wrap_names_experiment(const char *name)
 {
@@ -111,8 +117,6 @@ int wrap_refuse_missing_dashes(const char *command, struct error *error)
 
 static int check(const struct wrap_options *options, struct error *error)
 {
-    if (options->help)
-        return 0;
     if (!options->file && options->command_count == 0)
         return error_set(error, -EINVAL,
                          "the command is missing: write sever wrap --nodes 3 -- COMMAND, or sever "
@@ -130,52 +134,19 @@ static int check(const struct wrap_options *options, struct error *error)
                      "in its cluster section");
 }
 
-/* Refuses a word that is neither a known option nor the experiment file. */
-static int refuse_word(const struct wrap_options *options, const char *word, struct error *error)
+int wrap_parse_options(const struct command_line *line, int argc, char **argv,
+                       struct wrap_options *options, struct error *error)
 {
-    if (options->file && !wrap_names_experiment(options->file))
-        return wrap_refuse_missing_dashes(options->file, error);
-    if (word[0] == '-' && word[1])
-        return error_set(error, -EINVAL,
-                         "unknown option %s: see sever wrap --help, and put the command and its "
-                         "options after --",
-                         word);
-    return error_set(
-        error, -EINVAL,
-        "unexpected '%s' after the experiment file: arguments for the nodes go after --", word);
-}
-
-int wrap_parse_options(int argc, char **argv, struct wrap_options *options, struct error *error)
-{
+    struct option_words words;
     *options = (struct wrap_options){.clients = 1};
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--") == 0) {
-            options->command = argv + i + 1;
-            options->command_count = (size_t)(argc - i - 1);
-            break;
-        }
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            options->help = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--privileged") == 0) {
-            options->privileged = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--one-by-one") == 0) {
-            options->one_by_one = true;
-            continue;
-        }
-        int code = take_option(argc, argv, &i, options, error);
-        if (code < 0)
-            return code;
-        if (code == 0)
-            continue;
-        if (options->file || (argv[i][0] == '-' && argv[i][1]))
-            return refuse_word(options, argv[i], error);
-        options->file = argv[i];
-    }
-    return check(options, error);
+    int code = command_parse(line, argc, argv, options, &words, error);
+    options->file = words.operand_count ? words.operands[0] : NULL;
+    options->command = words.rest;
+    options->command_count = words.rest_count;
+    if (code < 0 && line == &wrap_command_line && options->file &&
+        !wrap_names_experiment(options->file))
+        return wrap_refuse_missing_dashes(options->file, error);
+    return code ? code : check(options, error);
 }
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
@@ -207,7 +178,7 @@ static json_t *encode_ports(const struct wrap_options *options)
         unsigned number;
         json_t *value = parse_number(digits, UINT16_MAX, &number) == 0
                             ? json_integer((json_int_t)number)
-                            : json_string(digits); /* refused by whoever reads it */
+                            : json_string(digits); /* the experiment parser refuses it */
         char *name = memory_must(strndup(port, length));
         json_object_set_new(ports, name, value);
         free(name);
@@ -262,7 +233,7 @@ static bool are_texts(const char *const *words, size_t count)
     return are;
 }
 
-/* By way of a file that says the same, so that the same is refused with the same words. */
+/* Goes through the experiment parser, so that mistakes get the same messages as in a file. */
 int wrap_make_cluster(const struct wrap_options *options, struct experiment *experiment,
                       struct error *error)
 {

@@ -1,4 +1,5 @@
-/* The command line of `sever wrap`, and the cluster that it asks for: pure. */
+/* Reads the command line of `sever wrap`, and describes the cluster that it asks for. `sever init`
+ * shares these options. */
 #ifndef SEVER_CHAOS_CLI_WRAP_OPTIONS_H
 #define SEVER_CHAOS_CLI_WRAP_OPTIONS_H
 
@@ -7,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "chaos/cli/commands.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/error.h"
 
@@ -26,13 +28,17 @@ struct wrap_options {                        /* points into argv */
     bool privileged, one_by_one;
     unsigned clients;
     unsigned page_port; /* 0: no page */
-    bool help;
-    char **command; /* what follows "--": the command, or with a file what is appended to its */
+    const char *client; /* --client of `sever init` */
+    char **command;     /* what follows "--": the command, or with a file what is appended to its */
     size_t command_count;
 };
 
-/* argv[0] is the subcommand. -EINVAL with what to write instead. */
-int wrap_parse_options(int argc, char **argv, struct wrap_options *options, struct error *error);
+extern const struct option_row wrap_cluster_options[];
+extern const struct command_line wrap_command_line;
+
+/* Returns what command_parse returns. */
+int wrap_parse_options(const struct command_line *line, int argc, char **argv,
+                       struct wrap_options *options, struct error *error);
 
 /* Returns whether the name ends in .yaml, .yml or .json. */
 bool wrap_names_experiment(const char *name);

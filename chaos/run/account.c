@@ -20,23 +20,10 @@ enum { RESERVED_BYTES = 128 * 1024 };
 
 /* ---- before ---------------------------------------------------------------------------------- */
 
-bool account_open(struct account *account, int argc, char **argv, void (*print_usage)(FILE *out),
-                  int *code)
+void account_open(struct account *account, const struct run_options *options)
 {
-    struct run_options *options = &account->options;
-    struct error error = {0};
-    if (run_parse_options(argc, argv, options, &error) < 0) {
-        command_print_error(&error);
-        *code = REPORT_CANNOT_RUN;
-        return false;
-    }
-    if (options->help) {
-        print_usage(stdout);
-        *code = REPORT_PASS;
-        return false;
-    }
+    account->options = *options;
     event_log_init(&account->event_log, options->json || options->quiet ? NULL : stdout);
-    return true;
 }
 
 static int check_options(const struct account *account, struct error *error)
@@ -140,7 +127,7 @@ int account_check(const struct account *account, const struct real_cluster *lab,
 int account_make_directory(struct account *account, struct error *error)
 {
     struct text slug = {0};
-    run_append_slug(account->experiment.name, &slug);
+    directory_append_slug(account->experiment.name, &slug);
     text_append(&slug, "-%llu", (unsigned long long)account->experiment.seed);
     account->folder = directory_make(account->options.out, text_get(&slug), &account->directory,
                                      &account->absolute, error);

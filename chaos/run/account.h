@@ -4,7 +4,7 @@
 
 #include "chaos/report/event_log.h"
 #include "chaos/report/report.h"
-#include "chaos/run/options.h"
+#include "chaos/run/run.h"
 
 struct real_cluster;
 
@@ -22,9 +22,8 @@ struct account {
     int reserve; /* a file that holds disk space for the verdict; 0 or less: none */
 };
 
-/* Takes the command line. False: there is nothing more to do than to end with *code. */
-bool account_open(struct account *account, int argc, char **argv, void (*print_usage)(FILE *out),
-                  int *code);
+/* Prepares a zeroed account. */
+void account_open(struct account *account, const struct run_options *options);
 /* The experiment, as the options say. */
 int account_read(struct account *account, struct error *error);
 /* Once more, with the nodes that were adopted. On failure it stays as it was. */

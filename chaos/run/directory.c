@@ -1,5 +1,6 @@
 #include "chaos/run/directory.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -172,4 +173,24 @@ int directory_of_file(const char *file, char **folder, struct error *error)
     slash[slash == path] = '\0';
     *folder = path;
     return 0;
+}
+
+void directory_append_slug(const char *text, struct text *out)
+{
+    size_t begin = out->length;
+    bool gap = false;
+    for (const char *at = text; *at; at++) {
+        unsigned char byte = (unsigned char)*at;
+        bool plain = byte < 128 && (isalnum(byte) || byte == '_' || byte == '.');
+        if (plain && (out->length > begin || byte != '.')) { /* no hidden files, no ".." */
+            if (gap && out->length > begin)
+                text_append(out, "-");
+            text_append_bytes(out, at, 1);
+            gap = false;
+        } else {
+            gap = true;
+        }
+    }
+    if (out->length == begin)
+        text_append(out, "experiment");
 }

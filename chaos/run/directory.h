@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "proxy/base/error.h"
+#include "proxy/base/text.h"
 
 #define DIRECTORY_FRESH "./sever-results" /* where those are that nobody has named */
 
@@ -23,5 +24,8 @@ void directory_discard(int folder, const char *absolute, bool keep);
 void directory_print_if_closed(const char *absolute, const char *user);
 /* The absolute path of the folder that a file is in; the caller frees it. */
 int directory_of_file(const char *file, char **folder, struct error *error);
+/* Appends a file name that is made from free text. It keeps letters, digits, '.' and '_', and
+ * replaces each run of other bytes with '-'. */
+void directory_append_slug(const char *text, struct text *out);
 
 #endif

@@ -45,25 +45,6 @@ struct run {
     pthread_mutex_t roles_lock;
 };
 
-static void print_usage(FILE *out)
-{
-    fprintf(
-        out,
-        "usage: sever run FILE [--seed N] [--network routes|lab] [--out DIR] [--json] [--quiet]\n"
-        "                 [-- ARGUMENT...]\n\n"
-        "Starts the cluster that FILE describes, or adopts one that runs in containers. Then runs\n"
-        "the workload, injects the faults of the timeline, and checks the expectations.\n\n"
-        "  --seed N   use this seed for all random choices instead of the file's\n"
-        "  --network  override the file's network: routes (proxies between loopback addresses)\n"
-        "             or lab (a network namespace for each node)\n"
-        "  --out DIR  write the report, history and logs to this new or empty directory\n"
-        "             (default: a new directory ./sever-results/NAME-SEED)\n"
-        "  --json     print the verdict as one JSON object and nothing else\n"
-        "  --quiet    print only the verdict, without the event log\n"
-        "  -- ...     append these arguments to every node's command\n\n"
-        "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
-}
-
 /* ---- the story ------------------------------------------------------------------------------- */
 
 /* On the observer's thread. */
@@ -383,18 +364,16 @@ static void release(struct run *run)
     signals_close();
 }
 
-int run_command(int argc, char **argv)
+enum report_outcome run_experiment(const struct run_options *options)
 {
     struct run run = {0};
     struct account *account = &run.account;
     struct error error = {0};
-    int code;
-    if (!account_open(account, argc, argv, print_usage, &code))
-        return code;
+    account_open(account, options);
     run.teller =
         (struct teller){.event_log = &account->event_log, .experiment = &account->experiment};
     pthread_mutex_init(&run.roles_lock, NULL);
-    code = run.abort_fd = signals_open(&error);
+    int code = run.abort_fd = signals_open(&error);
     if (code >= 0)
         code = account_read(account, &error);
     if (code == 0)
@@ -414,5 +393,5 @@ int run_command(int argc, char **argv)
     outcome = command_end_output(outcome);
     release(&run);
     signals_die();
-    return (int)outcome;
+    return outcome;
 }

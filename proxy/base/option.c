@@ -8,7 +8,7 @@
 
 #include "proxy/base/units.h"
 
-enum { HELP_WIDTH = 96 };
+enum { HELP_WIDTH = 90 };
 
 /* Returns the row with this index, counted through all tables, or NULL after the last one. */
 static const struct option_row *row_at(const struct option_syntax *syntax, size_t index)
@@ -139,7 +139,10 @@ int option_next(struct option_scanner *scanner, struct option_value *value, stru
 int option_store(const struct option_row *row, const char *text, void *target, struct error *error)
 {
     struct error cause = {0};
-    const struct option_value value = {row, text, target, (char *)target + row->offset, &cause};
+    const struct option_value value = {row, text, target,
+                                       row->size ? (char *)target + row->offset : NULL, &cause};
+    if (row->given && (!text || text != row->fallback))
+        *((bool *)target + row->given) = true;
     if (row->read && row->read(&value) < 0)
         return error_set_at(error, -EINVAL, row->name, "%s", cause.message);
     return 0;
@@ -160,8 +163,6 @@ int option_parse(const struct option_syntax *syntax, int argc, char **argv, void
     while (code >= 0 && (code = option_next(&scanner, &value, error)) > 0) {
         if (value.row) {
             code = option_store(value.row, value.text, target, error);
-            if (value.row->given)
-                *((bool *)target + value.row->given) = true;
         } else if (words) {
             char *operand = scanner.next[-1], **slot = &words->operands[words->operand_count++];
             memmove(slot + 1, slot, (size_t)(scanner.next - 1 - slot) * sizeof(*slot));
@@ -183,6 +184,9 @@ int option_parse(const struct option_syntax *syntax, int argc, char **argv, void
 
 void option_append_help(const struct option_row *rows, size_t column, struct text *out)
 {
+    const char *indent = "  ";
+    for (const struct option_row *row = rows; row->name; row++)
+        indent = row->letter ? "      " : indent;
     for (const struct option_row *row = rows; row->name; row++) {
         struct text help = {0};
         size_t start = out->length;
@@ -190,7 +194,7 @@ void option_append_help(const struct option_row *rows, size_t column, struct tex
             continue;
         if (row->letter)
             text_append(out, "  -%c,", row->letter);
-        text_append(out, "%s%s", row->letter ? " " : "  ", row->name);
+        text_append(out, "%s%s", row->letter ? " " : indent, row->name);
         if (row->value)
             text_append(out, row->optional ? "[=%s]" : " %s", row->value);
         text_append(&help, "%s", row->help);

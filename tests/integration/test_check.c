@@ -237,7 +237,8 @@ static void registers_may_begin_with_a_value(void **state)
     expect("--initial=0", "begun.txt", PASS, "pass: 3 operations");
     expect("--initial=3", "begun.txt", FAIL, "read 0, and nobody ever wrote 0.\n");
     expect("--initial=:empty", "begun.txt", FAIL, "read 0, and nobody ever wrote 0.\n");
-    expect("--initial=x", "begun.txt", CANNOT_RUN, "--initial must be an integer, not 'x'");
+    expect("--initial=x", "begun.txt", CANNOT_RUN,
+           "--initial: the value must be an integer, not 'x'");
     write_history("stale.txt", "0 :invoke :write 3\n0 :ok :write 3\n"
                                "1 :invoke :read nil\n1 :ok :read 0\n");
     expect("--initial=0", "stale.txt", FAIL, "c1 read 0 after c0's write of 3 had returned, as if");
@@ -281,8 +282,8 @@ static void bounds_hold(void **state)
     expect("--memory=1MiB", "hard.txt", UNKNOWN, "ran out of 1 MiB ");
     expect("--timeout=soon", "hard.txt", CANNOT_RUN, "'soon' is not a duration");
     expect("--timeout=", "hard.txt", CANNOT_RUN, "'' is not a duration");
-    expect("--timeout=0", "hard.txt", CANNOT_RUN, "--timeout must be more");
-    expect("--memory=0", "hard.txt", CANNOT_RUN, "--memory must be more");
+    expect("--timeout=0", "hard.txt", CANNOT_RUN, "--timeout: the value must be more");
+    expect("--memory=0", "hard.txt", CANNOT_RUN, "--memory: the value must be more");
     expect("--steps", "hard.txt", CANNOT_RUN, "unknown option --steps");
 }
 

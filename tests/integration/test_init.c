@@ -110,7 +110,7 @@ static void options_without_effect_are_refused(void **state)
     expect_script("sever init --page 80 -- sleep", CANNOT_RUN, "apply only to sever wrap");
     expect_script("sever init etcd --client shell", CANNOT_RUN, "Leave out --client");
     expect_script("sever init --client ruby -- sleep", CANNOT_RUN, "program, shell or http");
-    expect_script("sever init --client", CANNOT_RUN, "program, shell or http");
+    expect_script("sever init --client", CANNOT_RUN, "--client needs a value");
 }
 
 static void a_mistaken_first_command_gets_advice(void **state)

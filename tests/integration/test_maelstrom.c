@@ -194,10 +194,10 @@ static void a_signal_waits_for_no_log_and_leaves_no_node(void **state)
 static void the_manual_has_every_option_and_the_first_example(void **state)
 {
     (void)state;
-    expect(
-        0, "--nemesis-interval",
-        "for option in $(\"$SEVER\" maelstrom --help | grep -o '^  --[a-z-]*'); do echo $option; "
-        "grep -q -e $option \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md || exit 1; done");
+    expect(0, "--nemesis-interval",
+           "for option in $(\"$SEVER\" maelstrom --help | grep -o ' --[a-z][a-z-]*'); do echo "
+           "$option; "
+           "grep -q -e $option \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md || exit 1; done");
     expect(1, "", "grep -v -x -F -f \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md " NODES "echo.py");
 }
 

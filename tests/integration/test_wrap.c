@@ -428,7 +428,7 @@ static void mistakes_are_refused(void **state)
         {{"--colour", "--", "true"}, "unknown option --colour"},
         {{"--", "true", "{adress}"}, "did you mean {address}?"},
         {{"--", "no-such-program"}, "the program no-such-program was not found"},
-        {{"--page", "0", "--", "true"}, "write a port"},
+        {{"--page", "0", "--", "true"}, "--page: '0' is not a valid number"},
         {{"--subnet", "10.0.0.0/33", "--", "true"}, "subnet"},
         {{"a.yaml", "--nodes", "3"}, "can't be combined with an experiment file"},
         {{"--nodes", "3", "redis-server"}, "-- goes before the command"},

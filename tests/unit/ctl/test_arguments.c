@@ -148,14 +148,14 @@ static void test_every_option_of_the_table(void **state)
 {
     (void)state;
     uint64_t seen = 0;
-    for (size_t i = 0; i < option_count; i++) {
-        assert_int_equal(seen & option_shapes[i].bit, 0);
-        seen |= option_shapes[i].bit;
-        if (option_shapes[i].value)
-            assert_int_equal(PARSE(option_shapes[i].name, "value"), 0);
+    for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
+        assert_int_equal(seen & ARGUMENTS_BIT(i), 0);
+        seen |= ARGUMENTS_BIT(i);
+        if (arguments_options[i].value)
+            assert_int_equal(PARSE(arguments_options[i].name, "value"), 0);
         else
-            assert_int_equal(PARSE(option_shapes[i].name), 0);
-        assert_int_equal(arguments.given, option_shapes[i].bit);
+            assert_int_equal(PARSE(arguments_options[i].name), 0);
+        assert_int_equal(arguments.given, ARGUMENTS_BIT(i));
         assert_int_equal(arguments.word_count, 0);
     }
 }

@@ -69,12 +69,12 @@ static void test_overview_and_help_cover_the_table(void **state)
         command_format_help(&help, command);
         expect_narrow(text_get(&help), command->name);
         assert_non_null(strstr(text_get(&help), command->example));
-        for (size_t j = 0; j < option_count; j++) {
-            bool takes = option_shapes[j].bit & (command->options | OPTION_COMMON);
+        for (size_t j = 0; j < ARGUMENTS_OPTION_COUNT; j++) {
+            bool takes = ARGUMENTS_BIT(j) & (command->options | OPTION_COMMON);
             const char *options = strstr(text_get(&help), "\nOptions:\n");
             assert_non_null(options);
             if (takes)
-                expect_word(options, option_shapes[j].name, command->name);
+                expect_word(options, arguments_options[j].name, command->name);
         }
         text_free(&help);
     }
@@ -129,10 +129,10 @@ static void test_man_page_has_each_command_and_common_option(void **state)
                  toupper((unsigned char)command->summary[0]), command->summary + 1);
         expect_word(page, wanted, "severctl.1");
     }
-    for (size_t i = 0; i < option_count; i++) {
-        if (!(option_shapes[i].bit & OPTION_COMMON))
+    for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
+        if (!(ARGUMENTS_BIT(i) & OPTION_COMMON))
             continue;
-        snprintf(wanted, sizeof(wanted), ".It Fl %s", option_shapes[i].name + 1);
+        snprintf(wanted, sizeof(wanted), ".It Fl %s", arguments_options[i].name + 1);
         expect_word(page, wanted, "severctl.1");
         options++;
     }
@@ -157,9 +157,9 @@ static void test_reference_has_each_command_and_option_and_no_other(void **state
         if (!command_find(wanted))
             fail_msg("SEVERCTL.md describes the command '%s', which does not exist", wanted);
     }
-    for (size_t i = 0; i < option_count; i++) {
-        const struct option_shape *shape = &option_shapes[i];
-        if (shape->bit & OPTION_COMMON)
+    for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
+        const struct option_row *shape = &arguments_options[i];
+        if (ARGUMENTS_BIT(i) & OPTION_COMMON)
             continue;
         snprintf(wanted, sizeof(wanted), "| `%s%s%s` |", shape->name, shape->value ? " " : "",
                  shape->value ? shape->value : "");
@@ -196,9 +196,9 @@ static void test_completion_has_each_command_and_option(void **state)
         fail_msg("the completion has no line %s", text_get(&expected));
     text_clear(&expected);
     text_append(&expected, "local options='");
-    for (size_t j = 0; j < option_count; j++)
-        if (option_shapes[j].bit & OPTION_COMMON)
-            text_append(&expected, "%s%s", j ? " " : "", option_shapes[j].name);
+    for (size_t j = 0; j < ARGUMENTS_OPTION_COUNT; j++)
+        if (ARGUMENTS_BIT(j) & OPTION_COMMON)
+            text_append(&expected, "%s%s", j ? " " : "", arguments_options[j].name);
     text_append(&expected, "'\n");
     assert_non_null(strstr(script, text_get(&expected)));
     char *cases = strstr(script, "case $command in");
@@ -208,9 +208,9 @@ static void test_completion_has_each_command_and_option(void **state)
     for (size_t i = 0; command_at(i); i++) {
         const struct command *command = command_at(i);
         text_clear(&expected);
-        for (size_t j = 0; j < option_count; j++)
-            if (option_shapes[j].bit & command->options)
-                text_append(&expected, " %s", option_shapes[j].name);
+        for (size_t j = 0; j < ARGUMENTS_OPTION_COUNT; j++)
+            if (ARGUMENTS_BIT(j) & command->options)
+                text_append(&expected, " %s", arguments_options[j].name);
         char *line = find_case(cases, command->name);
         if (!line != (expected.length == 0))
             fail_msg("the completion and the table differ about the options of %s", command->name);
@@ -218,10 +218,10 @@ static void test_completion_has_each_command_and_option(void **state)
             continue;
         char given[256];
         assert_int_equal(sscanf(strstr(line, "+='"), "+='%255[^']", given), 1);
-        for (size_t j = 0; j < option_count; j++)
-            if (option_shapes[j].bit & ~(uint64_t)OPTION_COMMON)
-                assert_int_equal(has_word(given, option_shapes[j].name),
-                                 has_word(text_get(&expected), option_shapes[j].name));
+        for (size_t j = 0; j < ARGUMENTS_OPTION_COUNT; j++)
+            if (ARGUMENTS_BIT(j) & ~(uint64_t)OPTION_COMMON)
+                assert_int_equal(has_word(given, arguments_options[j].name),
+                                 has_word(text_get(&expected), arguments_options[j].name));
     }
     text_free(&expected);
     free(script);

@@ -21,7 +21,7 @@ static int parse(const char *const *words)
     }
     argv[argc] = NULL;
     error = (struct error){0};
-    return wrap_parse_options(argc, argv, &options, &error);
+    return wrap_parse_options(&wrap_command_line, argc, argv, &options, &error);
 }
 
 #define PARSE(...) parse((const char *const[]){__VA_ARGS__, NULL})
@@ -55,8 +55,7 @@ static void options_and_command(void **state)
     assert_int_equal(PARSE("a.yaml", "--", "--verbose"), 0);
     assert_string_equal(options.file, "a.yaml");
     assert_int_equal(options.command_count, 1);
-    assert_int_equal(PARSE("--help"), 0);
-    assert_true(options.help);
+    assert_int_equal(PARSE("--help"), COMMAND_HELP);
 }
 
 static void mistakes_are_named(void **state)

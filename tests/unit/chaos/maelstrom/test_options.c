@@ -30,11 +30,11 @@ static void what_is_wrong_is_named(void **state)
     const char *rows[][2] = {
         {"-w echo", "--bin ./node"},
         {"-w ecko", "--workload: 'ecko' is not one of echo, "},
-        {"--rate", "missing"},
+        {"--rate", "--rate needs a value"},
         {"--rate nan", "--rate: "},
         {"--latency 10ms", "without a unit"},
         {"--node-count 129", "not a valid number: write a whole number from 1 to 128"},
-        {"--seed x", "not a valid seed"},
+        {"--seed x", "--seed: 'x' is not a valid number"},
         {"--nodes a,a", "--nodes: "},
         {"--nodes ../a", "--nodes: "},
         {"--nodes c1", "client"},
@@ -53,11 +53,11 @@ static void what_is_wrong_is_named(void **state)
         {"--fast", "after --"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        char told[1024];
+        char message[1024];
         struct error error;
         assert_int_equal(rig_parse(rows[i][0], &error), -EINVAL);
-        if (!strstr(error_text(&error, told, sizeof(told)), rows[i][1]))
-            fail_msg("%s: %s", rows[i][0], told);
+        if (!strstr(error_text(&error, message, sizeof(message)), rows[i][1]))
+            fail_msg("%s: %s", rows[i][0], message);
     }
 }
 

@@ -145,9 +145,29 @@ static int remove_work(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, enter, leave)
 
+static void slugs(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"split brain with three", "split-brain-with-three"},
+        {"a/b: c!", "a-b-c"},
+        {"../..", "experiment"},
+        {"", "experiment"},
+        {"v1.2_x", "v1.2_x"},
+        {"\xc3\xa9t\xc3\xa9", "t"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct text out = {0};
+        directory_append_slug(cases[i][0], &out);
+        assert_string_equal(text_get(&out), cases[i][1]);
+        text_free(&out);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(slugs),
         TEST(a_given_folder_is_new_or_empty),
         TEST(fresh_ones_are_numbered),
         TEST(where_none_can_be_made_it_says_what_to_do),

@@ -127,13 +127,13 @@ static void help_is_aligned_and_wrapped(void **state)
 {
     (void)state;
     struct text help = {0};
-    option_append_help(rows, 18, &help);
+    option_append_help(rows, 22, &help);
     assert_string_equal(text_get(&help),
-                        "  -o, --out DIR   write there\n"
-                        "  --jobs N        use N threads [2]\n"
-                        "  --parent[=PID]  this description is so long that it does not fit into "
-                        "one line, and so it is\n"
-                        "                  continued\n");
+                        "  -o, --out DIR       write there\n"
+                        "      --jobs N        use N threads [2]\n"
+                        "      --parent[=PID]  this description is so long that it does not fit "
+                        "into one line, and\n"
+                        "                      so it is continued\n");
     text_free(&help);
 }
 

@@ -215,7 +215,7 @@ static void bad_usage_names_its_place(void **state)
         char line[128];
         memcpy(line, cases[i].line, strlen(cases[i].line) + 1);
         assert_int_equal(parse(line, &options, &error), -EINVAL);
-        assert_string_equal(error.place, cases[i].place);
+        assert_non_null(strstr(error_text(&error, line, sizeof(line)), cases[i].place));
         assert_compare(strlen(error.message), >, 5);
     }
 }

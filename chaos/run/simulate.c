@@ -1,4 +1,5 @@
-/* `sever sim`: an experiment under virtual time, told, judged and reported as a real one. */
+/* Runs an experiment in virtual time, for one seed or as a search over many. The result is printed,
+ * checked and reported in the same way as that of a real run. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,24 +24,6 @@ struct sim {
     struct search search;
     struct search_result found;
 };
-
-static void print_usage(FILE *out)
-{
-    fprintf(out,
-            "usage: sever sim FILE [--seed N] [--search N] [--out DIR] [--json] [--quiet]\n"
-            "                 [-- ARGUMENT...]\n\n"
-            "Runs the experiment in a deterministic simulation, much faster than `sever run`.\n"
-            "The nodes, the network, the clients and time are simulated, so the same seed\n"
-            "always reproduces the same run. Only raftkv and apkv can be simulated.\n\n"
-            "  --seed N    use this seed for all random choices instead of the file's\n"
-            "  --search N  try N consecutive seeds and report the lowest one that fails\n"
-            "  --out DIR   write the report, history and logs to this new or empty directory\n"
-            "              (default: nothing is written)\n"
-            "  --json      print the verdict as one JSON object and nothing else\n"
-            "  --quiet     print only the verdict, without the event log\n"
-            "  -- ...      append these arguments to every node's command\n\n"
-            "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
-}
 
 /* ---- one seed -------------------------------------------------------------------------------- */
 
@@ -76,7 +59,7 @@ static void append_speed(const struct experiment *experiment, uint64_t took_ns, 
                 units_format_duration(took_ns - took_ns % NS_PER_MS + NS_PER_MS, took));
 }
 
-static void tell(struct sim *sim, uint64_t took_ns)
+static void print_events(struct sim *sim, uint64_t took_ns)
 {
     struct account *account = &sim->account;
     const struct experiment *experiment = &account->experiment;
@@ -101,7 +84,7 @@ static enum report_outcome perform(struct sim *sim)
     sim->setup.log = account->directory ? log_line : NULL;
     sim->setup.context = &sim->logs;
     play(&sim->setup, &sim->result, &account->report);
-    tell(sim, monotonic_now_ns() - began_ns);
+    print_events(sim, monotonic_now_ns() - began_ns);
     if (account->directory && sim_logs_write(&sim->logs, &account->report, &error) < 0)
         report_set_run_error(&account->report, &error);
     return account_close(account);
@@ -142,12 +125,12 @@ static void *search_main(void *context)
     return NULL;
 }
 
-/* The seed to tell becomes that of the setup. What passes is told without its story. */
+/* Puts the seed to report into the setup. If all seeds pass, no event log is printed. */
 static int search(struct sim *sim, struct error *error)
 {
     struct account *account = &sim->account;
     uint64_t first = sim->setup.seed, count = account->options.search;
-    atomic_bool late = false; /* never: there is no bound */
+    atomic_bool late = false; /* stays false, because a search has no time limit */
     if (first > INT64_MAX - count)
         return error_set(
             error, -EINVAL,
@@ -194,15 +177,13 @@ static int prepare(struct sim *sim, struct error *error)
     return account->options.search ? search(sim, error) : 0;
 }
 
-int sim_command(int argc, char **argv)
+enum report_outcome run_simulation(const struct run_options *options)
 {
     struct sim sim = {0};
     struct error error = {0};
-    int code;
-    if (!account_open(&sim.account, argc, argv, print_usage, &code))
-        return code;
+    account_open(&sim.account, options);
     enum report_outcome outcome = REPORT_CANNOT_RUN;
-    code = signals_open(&error);
+    int code = signals_open(&error);
     if (code >= 0)
         code = prepare(&sim, &error);
     if (code < 0)
@@ -216,5 +197,5 @@ int sim_command(int argc, char **argv)
     signals_catch(false);
     signals_close();
     signals_die();
-    return (int)outcome;
+    return outcome;
 }

@@ -3,7 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "chaos/run/options.h"
+#include "chaos/cli/commands.h"
+#include "chaos/run/run.h"
 
 static int parse_of(const char *command, struct run_options *options, struct error *error,
                     const char *const *words)
@@ -43,7 +44,7 @@ static void options_stand_anywhere(void **state)
     assert_true(options.quiet);
     assert_int_equal(options.extra_count, 0);
     assert_int_equal(PARSE("a.yaml"), 0);
-    assert_false(options.has_seed || options.json || options.quiet || options.help);
+    assert_false(options.has_seed || options.json || options.quiet);
     assert_null(options.out);
 }
 
@@ -94,8 +95,8 @@ static void mistakes_are_named(void **state)
         assert_compare(strlen(error.message), >, 10);
     }
     struct error error = {0};
-    assert_int_equal(PARSE("--help"), 0);
-    assert_true(options.help);
+    assert_int_equal(PARSE("--help"), COMMAND_HELP);
+    assert_int_equal(PARSE("a.yaml", "--out", "-h"), 0);
 }
 
 static void simulated_runs_have_a_search_and_no_network(void **state)
@@ -127,25 +128,6 @@ static void simulated_runs_have_a_search_and_no_network(void **state)
     }
 }
 
-static void slugs(void **state)
-{
-    (void)state;
-    static const char *const cases[][2] = {
-        {"split brain with three", "split-brain-with-three"},
-        {"a/b: c!", "a-b-c"},
-        {"../..", "experiment"},
-        {"", "experiment"},
-        {"v1.2_x", "v1.2_x"},
-        {"\xc3\xa9t\xc3\xa9", "t"},
-    };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct text out = {0};
-        run_append_slug(cases[i][0], &out);
-        assert_string_equal(text_get(&out), cases[i][1]);
-        text_free(&out);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,7 +136,6 @@ int main(void)
         cmocka_unit_test(the_rest_goes_to_the_nodes),
         cmocka_unit_test(mistakes_are_named),
         cmocka_unit_test(simulated_runs_have_a_search_and_no_network),
-        cmocka_unit_test(slugs),
     };
     return cmocka_run_group_tests_name("options", tests, NULL, NULL);
 }

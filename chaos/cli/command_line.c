@@ -1,0 +1,59 @@
+/* Adds what all subcommands have in common to the option parser: --help and a count of operands. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/cli/commands.h"
+
+enum { HELP_COLUMN = 23 };
+
+/* Ends the parsing as a mistake does. In both cases, command_parse then looks for --help. */
+static int stop_parsing(const struct option_value *value)
+{
+    return error_set(value->error, -EINVAL, "write this option as a word of its own");
+}
+
+static bool asks_for_help(int argc, char **argv)
+{
+    for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
+        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
+            return true;
+    return false;
+}
+
+int command_parse(const struct command_line *line, int argc, char **argv, void *target,
+                  struct option_words *words, struct error *error)
+{
+    static const struct option_row help[] = {{"--help", .read = stop_parsing, .letter = 'h'}, {0}};
+    char advice[128];
+    snprintf(advice, sizeof(advice), "see sever %s --help%s", argv[0],
+             line->has_rest ? ", and put the nodes' arguments after --" : "");
+    struct option_syntax syntax = {{line->options[0], line->options[1], help}, .advice = advice};
+    syntax.style = line->options[0] ? OPTION_STYLE_DASHES_NO_VALUE : OPTION_STYLE_DASHED_OPERANDS;
+    if (option_parse(&syntax, argc, argv, target, words, error) < 0)
+        return asks_for_help(argc, argv) ? COMMAND_HELP : -EINVAL;
+    for (size_t i = 0; !line->has_rest && i < words->rest_count; i++)
+        words->operands[words->operand_count++] = words->rest[i];
+    if (words->operand_count > line->maximum)
+        return error_set(error, -EINVAL, "unexpected argument '%s': %s",
+                         words->operands[line->maximum], advice);
+    return words->operand_count < line->minimum ? COMMAND_USAGE : 0;
+}
+
+int command_stop(const struct command_line *line, int code, const struct error *error)
+{
+    struct text help = {0};
+    if (code < 0) {
+        command_print_error(error);
+        return REPORT_CANNOT_RUN;
+    }
+    text_append(&help, "%s\n", line->usage);
+    if (line->append_list)
+        line->append_list(&help);
+    for (size_t i = 0; i < 2 && line->options[i]; i++)
+        option_append_help(line->options[i], HELP_COLUMN, &help);
+    if (line->notes)
+        text_append(&help, "%s%s", line->options[0] || line->append_list ? "\n" : "", line->notes);
+    fputs(text_get(&help), code == COMMAND_HELP ? stdout : stderr);
+    text_free(&help);
+    return (int)command_end_output(code == COMMAND_HELP ? REPORT_PASS : REPORT_CANNOT_RUN);
+}

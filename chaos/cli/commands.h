@@ -1,0 +1,47 @@
+/* The subcommands of `sever`, and the way in which they read their command lines. A subcommand is a
+ * row in main.c and a function, which gets its own name as argv[0] and returns the exit code. */
+#ifndef SEVER_CHAOS_CLI_COMMANDS_H
+#define SEVER_CHAOS_CLI_COMMANDS_H
+
+#include "chaos/run/commands.h"
+#include "proxy/base/option.h"
+
+int run_command(int argc, char **argv); /* is also `sever sim` */
+int page_command(int argc, char **argv);
+int check_command(int argc, char **argv);
+int report_command(int argc, char **argv);
+int diff_command(int argc, char **argv);
+int lesson_command(int argc, char **argv);
+int wrap_command(int argc, char **argv);
+int init_command(int argc, char **argv);
+int maelstrom_command(int argc, char **argv); /* uses Maelstrom's exit codes */
+int maelstrom_serve(struct error *error);     /* returns 0 or -errno */
+
+/* Describes a subcommand's arguments. --help prints the usage, the list, the options and the notes
+ * in this order. Every part except the usage is optional. */
+struct command_line {
+    const char *usage;
+    void (*append_list)(struct text *out);
+    const struct option_row *options[2];
+    const char *notes;
+    size_t minimum, maximum; /* the number of operands */
+    bool has_rest; /* the words after "--" are for the nodes; otherwise they are operands */
+};
+
+enum { COMMAND_HELP = 1, COMMAND_USAGE };
+
+/* Parses the options into *target. Returns 0 if the command can go on. Otherwise it returns
+ * COMMAND_HELP for --help or -h, COMMAND_USAGE if operands are missing, or -EINVAL. */
+int command_parse(const struct command_line *line, int argc, char **argv, void *target,
+                  struct option_words *words, struct error *error);
+/* Prints the help or the error for a code that is not 0, and returns the exit code. */
+int command_stop(const struct command_line *line, int code, const struct error *error);
+
+struct run_options;
+/* Parses the command line of `sever run` or `sever sim`. Returns what command_parse returns. */
+int run_parse_options(int argc, char **argv, struct run_options *options, struct error *error);
+
+/* Opens the file in $BROWSER or the desktop's browser, or prints that there is none. */
+void command_open_browser(char *path);
+
+#endif

@@ -1,0 +1,87 @@
+/* The command lines of `sever run` and `sever sim`. chaos/run carries them out. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/cli/commands.h"
+#include "chaos/run/run.h"
+
+static int read_network(const struct option_value *value)
+{
+    return experiment_parse_network(value->text, value->field, value->error);
+}
+
+#define AT(member) OPTION_FIELD(struct run_options, member)
+#define GIVEN(member) .given = offsetof(struct run_options, member)
+static const struct option_row common_options[] = {
+    {"--seed", "N", "use this seed for all random choices instead of the file's",
+     option_read_integer, AT(seed), GIVEN(has_seed)},
+    {"--out", "DIR", "write the report, history and logs to this new or empty directory",
+     option_read_nonempty, AT(out)},
+    {"--json", NULL, "print the verdict as one JSON object and nothing else", option_read_flag,
+     AT(json)},
+    {"--quiet", NULL, "print only the verdict, without the event log", option_read_flag, AT(quiet)},
+    {0}};
+static const struct option_row run_options[] = {
+    {"--network", "TYPE",
+     "override the file's network: routes (proxies between loopback addresses) or lab (a network "
+     "namespace for each node)",
+     read_network, AT(network), GIVEN(has_network)},
+    {0}};
+static const struct option_row sim_options[] = {
+    {"--search", "N", "try N consecutive seeds and report the lowest one that fails",
+     option_read_integer, AT(search), .minimum = 1, .maximum = 1000000000},
+    {0}};
+
+static const char notes[] = "Each ARGUMENT is appended to every node's command.\n\n"
+                            "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n";
+
+static const struct command_line run_line = {
+    .usage =
+        "usage: sever run FILE [OPTION]... [-- ARGUMENT...]\n\n"
+        "Starts the cluster that FILE describes, or adopts one that runs in containers. Then runs\n"
+        "the workload, injects the faults of the timeline, and checks the expectations. Without\n"
+        "--out, the results go to a new directory, ./sever-results/NAME-SEED.\n",
+    .options = {run_options, common_options},
+    .notes = notes,
+    .maximum = 1,
+    .has_rest = true,
+};
+
+static const struct command_line sim_line = {
+    .usage = "usage: sever sim FILE [OPTION]... [-- ARGUMENT...]\n\n"
+             "Runs the experiment in a deterministic simulation, much faster than `sever run`.\n"
+             "The nodes, the network, the clients and time are simulated, so the same seed\n"
+             "always reproduces the same run. Only raftkv and apkv can be simulated. Without\n"
+             "--out, no files are written.\n",
+    .options = {sim_options, common_options},
+    .notes = notes,
+    .maximum = 1,
+    .has_rest = true,
+};
+
+int run_parse_options(int argc, char **argv, struct run_options *options, struct error *error)
+{
+    struct option_words words;
+    *options = (struct run_options){.simulated = strcmp(argv[0], "sim") == 0};
+    int code = command_parse(options->simulated ? &sim_line : &run_line, argc, argv, options,
+                             &words, error);
+    if (code != 0)
+        return code;
+    if (words.operand_count == 0)
+        return error_set(error, -EINVAL, "the experiment file is missing: write sever %s FILE",
+                         argv[0]);
+    options->file = words.operands[0];
+    options->extra = words.rest;
+    options->extra_count = words.rest_count;
+    return 0;
+}
+
+int run_command(int argc, char **argv)
+{
+    struct run_options options;
+    struct error error = {0};
+    int code = run_parse_options(argc, argv, &options, &error);
+    if (code != 0)
+        return command_stop(options.simulated ? &sim_line : &run_line, code, &error);
+    return (int)(options.simulated ? run_simulation(&options) : run_experiment(&options));
+}
