@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
 #include "chaos/report/report.h"
 #include "chaos/run/commands.h"
@@ -22,20 +23,21 @@ static void print_usage(FILE *out)
 }
 
 struct run {
-    int folder;
+    int directory_fd;
     json_t *journal;
-    struct text history; /* empty if the run has none */
+    struct history history; /* empty if the run has none */
 };
 
 /* The caller frees the run, also after a failure. */
 static int read_run(const char *path, struct run *run, struct error *error)
 {
-    struct text journal = {0};
+    struct text journal = {0}, history = {0};
     json_error_t cause;
-    *run = (struct run){.folder = safe_path_find_directory(path, error)};
-    if (run->folder < 0)
-        return run->folder;
-    int code = text_file_read_beneath(run->folder, path, "journal.json", FILE_MAX, &journal, error);
+    *run = (struct run){.directory_fd = safe_path_find_directory(path, error)};
+    if (run->directory_fd < 0)
+        return run->directory_fd;
+    int code =
+        text_file_read_beneath(run->directory_fd, path, "journal.json", FILE_MAX, &journal, error);
     if (code < 0)
         return code;
     run->journal = json_loadb(text_get(&journal), journal.length, 0, &cause);
@@ -43,25 +45,28 @@ static int read_run(const char *path, struct run *run, struct error *error)
     if (!run->journal)
         return error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
     code =
-        text_file_read_beneath(run->folder, path, "history.jsonl", FILE_MAX, &run->history, error);
+        text_file_read_beneath(run->directory_fd, path, "history.jsonl", FILE_MAX, &history, error);
+    if (code == 0)
+        code = history_read_run(text_get(&history), history.length, "history.jsonl", &run->history,
+                                error);
+    text_free(&history);
     return code == -ENOENT ? 0 : code;
 }
 
 static void free_run(struct run *run)
 {
-    if (run->folder >= 0)
-        close(run->folder);
+    if (run->directory_fd >= 0)
+        close(run->directory_fd);
     json_decref(run->journal);
-    text_free(&run->history);
+    history_free(&run->history);
 }
 
-static int make_page(const char *path, struct error *error)
+static int rebuild_report(const char *path, struct error *error)
 {
     struct run run;
     int code = read_run(path, &run, error);
     if (code == 0)
-        code = report_make_html(run.folder, path, run.journal, text_get(&run.history),
-                                run.history.length, error);
+        code = report_make_html(run.directory_fd, path, run.journal, &run.history, error);
     free_run(&run);
     return code;
 }
@@ -76,7 +81,7 @@ int report_command(int argc, char **argv)
     }
     for (int i = 1; i < argc; i++) {
         struct error error = {0};
-        if (make_page(argv[i], &error) < 0) {
+        if (rebuild_report(argv[i], &error) < 0) {
             command_print_error(&error);
             outcome = REPORT_CANNOT_RUN;
         } else {
@@ -88,7 +93,7 @@ int report_command(int argc, char **argv)
 
 int diff_command(int argc, char **argv)
 {
-    struct run runs[2] = {{.folder = -1}, {.folder = -1}};
+    struct run runs[2] = {{.directory_fd = -1}, {.directory_fd = -1}};
     struct html_run compared[2] = {{0}};
     struct text out = {0};
     struct error error = {0};
@@ -104,8 +109,7 @@ int diff_command(int argc, char **argv)
     int code = 0;
     for (size_t i = 0; i < 2 && code == 0; i++) {
         code = read_run(argv[i + 1], &runs[i], &error);
-        compared[i] =
-            (struct html_run){runs[i].journal, text_get(&runs[i].history), runs[i].history.length};
+        compared[i] = (struct html_run){runs[i].journal, &runs[i].history};
     }
     if (code == 0)
         code = html_compare(compared, &out, &error);

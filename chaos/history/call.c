@@ -196,9 +196,16 @@ static int take_process(struct pairing *pairing, const struct event *event, uint
 static struct call *begin_call(struct pairing *pairing, const struct event *event, uint32_t process)
 {
     struct calls *calls = pairing->calls;
+    size_t capacity = calls->capacity;
     if (calls->count == calls->capacity) {
         calls->capacity = calls->capacity ? 2 * calls->capacity : 64;
         calls->items = memory_resize(calls->items, calls->capacity, sizeof(*calls->items));
+    }
+    if (calls->timed) {
+        if (capacity != calls->capacity)
+            calls->origins =
+                memory_resize(calls->origins, calls->capacity, sizeof(*calls->origins));
+        calls->origins[calls->count] = (struct call_origin){event->node, event->client};
     }
     *flight_find(&pairing->flight, process) = calls->count;
     calls->items[calls->count] = (struct call){.name = event->function,

@@ -27,8 +27,13 @@ struct call {
     size_t part;
 };
 
+struct call_origin {
+    struct edn node, client;
+};
+
 struct calls {
-    struct call *items; /* In the order of their invocations. */
+    struct call *items;          /* In the order of their invocations. */
+    struct call_origin *origins; /* By the number of the call; NULL unless `timed` is set. */
     size_t count, capacity;
     size_t nemesis_events;
     bool lines;           /* Positions are numbers of lines. */
@@ -37,7 +42,7 @@ struct calls {
     size_t conflict_line; /* The first event whose :time contradicts the order of events, or 0. */
 };
 
-/* Returns 0 or -EINVAL. The caller frees calls->items in either case. */
+/* Returns 0 or -EINVAL. The caller frees the items and origins in either case. */
 int calls_read(const struct event_source *source, struct calls *calls);
 /* Applies only the rule about unknown fields, for Sever's own format. Returns 0 or -EINVAL. */
 int calls_check_fields(const struct event_source *source);

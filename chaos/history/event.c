@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Jepsen, its tests and Sever attach these fields to operations. None changes what was asked. */
+/* Jepsen and its tests attach these fields to operations. None changes what was asked. */
 static const char *const harmless_fields[] = {
-    "node",     "client",     "thread",    "worker",       "exception", "debug",
-    "comment",  "note",       "message",   "trace",        "latency",   "retries",
-    "op-index", "sub-index",  "final?",    "end-process?", "txn-id",    "request-id",
-    "op_index", "request_id", "wall-time", "timeout",      "host",      "final"};
+    "thread",    "worker",       "exception", "debug",      "comment",  "note",
+    "message",   "trace",        "latency",   "retries",    "op-index", "sub-index",
+    "final?",    "end-process?", "txn-id",    "request-id", "op_index", "request_id",
+    "wall-time", "timeout",      "host",      "final"};
 
 void event_set_error(const struct event_source *source, size_t line, const char *format, ...)
 {
@@ -60,9 +60,10 @@ static struct edn *find_slot(struct event *event, struct edn name)
         const char *name;
         struct edn *slot;
     } slots[] = {
-        {"process", &event->process}, {"type", &event->type}, {"f", &event->function},
-        {"value", &event->value},     {"key", &event->key},   {"error", &event->error},
-        {"index", &event->index},     {"time", &event->time}, {"time_ns", &event->time_ns}};
+        {"process", &event->process}, {"type", &event->type},    {"f", &event->function},
+        {"value", &event->value},     {"key", &event->key},      {"error", &event->error},
+        {"index", &event->index},     {"time", &event->time},    {"time_ns", &event->time_ns},
+        {"node", &event->node},       {"client", &event->client}};
     for (size_t i = 0; i < sizeof(slots) / sizeof(slots[0]); i++)
         if (edn_is_named(name, slots[i].name))
             return slots[i].slot;

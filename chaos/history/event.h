@@ -28,7 +28,7 @@ struct event_field {
 struct event { /* A field that the event lacks is absent. */
     size_t line;
     uint64_t position; /* The number of the map or of the line, from 1. */
-    struct edn process, type, function, value, key, error, index, time, time_ns;
+    struct edn process, type, function, value, key, error, index, time, time_ns, node, client;
     /* The fields that are neither one of the above nor known to be harmless. */
     const struct event_field *unknown;
     size_t unknown_count;

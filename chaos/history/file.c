@@ -292,12 +292,31 @@ void history_part_free(struct history_part *part)
 void history_file_free(struct history_file *file)
 {
     free(file->calls.items);
+    free(file->calls.origins);
     free(file->order);
     names_free(&file->values);
     names_free(&file->keys);
     names_free(&file->txn_keys);
     history_part_free(&file->whole);
     *file = (struct history_file){0};
+}
+
+int history_read_run(const char *text, size_t length, const char *name, struct history *history,
+                     struct error *error)
+{
+    struct history_file file = {
+        .source = {.name = name, .text = text, .length = length, .error = error}};
+    if (event_notation(&file.source) != EVENT_JSON || is_own_format(&file.source))
+        return history_parse(text, length, name, history, error);
+    *history = (struct history){0};
+    int result = read_events(&file, HISTORY_KIND_STRINGS | HISTORY_KIND_TRANSACTIONS);
+    if (!result && !file.calls.timed)
+        result = event_refuse(&file.source, 1, "the history of a run must have \"time_ns\"");
+    result = result ? result : jepsen_build_recorded(&file, history);
+    if (result)
+        history_free(history);
+    history_file_free(&file);
+    return result;
 }
 
 /* ---- Shortcuts for a file of a known kind that has one part ---------------------------------- */

@@ -85,4 +85,9 @@ void history_file_restart_by_time(struct history_file *file);
 void history_part_free(struct history_part *part);
 void history_file_free(struct history_file *file);
 
+/* Reads what history_write has written for any workload, and keeps clients, nodes and errors. The
+ * text may be empty. Returns 0, or -EINVAL with the place "name:line"; *history is then empty. */
+int history_read_run(const char *text, size_t length, const char *name, struct history *history,
+                     struct error *error);
+
 #endif

@@ -264,6 +264,67 @@ void jepsen_build_strings(struct history_file *file, const struct call *calls, s
     }
 }
 
+/* ---- The history of a run -------------------------------------------------------------------- */
+
+static void copy_plain(struct edn value, struct text *scratch, char *out, size_t size)
+{
+    text_clear(scratch);
+    if (!edn_is_nothing(value))
+        edn_append_plain(value, scratch);
+    snprintf(out, size, "%s", text_get(scratch));
+}
+
+static int set_string(struct history_file *file, const struct call *call, struct text *scratch,
+                      struct history_operation *operation)
+{
+    char given[HISTORY_PIECE_MAX], piece[HISTORY_PIECE_MAX];
+    bool get = call->function->function == HISTORY_READ;
+    bool put = call->function->function == HISTORY_WRITE;
+    operation->function = get ? HISTORY_GET : put ? HISTORY_PUT : HISTORY_APPEND;
+    snprintf(operation->key, sizeof(operation->key), "%s", key_of(file, call));
+    copy_plain(get ? call->result : call->argument, scratch, given, sizeof(given));
+    if (get && call->outcome == HISTORY_OK)
+        operation->string = memory_copy_text(text_get(scratch));
+    operation->value = get ? HISTORY_NIL : strtoll(given, NULL, 10);
+    history_piece(operation->value, piece);
+    if (get || strcmp(piece, given) == 0)
+        return 0;
+    return event_refuse(&file->source, call->line, "a run writes only strings such as \"12,\"");
+}
+
+int jepsen_build_recorded(struct history_file *file, struct history *history)
+{
+    const struct calls *calls = &file->calls;
+    struct text scratch = {0};
+    int result = 0;
+    if (file->kind == HISTORY_KIND_TRANSACTIONS) {
+        history->txns = memory_allocate_zeroed(1, sizeof(*history->txns));
+        result = jepsen_build_txns(file, calls->items, calls->count, history->txns);
+    }
+    for (size_t i = 0; i < calls->count && !result; i++) {
+        const struct call *call = &calls->items[i];
+        const struct call_origin *origin = &calls->origins[call->number];
+        bool declined = call->outcome == HISTORY_FAIL && edn_is_nothing(call->error);
+        bool named = origin->client.type == EDN_INTEGER;
+        struct history_operation operation = {
+            .process = call->process,
+            .client = named ? (uint32_t)edn_integer(origin->client) : call->process,
+            .function = HISTORY_TXN,
+            .outcome = declined ? HISTORY_MISMATCH : call->outcome,
+            .value = (int64_t)i,
+            .invoke_ns = call->invoke,
+            .return_ns = return_of(call),
+            .settled_ns = call->end};
+        copy_plain(origin->node, &scratch, operation.node, sizeof(operation.node));
+        copy_plain(call->error, &scratch, operation.reason, sizeof(operation.reason));
+        if (!history->txns)
+            result = set_string(file, call, &scratch, &operation);
+        history_add(history, &operation);
+    }
+    text_free(&scratch);
+    return result;
+}
+
 /* ---- Banks ----------------------------------------------------------------------------------- */
 
 /* JSON has only strings as keys, so the accounts 0 and "0" are the same. */

@@ -140,8 +140,8 @@ void txn_from_registers(const struct history *registers, struct txn_history *his
     }
 }
 
-static void write_read(const struct txn_history *history, const struct txn_operation *operation,
-                       struct text *out)
+void txn_write_read(const struct txn_history *history, const struct txn_operation *operation,
+                    struct text *out)
 {
     if (!history->lists) {
         text_append(out, operation->length ? "%" PRId64 : "null", operation->value);
@@ -171,7 +171,7 @@ void txn_write(const struct txn_history *history, size_t index, bool called, str
         else if (called)
             text_append(out, "null");
         else
-            write_read(history, operation, out);
+            txn_write_read(history, operation, out);
         text_append(out, "]");
     }
     text_append(out, "]");

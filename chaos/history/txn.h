@@ -78,6 +78,9 @@ void txn_from_registers(const struct history *registers, struct txn_history *his
 /* Appends a transaction's operations as JSON, such as [["append","k1",3],["r","k2",[1,2]]] or
  * [["w","k1",3],["add","k2",-5]]. With `called` it writes the invocation, whose reads are null. */
 void txn_write(const struct txn_history *history, size_t index, bool called, struct text *out);
+/* Appends the result of a read as JSON. */
+void txn_write_read(const struct txn_history *history, const struct txn_operation *operation,
+                    struct text *out);
 /* Sorts the transactions by invocation. The sort is stable. */
 void txn_sort(struct txn_history *history);
 

@@ -1,4 +1,4 @@
-/* What happens, told while it happens: lines with the time since the start of the workload. */
+/* The event log prints events as they happen, each with the time since the workload started. */
 #ifndef SEVER_CHAOS_REPORT_EVENT_LOG_H
 #define SEVER_CHAOS_REPORT_EVENT_LOG_H
 

@@ -1,4 +1,4 @@
-/* The files of a run, beneath its folder. */
+/* Writes the files of a run into its directory, and reads what the HTML report needs from there. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -14,25 +14,25 @@ static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.
                                             "report.html"};
 enum { VERDICT_FILES = sizeof(verdict_files) / sizeof(verdict_files[0]) };
 
-/* Whole or not at all: what was there stays until all of the new is written. */
-static int write_into(int folder, const char *directory, const char *name,
+/* Replaces the file atomically. */
+static int write_into(int directory_fd, const char *directory, const char *name,
                       const struct text *content, struct error *error)
 {
     struct text path = {0}, fresh = {0};
     text_append(&fresh, "%s.new", name);
-    unlinkat(folder, text_get(&fresh), 0); /* it could be a hard link or a FIFO */
+    unlinkat(directory_fd, text_get(&fresh), 0); /* it could be a hard link or a FIFO */
     errno = 0;
     int code = 0;
-    int fd = openat(folder, text_get(&fresh), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    int fd = openat(directory_fd, text_get(&fresh), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
     if (!file || fwrite(text_get(content), 1, content->length, file) != content->length)
         code = errno ? -errno : -EIO;
     if (file && fclose(file) != 0 && code == 0)
         code = -errno;
-    if (code == 0 && renameat(folder, text_get(&fresh), folder, name) != 0)
+    if (code == 0 && renameat(directory_fd, text_get(&fresh), directory_fd, name) != 0)
         code = -errno;
     if (code < 0) {
-        unlinkat(folder, text_get(&fresh), 0);
+        unlinkat(directory_fd, text_get(&fresh), 0);
         text_append(&path, "%s/%s", directory, name);
         error_set_at(error, code, text_get(&path), "can't be written: %s", strerror(-code));
     }
@@ -96,7 +96,7 @@ void report_remove_verdict(const struct report *report)
         unlinkat(report->folder, verdict_files[i], 0);
 }
 
-/* ---- the page -------------------------------------------------------------------------------- */
+/* ---- the HTML report ------------------------------------------------------------------------- */
 
 /* As much as there is of the bytes from begin to end. */
 static void read_part(int fd, struct html_part *part)
@@ -107,14 +107,14 @@ static void read_part(int fd, struct html_part *part)
     part->end = part->begin + (n > 0 ? (uint64_t)n : 0);
 }
 
-/* Reads what the page shows of a node's log. A missing log is not an error. */
-static int read_log(int folder, const char *directory, const char *node, const json_t *marks,
+/* Reads what the HTML report shows of a node's log. A missing log is not an error. */
+static int read_log(int directory_fd, const char *directory, const char *node, const json_t *marks,
                     struct html_log *log, struct error *error)
 {
     struct text path = {0};
     struct html_part parts[HTML_PARTS_MAX];
     text_append(&path, "%s/log", node);
-    int fd = safe_path_open_beneath(folder, directory, text_get(&path), error);
+    int fd = safe_path_open_beneath(directory_fd, directory, text_get(&path), error);
     text_free(&path);
     if (fd < 0)
         return fd == -ENOENT ? 0 : fd;
@@ -139,11 +139,11 @@ static void free_logs(struct html_log *logs, size_t count)
 }
 
 /* *value is NULL where the run has no such file. */
-static int read_json(int folder, const char *directory, const char *name, json_t **value,
+static int read_json(int directory_fd, const char *directory, const char *name, json_t **value,
                      struct error *error)
 {
     json_error_t cause;
-    int fd = safe_path_open_beneath(folder, directory, name, error);
+    int fd = safe_path_open_beneath(directory_fd, directory, name, error);
     *value = NULL;
     if (fd < 0)
         return fd == -ENOENT ? 0 : fd;
@@ -156,46 +156,44 @@ static int read_json(int folder, const char *directory, const char *name, json_t
     return error_set_at(error, -EINVAL, place, "%s", cause.text);
 }
 
-int report_make_html(int folder, const char *directory, const json_t *journal, const char *history,
-                     size_t length, struct error *error)
+int report_make_html(int directory_fd, const char *directory, const json_t *journal,
+                     const struct history *history, struct error *error)
 {
     const json_t *nodes = json_object_get(json_object_get(journal, "experiment"), "nodes");
     size_t count = json_array_size(nodes), there = 0;
     struct html_log *logs = memory_allocate_zeroed(count + 1, sizeof(*logs));
-    struct text page = {0};
-    json_t *marks, *lesson = NULL, *told = json_deep_copy(journal);
-    int code = read_json(folder, directory, "logs.json", &marks, error);
+    struct text html = {0};
+    json_t *marks, *lesson = NULL, *extended = json_deep_copy(journal);
+    int code = read_json(directory_fd, directory, "logs.json", &marks, error);
     if (code == 0)
-        code = read_json(folder, directory, "lesson.json", &lesson, error);
+        code = read_json(directory_fd, directory, "lesson.json", &lesson, error);
     if (lesson)
-        json_object_set_new(told, "lesson", lesson);
+        json_object_set_new(extended, "lesson", lesson);
     for (size_t i = 0; i < count && code == 0; i++) {
         const char *node = json_string_value(json_array_get(nodes, i));
         if (!node || strchr(node, '/'))
             continue;
-        code = read_log(folder, directory, node, json_object_get(marks, node), &logs[there], error);
+        code = read_log(directory_fd, directory, node, json_object_get(marks, node), &logs[there],
+                        error);
         there += logs[there].part_count > 0;
     }
     if (code == 0)
-        code = html_write(told, history, length, logs, there, &page, error);
+        code = html_write(&(struct html_run){extended, history}, logs, there, &html, error);
     if (code == 0)
-        code = write_into(folder, directory, "report.html", &page, error);
+        code = write_into(directory_fd, directory, "report.html", &html, error);
     free_logs(logs, there);
     json_decref(marks);
-    json_decref(told);
-    text_free(&page);
+    json_decref(extended);
+    text_free(&html);
     return code;
 }
 
 int report_write_html(const struct report *report, struct error *error)
 {
-    struct text history = {0};
+    const struct history none = {0};
     json_t *journal = report_journal_json(report);
-    if (report->history)
-        history_write(report->history, &history);
-    int code = report_make_html(report->folder, report->directory, journal, text_get(&history),
-                                history.length, error);
-    text_free(&history);
+    int code = report_make_html(report->folder, report->directory, journal,
+                                report->history ? report->history : &none, error);
     json_decref(journal);
     return code;
 }

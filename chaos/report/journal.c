@@ -1,7 +1,8 @@
-/* The report as JSON. Times are nanoseconds from the start of the workload. */
+/* Encodes the report as JSON. Times are nanoseconds from the start of the workload. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/type.h"
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/version.h"
@@ -231,6 +232,8 @@ json_t *report_journal_json(const struct report *report)
     for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
         json_array_append_new(nodes, node_name(report, i));
     json_object_set_new(experiment, "nodes", nodes);
+    json_object_set_new(experiment, "workload",
+                        json_string(workload_type_of(report->experiment->workload.kind)->name));
     json_object_set_new(experiment, "duration_ns",
                         json_integer((json_int_t)report->experiment->duration_ns));
     if (report->experiment->workload.retry.first_ns)

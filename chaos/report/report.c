@@ -1,8 +1,7 @@
 /* Theory of operation
  *
- * One value, struct report, is filled while the run goes on; everything that is shown or written
- * is derived from it, so the text, the journal and the XML can't disagree. The outcome is derived
- * too: see report_decide for what outranks what. */
+ * A run fills one struct report. The text, the journal, the XML and the outcome are all derived
+ * from it, so they cannot disagree. */
 #include "chaos/report/report.h"
 
 #include <inttypes.h>
@@ -141,7 +140,7 @@ static void append_unproved(const struct report *report, struct text *out)
     }
 }
 
-/* Of how many seeds this is the one that is told. */
+/* Says how many seeds were tried, and why this one is reported. */
 static void append_search(const struct report *report, enum report_outcome outcome,
                           struct text *out)
 {
@@ -191,10 +190,10 @@ void report_append_verdict(const struct report *report, struct text *out)
     append_line(out, "verdict: %s (seed %llu)", report_outcome_name(outcome),
                 (unsigned long long)report->seed);
     append_search(report, outcome, out);
-    if (report->directory) {
+    if (report->directory)
         append_line(out, "files:   %s", report->directory);
+    if (report->directory)
         append_line(out, "page:    %s/report.html", report->directory);
-    }
     if (outcome != REPORT_PASS)
         append_commands(report, out);
 }
@@ -209,7 +208,7 @@ static uint64_t milliseconds(const struct report *report)
 /* What comes of one run takes its time together: each case has its share, and their sum is all. */
 struct cases {
     const struct report *report;
-    size_t count, told;
+    size_t count, written;
     struct text *out;
 };
 
@@ -220,8 +219,8 @@ static void append_case(struct cases *cases, const char *name, const char *tag, 
     struct text *out = cases->out;
     uint64_t all_ms = milliseconds(report);
     uint64_t time_ms =
-        all_ms * (cases->told + 1) / cases->count - all_ms * cases->told / cases->count;
-    cases->told++;
+        all_ms * (cases->written + 1) / cases->count - all_ms * cases->written / cases->count;
+    cases->written++;
     text_append(out, "  <testcase classname=\"sever.");
     report_append_xml(out, report->experiment->name);
     text_append(out, "\" name=\"");
@@ -265,7 +264,7 @@ static void append_cases(const struct report *report, struct text *out)
     text_append(&again, "again: ");
     report_append_command(report, &again);
     append_unproved(report, &unproved);
-    bool stopped = report->run_error[0] && report->results; /* else each expectation tells it */
+    bool stopped = report->run_error[0] && report->results; /* or each case has it */
     size_t count = report->experiment->expectation_count;
     struct cases cases = {
         .report = report, .count = count + (unproved.length > 0) + stopped, .out = out};

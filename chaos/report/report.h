@@ -1,4 +1,5 @@
-/* The account of a run: verdict, journal, JUnit XML and text, and the files they are written to. */
+/* The report of a run holds its results. This module turns it into a verdict, a journal, JUnit XML
+ * and text, and writes those to the run's directory. */
 #ifndef SEVER_CHAOS_REPORT_H
 #define SEVER_CHAOS_REPORT_H
 
@@ -38,10 +39,10 @@ void report_add_evidence(struct report_result *result, size_t operation); /* onc
 struct report { /* all borrowed but what report_free says */
     const struct experiment *experiment;
     const char *file;      /* of the experiment, as given */
-    const char *directory; /* where the files go, as told to people; NULL: there are none */
-    int folder;            /* the same, open: they are made beneath it */
+    const char *directory; /* as it is printed; NULL if the run writes no files */
+    int folder;            /* The files are created beneath it. */
     bool simulated;
-    uint64_t first_seed, searched; /* of how many that were played this one is told; 0: of one */
+    uint64_t first_seed, searched; /* of a search; `searched` is 0 for a single seed */
     bool network_given;            /* on the command line, not by the file */
     char *const *extra_arguments;
     size_t extra_count;
@@ -58,8 +59,8 @@ struct report { /* all borrowed but what report_free says */
     struct report_role_change *roles; /* owned */
     size_t role_count;
     const struct history *history;
-    struct report_result *results; /* per expectation, owned; NULL: not judged */
-    struct text explanation;       /* of a failure, by a check that tells more; owned */
+    struct report_result *results; /* per expectation, owned; NULL until they are checked */
+    struct text explanation;       /* of a failure, by a checker that explains; owned */
     struct text clients;           /* what programs that are no clients of ours said last; owned */
     struct text warnings;          /* one per line; they don't change the verdict; owned */
     /* Per node: its log has lost its middle, and only so many bytes kept their offsets; 0: all. */
@@ -87,14 +88,14 @@ json_t *report_journal_json(const struct report *report);
  * reference. */
 json_t *report_logs_json(const struct report *report);
 void report_append_junit(const struct report *report, struct text *out);
-/* The end of the story: each expectation, the explanation, where the files are. */
+/* Appends the verdict of each expectation, the explanation and the location of the files. */
 void report_append_verdict(const struct report *report, struct text *out);
 
-/* Writes a file of the run, whole or not at all. name: beneath its folder. */
+/* Atomically writes a file beneath the run's directory. */
 int report_write_file(const struct report *report, const char *name, const struct text *content,
                       struct error *error);
-/* Writes junit.xml, report.txt (story: what was told so far) and journal.json, over what is there.
- * Each is tried; the first error is told. */
+/* Writes junit.xml, journal.json and report.txt, which begins with the event log. It tries each
+ * file, and returns the first error. */
 int report_write_files(const struct report *report, const char *event_log, struct error *error);
 /* Writes what no check changes: history.jsonl and logs.json, where there are any. */
 int report_write_history(const struct report *report, struct error *error);
@@ -102,10 +103,9 @@ int report_write_history(const struct report *report, struct error *error);
 void report_remove_verdict(const struct report *report);
 /* Writes report.html. */
 int report_write_html(const struct report *report, struct error *error);
-/* The same into an open folder, from what is told of a run there. directory: its name for messages.
- */
-int report_make_html(int folder, const char *directory, const json_t *journal, const char *history,
-                     size_t length, struct error *error);
+/* Writes report.html into an open run directory, whose name is used in messages. */
+int report_make_html(int directory_fd, const char *directory, const json_t *journal,
+                     const struct history *history, struct error *error);
 
 /* ---- small pure parts ------------------------------------------------------------------------ */
 

@@ -1,4 +1,4 @@
-/* The small pure parts of the report. */
+/* Quotes text for XML and for the shell, and summarizes the responses of each side. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -70,15 +70,15 @@ void report_append_shell_word(struct text *out, const char *word)
 static void append_members(const char (*nodes)[RULESET_NAME_MAX], size_t count, const uint8_t *side,
                            uint8_t which, struct text *out)
 {
-    size_t told = 0, members = 0;
+    size_t named = 0, members = 0;
     for (size_t i = 0; i < count; i++) {
         if (side[i] != which)
             continue;
         if (members++ < MEMBERS_REPORTED)
-            text_append(out, "%s%s", told++ ? "," : " ", nodes[i]);
+            text_append(out, "%s%s", named++ ? "," : " ", nodes[i]);
     }
-    if (members > told)
-        text_append(out, " and %zu more", members - told);
+    if (members > named)
+        text_append(out, " and %zu more", members - named);
 }
 
 /* What the nodes on this side answered; NONE: all nodes. */

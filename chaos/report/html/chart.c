@@ -1,5 +1,5 @@
-/* The charts of the load, as SVG. Each carries its numbers, too, of which script/charts.ts makes
- * one that zooms. */
+/* Draws the charts of the workload as SVG. Each chart also carries its numbers, from which the
+ * report's script makes a chart that can be zoomed. */
 #include <math.h>
 #include <stdlib.h>
 
@@ -13,7 +13,7 @@ static const struct {
 } looks[SERIES_SIDES] = {{"all", "#0072b2"}, {"minority", "#d55e00"}};
 
 struct chart {
-    const struct page *page;
+    const struct html_report *html;
     const struct series_kind *kind;
     struct series *series;
     double least, most;
@@ -30,7 +30,7 @@ static double y_of(const struct chart *chart, double value)
 /* A line bridges one empty bucket. A longer gap breaks it. */
 static void append_line(const struct chart *chart, const struct series_line *line)
 {
-    struct text *out = chart->page->out;
+    struct text *out = chart->html->out;
     size_t last = BUCKETS;
     text_append(out,
                 "<path class=\"%s\" fill=\"none\" stroke=\"%s\" stroke-width=\"%g\" "
@@ -52,7 +52,7 @@ static void append_mark(const struct chart *chart, double value)
 {
     double y = y_of(chart, value);
     bool thousands = value >= 1000;
-    text_append(chart->page->out,
+    text_append(chart->html->out,
                 "<line class=\"rule\" stroke=\"#bbb\" x1=\"%d%%\" x2=\"%d%%\" y1=\"%.1f\" "
                 "y2=\"%.1f\"/><text class=\"ink\" fill=\"#555\" x=\"%d%%\" dx=\"-4\" y=\"%.0f\" "
                 "text-anchor=\"end\" font-size=\"11\">%g%s</text>\n",
@@ -116,13 +116,13 @@ static void append_numbers(struct text *out, const char *name, const struct seri
 static void begin_chart(const struct chart *chart)
 {
     const struct series_kind *kind = chart->kind;
-    struct text *out = chart->page->out;
-    size_t buckets = chart->page->count / FINE_OPERATIONS;
+    struct text *out = chart->html->out;
+    size_t buckets = chart->html->count / FINE_OPERATIONS;
     text_append(out, "<div class=\"chart\"%s", kind->logarithmic ? " data-logarithmic" : "");
     append_numbers(out, "coarse", chart->series);
     if (buckets > BUCKETS) {
         struct series *fine = series_make(
-            chart->page, kind, buckets < SERIES_BUCKETS_MAX ? buckets : SERIES_BUCKETS_MAX);
+            chart->html, kind, buckets < SERIES_BUCKETS_MAX ? buckets : SERIES_BUCKETS_MAX);
         append_numbers(out, "fine", fine);
         free(fine);
     }
@@ -135,59 +135,59 @@ static void begin_chart(const struct chart *chart)
 
 static void draw(const struct chart *chart)
 {
-    const struct page *page = chart->page;
+    const struct html_report *html = chart->html;
     begin_chart(chart);
-    html_begin_picture(page, "time", chart->kind->title, HEIGHT, BOTTOM);
+    html_begin_picture(html, "time", chart->kind->title, HEIGHT, BOTTOM);
     append_marks(chart);
-    text_append(page->out,
+    text_append(html->out,
                 "<svg x=\"%d%%\" width=\"%d%%\" height=\"%d\" viewBox=\"0 0 %d %d\" "
                 "preserveAspectRatio=\"none\">\n",
                 HTML_LEFT, HTML_WIDE, HEIGHT, STRETCH, HEIGHT);
     for (size_t i = 0; i < chart->series->count; i++)
         append_line(chart, &chart->series->lines[i]);
-    text_append(page->out, "</svg>\n");
-    html_append_axis(page, BOTTOM);
-    html_end_picture(page);
-    text_append(page->out, "</div>\n");
+    text_append(html->out, "</svg>\n");
+    html_append_axis(html, BOTTOM);
+    html_end_picture(html);
+    text_append(html->out, "</div>\n");
 }
 
-static void append_legend(const struct page *page)
+static void append_legend(const struct html_report *html)
 {
     bool partitioned = false, faulty = false;
-    for (size_t i = 0; i < page->span_count; i++) {
-        partitioned |= page->spans[i].partitioned;
-        faulty |= page->spans[i].faulty;
+    for (size_t i = 0; i < html->span_count; i++) {
+        partitioned |= html->spans[i].partitioned;
+        faulty |= html->spans[i].faulty;
     }
     const char *names[SERIES_SIDES] = {
         partitioned ? "all nodes (the majority during a partition)" : "all nodes", "the minority"};
-    text_append(page->out, "<p class=\"legend\">");
+    text_append(html->out, "<p class=\"legend\">");
     for (int s = 0; s < (partitioned ? SERIES_SIDES : SERIES_MINORITY); s++)
-        text_append(page->out,
+        text_append(html->out,
                     "<span><svg width=\"26\" height=\"10\"><path class=\"%s\" d=\"M0 5h22\" "
                     "stroke=\"%s\" stroke-width=\"3\"/></svg>%s</span> &#160; ",
                     looks[s].name, looks[s].colour, names[s]);
     if (faulty)
-        html_append_key(page, HTML_BAND, "band", "a fault is active");
-    text_append(page->out, "</p>\n");
+        html_append_key(html, HTML_BAND, "band", "a fault is active");
+    text_append(html->out, "</p>\n");
 }
 
-void html_append_charts(const struct page *page)
+void html_append_charts(const struct html_report *html)
 {
-    if (page->count == 0)
+    if (html->count == 0)
         return;
-    text_append(page->out, "<section><h2>Throughput and latency</h2>\n");
-    append_legend(page);
-    html_append_strip(page);
-    const json_t *experiment = json_object_get(page->journal, "experiment");
+    text_append(html->out, "<section><h2>Throughput and latency</h2>\n");
+    append_legend(html);
+    html_append_strip(html);
+    const json_t *experiment = json_object_get(html->journal, "experiment");
     for (size_t i = 0; i < series_kind_count; i++) {
         if (series_kinds[i].asked && !json_is_true(json_object_get(experiment, "retries")))
             continue;
-        struct chart chart = {page, &series_kinds[i],
-                              .series = series_make(page, &series_kinds[i], BUCKETS)};
+        struct chart chart = {html, &series_kinds[i],
+                              .series = series_make(html, &series_kinds[i], BUCKETS)};
         if (find_scale(&chart) || !chart.kind->optional)
             draw(&chart);
         free(chart.series);
     }
-    html_append_reasons(page);
-    text_append(page->out, "</section>\n");
+    html_append_reasons(html);
+    text_append(html->out, "</section>\n");
 }

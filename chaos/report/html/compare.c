@@ -17,12 +17,6 @@ struct figures {
     double silent;             /* longest time without an answer to anybody, in seconds */
 };
 
-static int compare_numbers(const void *left, const void *right)
-{
-    double a = *(const double *)left, b = *(const double *)right;
-    return (a > b) - (a < b);
-}
-
 /* How many of these are before that moment. */
 static size_t count_before(const double *ends, size_t count, double at)
 {
@@ -62,13 +56,13 @@ static double find_recovery(const double *ends, size_t count, double healed, dou
 }
 
 /* ends: of what was answered, in order. */
-static void measure_phases(const struct page *page, const double *ends, size_t count,
+static void measure_phases(const struct html_report *html, const double *ends, size_t count,
                            struct figures *figures)
 {
-    double end = html_seconds(json_object_get(page->journal, "experiment"), "duration_ns");
+    double end = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
     double first = end, last = end, faulty = 0, during = 0;
-    for (size_t i = 0; i < page->span_count; i++) {
-        const struct html_span *span = &page->spans[i];
+    for (size_t i = 0; i < html->span_count; i++) {
+        const struct html_span *span = &html->spans[i];
         if (!span->faulty)
             continue;
         first = faulty > 0 ? first : span->begin;
@@ -82,28 +76,28 @@ static void measure_phases(const struct page *page, const double *ends, size_t c
     figures->recovery = find_recovery(ends, count, last, end, figures->rate[BEFORE]);
 }
 
-static struct figures measure(const struct page *page)
+static struct figures measure(const struct html_report *html)
 {
     struct figures figures = {0};
-    double *times = memory_allocate_zeroed(page->count + 1, sizeof(*times));
-    double *ends = memory_allocate_zeroed(page->count + 1, sizeof(*ends)), before = 0;
+    double *times = memory_allocate_zeroed(html->count + 1, sizeof(*times));
+    double *ends = memory_allocate_zeroed(html->count + 1, sizeof(*ends)), before = 0;
     size_t answered = 0;
-    for (size_t i = 0; i < page->count; i++) {
-        const struct html_operation *operation = &page->operations[i];
+    for (size_t i = 0; i < html->count; i++) {
+        const struct html_operation *operation = &html->operations[i];
         figures.count[operation->outcome]++;
         if (operation->outcome != HTML_OK)
             continue;
         times[answered] = 1e3 * (operation->end - operation->begin);
         ends[answered++] = operation->end;
     }
-    qsort(times, answered, sizeof(*times), compare_numbers);
-    qsort(ends, answered, sizeof(*ends), compare_numbers);
-    ends[answered] = html_seconds(json_object_get(page->journal, "experiment"), "duration_ns");
+    qsort(times, answered, sizeof(*times), html_compare_numbers);
+    qsort(ends, answered, sizeof(*ends), html_compare_numbers);
+    ends[answered] = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
     for (size_t i = 0; i <= answered; i++) {
         figures.silent = ends[i] - before > figures.silent ? ends[i] - before : figures.silent;
         before = ends[i];
     }
-    measure_phases(page, ends, answered, &figures);
+    measure_phases(html, ends, answered, &figures);
     if (answered) {
         figures.median_ms = times[answered / 2];
         figures.slow_ms = times[(99 * answered + 99) / 100 - 1];
@@ -119,7 +113,7 @@ static void append_row(struct text *out, const char *name, const char *one, cons
                 other);
 }
 
-/* digits: of the number that tell something. */
+/* `digits` is the number of significant digits. */
 static const char *format(double value, int digits, const char *unit, char buffer[32])
 {
     snprintf(buffer, 32, "%.*g%s", digits, value, unit);
@@ -144,11 +138,11 @@ static void append_phases(struct text *out, const struct figures *a, const struc
                   b->recovery);
 }
 
-static const char *verdict_of(const struct page *page, const char *expectation)
+static const char *verdict_of(const struct html_report *html, const char *expectation)
 {
     const json_t *item;
     size_t i;
-    json_array_foreach(json_object_get(page->verdict, "expectations"), i, item)
+    json_array_foreach(json_object_get(html->verdict, "expectations"), i, item)
     {
         if (strcmp(html_string(item, "expectation"), expectation) == 0)
             return html_string(item, "verdict");
@@ -157,7 +151,8 @@ static const char *verdict_of(const struct page *page, const char *expectation)
 }
 
 /* Those of the first run, then what only the second has. */
-static void append_expectations(const struct page *one, const struct page *other, struct text *out)
+static void append_expectations(const struct html_report *one, const struct html_report *other,
+                                struct text *out)
 {
     const json_t *item;
     size_t i;
@@ -176,16 +171,16 @@ static void append_expectations(const struct page *one, const struct page *other
 
 int html_compare(const struct html_run runs[2], struct text *out, struct error *error)
 {
-    struct page pages[2] = {{.journal = runs[0].journal}, {.journal = runs[1].journal}};
-    int code = html_read(&pages[0], runs[0].history, runs[0].length, error);
+    struct html_report reports[2] = {0};
+    int code = html_read(&reports[0], &runs[0], error);
     if (code == 0)
-        code = html_read(&pages[1], runs[1].history, runs[1].length, error);
+        code = html_read(&reports[1], &runs[1], error);
     if (code == 0) {
-        struct figures a = measure(&pages[0]), b = measure(&pages[1]);
-        append_row(out, "verdict", html_string(pages[0].verdict, "verdict"),
-                   html_string(pages[1].verdict, "verdict"));
-        append_expectations(&pages[0], &pages[1], out);
-        append_number(out, "requests", 12, "", (double)pages[0].count, (double)pages[1].count);
+        struct figures a = measure(&reports[0]), b = measure(&reports[1]);
+        append_row(out, "verdict", html_string(reports[0].verdict, "verdict"),
+                   html_string(reports[1].verdict, "verdict"));
+        append_expectations(&reports[0], &reports[1], out);
+        append_number(out, "requests", 12, "", (double)reports[0].count, (double)reports[1].count);
         append_number(out, "completed", 12, "", (double)a.count[HTML_OK], (double)b.count[HTML_OK]);
         append_number(out, "refused or failed", 12, "", (double)a.count[HTML_REFUSED],
                       (double)b.count[HTML_REFUSED]);
@@ -196,7 +191,7 @@ int html_compare(const struct html_run runs[2], struct text *out, struct error *
         append_number(out, "p99 latency", 3, " ms", a.slow_ms, b.slow_ms);
         append_number(out, "longest time without a completed request", 3, " s", a.silent, b.silent);
     }
-    html_free(&pages[0]);
-    html_free(&pages[1]);
+    html_free(&reports[0]);
+    html_free(&reports[1]);
     return code;
 }

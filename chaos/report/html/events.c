@@ -1,4 +1,4 @@
-/* What happened, moment by moment. */
+/* Lists the events of a run in the order of their times. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,12 +25,12 @@ static struct event *add_event(struct event **events, size_t *count, double at)
     return &(*events)[(*count)++];
 }
 
-static struct event *collect_events(const struct page *page, size_t *count)
+static struct event *collect_events(const struct html_report *html, size_t *count)
 {
     struct event *events = NULL;
     const json_t *item;
     size_t i;
-    json_array_foreach(json_object_get(page->journal, "timeline"), i, item)
+    json_array_foreach(json_object_get(html->journal, "timeline"), i, item)
     {
         const char *became = html_string(item, "became"), *proof = html_string(item, "proof");
         if (!became[0])
@@ -40,7 +40,7 @@ static struct event *collect_events(const struct page *page, size_t *count)
                     html_string(item, "evidence"),
                     strcmp(proof, "unproved") == 0 ? " (NO EFFECT was observed)" : "");
     }
-    json_array_foreach(json_object_get(page->journal, "roles"), i, item)
+    json_array_foreach(json_object_get(html->journal, "roles"), i, item)
     {
         const char *term = html_string(item, "term");
         double at = html_seconds(item, "time_ns");
@@ -50,7 +50,7 @@ static struct event *collect_events(const struct page *page, size_t *count)
         text_append(&event->what, "%s is %s%s%s", html_string(item, "node"),
                     html_string(item, "role"), term[0] ? " in term " : "", term);
     }
-    json_array_foreach(json_object_get(page->journal, "exits"), i, item)
+    json_array_foreach(json_object_get(html->journal, "exits"), i, item)
     {
         struct event *event = add_event(&events, count, html_seconds(item, "time_ns"));
         text_append(&event->what, "%s %s", html_string(item, "node"), html_string(item, "what"));
@@ -58,22 +58,22 @@ static struct event *collect_events(const struct page *page, size_t *count)
     return events;
 }
 
-void html_append_events(const struct page *page)
+void html_append_events(const struct html_report *html)
 {
     size_t count = 0;
-    struct event *events = collect_events(page, &count);
+    struct event *events = collect_events(html, &count);
     if (count > 0) {
         qsort(events, count, sizeof(*events), compare_events);
-        text_append(page->out, "<table class=\"events\">\n");
+        text_append(html->out, "<table class=\"events\">\n");
     }
     for (size_t i = 0; i < count; i++) {
-        text_append(page->out, "<tr data-at=\"%.3f\"><td align=\"right\">%.2f s</td><td>",
+        text_append(html->out, "<tr data-at=\"%.3f\"><td align=\"right\">%.2f s</td><td>",
                     events[i].at, events[i].at);
-        html_append_text(page->out, text_get(&events[i].what));
-        text_append(page->out, "</td></tr>\n");
+        html_append_text(html->out, text_get(&events[i].what));
+        text_append(html->out, "</td></tr>\n");
         text_free(&events[i].what);
     }
     if (count > 0)
-        text_append(page->out, "</table>\n");
+        text_append(html->out, "</table>\n");
     free(events);
 }

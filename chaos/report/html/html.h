@@ -1,8 +1,6 @@
-/* The page of a run: one HTML file that needs nothing else. Made of what the run has left, so that
- * it can be made again.
- *
- * All of it is text, tables and SVG with attributes of its own: it can be read where scripts and
- * styles are forbidden, as on the pages of CI servers. Pure. */
+/* The HTML report of a run is one self-contained file, made from the run's journal, history and
+ * logs. It consists of text, tables and SVG with inline attributes, so it stays readable where
+ * scripts and styles are blocked, as on many CI servers. The module is pure. */
 #ifndef SEVER_CHAOS_REPORT_HTML_HTML_H
 #define SEVER_CHAOS_REPORT_HTML_HTML_H
 
@@ -10,40 +8,35 @@
 
 #include <jansson.h>
 
+#include "chaos/history/history.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
 struct html_part { /* of a log: the bytes from begin to before end */
     uint64_t begin, end;
-    char *text; /* for who reads it; of this length */
+    char *text; /* The caller reads these bytes. */
 };
 struct html_log { /* of a node */
     const char *node;
-    const json_t *marks; /* of logs.json: [[time_ns, length], ...]; NULL: nobody looked */
+    const json_t *marks; /* of logs.json: [[time_ns, length], ...]; or NULL */
     const struct html_part *parts;
     size_t part_count;
 };
-/* Which parts of a log of this length belong on the page, in order: all of a short one; of a longer
- * one the end, and what was said last in each hundredth of the run, 64 KiB together. Returns their
- * number. */
+/* Chooses the parts of a log that the report shows, in order, and returns their number. A short log
+ * is shown whole. Of a longer one, 64 KiB are shared between its end and the last lines of each
+ * hundredth of the run. */
 enum { HTML_HUNDREDTHS = 100, HTML_PARTS_MAX = HTML_HUNDREDTHS + 2 };
 size_t html_choose_parts(const json_t *marks, uint64_t length, struct html_part *parts);
 
-/* journal: journal.json, with lesson.json as its "lesson" if there is one. history: the text of
- * history.jsonl, may be empty; one that is too long is left out, and the page says so. -EINVAL with
- * the place of what can't be read: "history.jsonl:7", "journal.json". */
-enum { HTML_HISTORY_MAX_BYTES = 48 << 20 };
-int html_write(const json_t *journal, const char *history, size_t length,
-               const struct html_log *logs, size_t log_count, struct text *out,
-               struct error *error);
-
 struct html_run {
-    const json_t *journal;
-    const char *history;
-    size_t length;
+    const json_t *journal; /* journal.json, with lesson.json as its "lesson" if there is one */
+    const struct history *history;
 };
-/* Appends two runs side by side, a line for each thing; '*' is before what differs. As html_write.
- */
+/* Appends the report. Returns 0, or -EINVAL with the name of the file at fault as the place. */
+int html_write(const struct html_run *run, const struct html_log *logs, size_t log_count,
+               struct text *out, struct error *error);
+/* Appends a table that compares two runs, with a '*' before each row that differs. It returns the
+ * same errors as html_write. */
 int html_compare(const struct html_run runs[2], struct text *out, struct error *error);
 
 #endif

@@ -1,4 +1,4 @@
-/* Node logs, with the time of each line where that was noted. */
+/* Shows the nodes' logs, with the time of each line if that was recorded. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -76,7 +76,7 @@ size_t html_choose_parts(const json_t *marks, uint64_t length, struct html_part 
 /* ---- how they look --------------------------------------------------------------------------- */
 
 struct writer {
-    const struct page *page;
+    const struct html_report *html;
     const json_t *marks;
     size_t mark;     /* the first that can have the next line */
     double at;       /* of the line before; NAN: there was none */
@@ -97,7 +97,7 @@ static double find_time(struct writer *writer)
 /* The script finds the lines of a moment by the elements that this begins. */
 static void append_stamp(struct writer *writer)
 {
-    struct text *out = writer->page->out;
+    struct text *out = writer->html->out;
     double at = find_time(writer);
     if (json_array_size(writer->marks) == 0)
         return;
@@ -115,9 +115,9 @@ static void append_line(struct writer *writer, const char *line, size_t length)
 {
     writer->offset += length;
     append_stamp(writer);
-    html_append_bytes(writer->page->out, line, length);
+    html_append_bytes(writer->html->out, line, length);
     if (length == 0 || line[length - 1] != '\n')
-        text_append(writer->page->out, "\n");
+        text_append(writer->html->out, "\n");
 }
 
 /* Of a part that begins or ends within a line, what is whole: lines, or at least characters. */
@@ -136,7 +136,7 @@ static void append_part(struct writer *writer, const struct html_part *part)
     size_t at, end;
     trim(part, &at, &end);
     if (part->begin + at > writer->offset) {
-        text_append(writer->page->out, "%s%*s[%llu bytes omitted]\n",
+        text_append(writer->html->out, "%s%*s[%llu bytes omitted]\n",
                     isnan(writer->at) ? "" : "</span>", json_array_size(writer->marks) ? STAMP : 0,
                     "", (unsigned long long)(part->begin + at - writer->offset));
         writer->at = NAN;
@@ -150,29 +150,29 @@ static void append_part(struct writer *writer, const struct html_part *part)
     }
 }
 
-static void append_log(const struct page *page, const struct html_log *log)
+static void append_log(const struct html_report *html, const struct html_log *log)
 {
-    struct writer writer = {.page = page, .marks = log->marks, .at = NAN};
-    text_append(page->out, "<details class=\"log\" data-node=\"");
-    html_append_text(page->out, log->node);
-    text_append(page->out, "\"%s><summary>Log of ",
-                page->count ? "" : " open"); /* without a load the reason is there */
-    html_append_text(page->out, log->node);
-    text_append(page->out, "</summary><pre>");
+    struct writer writer = {.html = html, .marks = log->marks, .at = NAN};
+    text_append(html->out, "<details class=\"log\" data-node=\"");
+    html_append_text(html->out, log->node);
+    text_append(html->out, "\"%s><summary>Log of ",
+                html->count ? "" : " open"); /* without a load the reason is there */
+    html_append_text(html->out, log->node);
+    text_append(html->out, "</summary><pre>");
     for (size_t i = 0; i < log->part_count; i++)
         append_part(&writer, &log->parts[i]);
-    text_append(page->out, "%s</pre></details>\n", isnan(writer.at) ? "" : "</span>");
+    text_append(html->out, "%s</pre></details>\n", isnan(writer.at) ? "" : "</span>");
 }
 
-void html_append_logs(const struct page *page, const struct html_log *logs, size_t count)
+void html_append_logs(const struct html_report *html, const struct html_log *logs, size_t count)
 {
     if (count == 0)
         return;
-    text_append(page->out, "<section><h2>Node logs</h2>\n");
+    text_append(html->out, "<section><h2>Node logs</h2>\n");
     if (json_array_size(logs[0].marks))
-        text_append(page->out, "<p class=\"legend\">Each line shows the time at which Sever first "
+        text_append(html->out, "<p class=\"legend\">Each line shows the time at which Sever first "
                                "saw it. The workload started at 0 s.</p>\n");
     for (size_t i = 0; i < count; i++)
-        append_log(page, &logs[i]);
-    text_append(page->out, "</section>\n");
+        append_log(html, &logs[i]);
+    text_append(html->out, "</section>\n");
 }

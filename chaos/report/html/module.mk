@@ -1,7 +1,7 @@
-$(eval $(call module,chaos/report/html,pure proxy/base,jansson))
+$(eval $(call module,chaos/report/html,pure proxy/base chaos/history,jansson))
 $(eval $(call tests,unit,chaos/report/html,chaos/report/html,))
 
-# For every page: $(BUILD)/web/PATH.js is PATH.ts with all that it imports, $(BUILD)/web/PATH.css the
+# For every browser page: $(BUILD)/web/PATH.js is PATH.ts with all that it imports, $(BUILD)/web/PATH.css the
 # same of PATH.css. Imports are named from the root, as includes are. A bundle takes milliseconds, so
 # each depends on all sources.
 ESBUILD ?= esbuild

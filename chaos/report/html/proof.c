@@ -1,4 +1,4 @@
-/* The operations that show a failure, larger, with what they saw and why that is wrong. */
+/* Draws the counterexample: the operations that show a failure, enlarged, with an explanation. */
 #include <string.h>
 
 #include "chaos/report/html/data.h"
@@ -6,10 +6,10 @@
 enum { EXPLAINED_MAX = 16, ALIKE_MAX = 6, BAR = 11, AXIS = 20 };
 
 /* With a scale of their own: from when the first was called to when the last had ended. */
-static struct page zoom(const struct page *page, const struct html_operation *const *shown,
-                        size_t count)
+static struct html_report zoom(const struct html_report *html,
+                               const struct html_operation *const *shown, size_t count)
 {
-    struct page zoomed = *page;
+    struct html_report zoomed = *html;
     double last = zoomed.begin = shown[0]->begin;
     for (size_t i = 0; i < count; i++)
         last = shown[i]->end > last ? shown[i]->end : last;
@@ -18,7 +18,7 @@ static struct page zoom(const struct page *page, const struct html_operation *co
 }
 
 /* A band is as high as a bar, and would be taken for one. */
-static void append_legend(const struct page *zoomed)
+static void append_legend(const struct html_report *zoomed)
 {
     bool faulty = false;
     for (size_t i = 0; i < zoomed->span_count; i++) {
@@ -34,74 +34,74 @@ static void append_legend(const struct page *zoomed)
 }
 
 /* The words stand over each bar, where they can be broken into lines. */
-static void append_operations(const struct page *page, const struct html_operation *const *shown,
-                              size_t count)
+static void append_operations(const struct html_report *html,
+                              const struct html_operation *const *shown, size_t count)
 {
-    struct page zoomed = zoom(page, shown, count);
+    struct html_report zoomed = zoom(html, shown, count);
     for (size_t i = 0; i < count; i++) {
         bool last = i + 1 == count;
-        text_append(page->out, "<div class=\"operation\" data-at=\"%.3f\">", shown[i]->begin);
-        html_append_label(shown[i], page->out);
-        text_append(page->out, " <small>at %.3f s%s</small><br>", shown[i]->begin,
-                    html_is_minority(page, shown[i]) ? ", on the minority side" : "");
+        text_append(html->out, "<div class=\"operation\" data-at=\"%.3f\">", shown[i]->begin);
+        html_append_label(html, shown[i], html->out);
+        text_append(html->out, " <small>at %.3f s%s</small><br>", shown[i]->begin,
+                    shown[i]->began_in_minority ? ", on the minority side" : "");
         html_begin_picture(&zoomed, "zoomed", "Time of the operation", last ? BAR + AXIS : BAR,
                            BAR);
         html_append_bar(&zoomed, shown[i], 1, BAR - 2, true);
         if (last)
             html_append_axis(&zoomed, BAR);
         html_end_picture(&zoomed);
-        text_append(page->out, "</div>\n");
+        text_append(html->out, "</div>\n");
     }
     append_legend(&zoomed);
 }
 
 /* The reason, where a check ends with a sentence; before it is a picture for terminals, which the
  * operations replace. Other checks explain in text. */
-static void append_explanation(const struct page *page, const char *explanation, bool drawn)
+static void append_explanation(const struct html_report *html, const char *explanation, bool drawn)
 {
     static const char before[] = "  why: ";
     const char *why = strstr(explanation, before);
     size_t length = why ? (size_t)(why - explanation) : strlen(explanation);
     if (why) {
         why += strlen(before);
-        text_append(page->out, "<p>");
-        html_append_bytes(page->out, why,
+        text_append(html->out, "<p>");
+        html_append_bytes(html->out, why,
                           strlen(why) - (strlen(why) && why[strlen(why) - 1] == '\n'));
-        text_append(page->out, "</p>\n");
+        text_append(html->out, "</p>\n");
     }
     if (length == 0 || (why && drawn))
         return;
-    text_append(page->out, why ? "<pre>" : "<pre class=\"text\">");
-    html_append_bytes(page->out, explanation, length);
-    text_append(page->out, "</pre>\n");
+    text_append(html->out, why ? "<pre>" : "<pre class=\"text\">");
+    html_append_bytes(html->out, explanation, length);
+    text_append(html->out, "</pre>\n");
 }
 
 /* What explains a failure belongs together; else a few examples are enough. */
-void html_append_proof(const struct page *page)
+void html_append_proof(const struct html_report *html)
 {
     const struct html_operation *shown[EXPLAINED_MAX];
-    const char *explanation = html_string(page->journal, "explanation");
-    bool explained = json_is_true(json_object_get(page->proof, "explained"));
+    const char *explanation = html_string(html->journal, "explanation");
+    bool explained = json_is_true(json_object_get(html->proof, "explained"));
     size_t count = 0, all = 0, most = explained ? EXPLAINED_MAX : ALIKE_MAX;
-    for (size_t i = 0; i < page->count; i++) {
-        if (!page->operations[i].proof)
+    for (size_t i = 0; i < html->count; i++) {
+        if (!html->operations[i].proof)
             continue;
         if (count < most)
-            shown[count++] = &page->operations[i];
+            shown[count++] = &html->operations[i];
         all++;
     }
     if (count == 0 && !explanation[0])
         return;
-    text_append(page->out, "<section><h2>Counterexample</h2>\n");
+    text_append(html->out, "<section><h2>Counterexample</h2>\n");
     if (count > 0 && !explained) {
-        text_append(page->out, "<p>These operations violate <b>");
-        html_append_text(page->out, html_string(page->proof, "expectation"));
-        text_append(page->out, "</b>:</p>\n");
+        text_append(html->out, "<p>These operations violate <b>");
+        html_append_text(html->out, html_string(html->proof, "expectation"));
+        text_append(html->out, "</b>:</p>\n");
     }
-    append_explanation(page, explanation, count > 0);
+    append_explanation(html, explanation, count > 0);
     if (count > 0)
-        append_operations(page, shown, count);
+        append_operations(html, shown, count);
     if (explained && all > count)
-        text_append(page->out, "<p>These are the first %zu of %zu.</p>\n", count, all);
-    text_append(page->out, "</section>\n");
+        text_append(html->out, "<p>These are the first %zu of %zu.</p>\n", count, all);
+    text_append(html->out, "</section>\n");
 }

@@ -1,4 +1,4 @@
-/* Why operations were refused or had no answer, and on which side; beneath the charts. */
+/* Writes the table beneath the charts that counts why operations were refused or unanswered. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,14 +34,14 @@ static bool are_alike(const char *a, const char *b, uint64_t *differ)
 }
 
 /* With dots for the numbers that differ. */
-static void append_reason(const struct page *page, const struct reason *reason)
+static void append_reason(const struct html_report *html, const struct reason *reason)
 {
     uint64_t bit = 1;
     for (const char *at = reason->text; *at;) {
         size_t words = strcspn(at, DIGITS), digits = strspn(at + words, DIGITS);
         bool differs = digits > 0 && reason->differ & bit;
-        html_append_bytes(page->out, at, differs ? words : words + digits);
-        text_append(page->out, "%s", differs ? "&#8230;" : "");
+        html_append_bytes(html->out, at, differs ? words : words + digits);
+        text_append(html->out, "%s", differs ? "&#8230;" : "");
         bit <<= 1;
         at += words + digits;
     }
@@ -69,32 +69,33 @@ static int compare_reasons(const void *left, const void *right)
     return (a->count < b->count) - (a->count > b->count);
 }
 
-void html_append_reasons(const struct page *page)
+void html_append_reasons(const struct html_report *html)
 {
     struct reason reasons[REASONS_MAX];
     size_t count = 0;
-    for (size_t i = 0; i < page->count; i++) {
-        const struct html_operation *operation = &page->operations[i];
+    for (size_t i = 0; i < html->count; i++) {
+        const struct html_operation *operation = &html->operations[i];
         if (operation->outcome == HTML_OK)
             continue;
-        struct reason *reason = find_reason(
-            reasons, &count,
-            operation->reason[0] ? operation->reason : "no response by the end of the run");
+        struct reason *reason =
+            find_reason(reasons, &count,
+                        operation->source->reason[0] ? operation->source->reason
+                                                     : "no response by the end of the run");
         reason->count++;
-        reason->minority += html_is_minority(page, operation);
+        reason->minority += operation->began_in_minority;
     }
     qsort(reasons, count, sizeof(*reasons), compare_reasons);
     if (count > 0)
-        text_append(page->out, "<table class=\"reasons\">\n");
+        text_append(html->out, "<table class=\"reasons\">\n");
     for (size_t i = 0; i < count && i < SHOWN_MAX; i++) {
-        text_append(page->out, "<tr><td align=\"right\">%zu</td><td>", reasons[i].count);
-        append_reason(page, &reasons[i]);
+        text_append(html->out, "<tr><td align=\"right\">%zu</td><td>", reasons[i].count);
+        append_reason(html, &reasons[i]);
         if (reasons[i].minority)
-            text_append(page->out, " &#8212; %zu on the minority side", reasons[i].minority);
-        text_append(page->out, "</td></tr>\n");
+            text_append(html->out, " &#8212; %zu on the minority side", reasons[i].minority);
+        text_append(html->out, "</td></tr>\n");
     }
     if (count > 0)
-        text_append(page->out, "</table>\n");
+        text_append(html->out, "</table>\n");
     if (count > SHOWN_MAX)
-        text_append(page->out, "<p>%zu more errors are not shown.</p>\n", count - SHOWN_MAX);
+        text_append(html->out, "<p>%zu more errors are not shown.</p>\n", count - SHOWN_MAX);
 }

@@ -1,8 +1,8 @@
+/* Aggregates the operations into the rates and percentiles that the charts show. */
 #include "chaos/report/html/series.h"
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 static double any(const struct html_operation *operation)
 {
@@ -54,25 +54,22 @@ const struct series_kind series_kinds[] = {
 const size_t series_kind_count = sizeof(series_kinds) / sizeof(series_kinds[0]);
 
 struct maker {
-    const struct page *page;
+    const struct html_report *html;
     const struct series_kind *kind;
     struct series *series;
     enum series_side side;
 };
 
-/* Whether it has a value, and its node was on the side then. */
-static bool counts(const struct maker *maker, const struct html_operation *operation, double at)
+/* Returns true if the operation has a value and its node was on the side that is being drawn. */
+static bool counts(const struct maker *maker, const struct html_operation *operation, bool minority)
 {
-    if (isnan(maker->kind->value(operation)))
-        return false;
-    bool minority = strcmp(html_side(maker->page, operation->node, at), "minority") == 0;
-    return minority == (maker->side == SERIES_MINORITY);
+    return minority == (maker->side == SERIES_MINORITY) && !isnan(maker->kind->value(operation));
 }
 
 static size_t bucket_of(const struct maker *maker, double at)
 {
     size_t buckets = maker->series->buckets;
-    double share = at / maker->page->duration;
+    double share = at / maker->html->duration;
     return share <= 0 ? 0 : share >= 1 ? buckets - 1 : (size_t)(share * (double)buckets);
 }
 
@@ -86,27 +83,29 @@ static struct series_line *add_line(const struct maker *maker, const char *name,
 /* For how much of a bucket there was load on the side: both come and go within one. */
 static double find_loaded(const struct maker *maker, double begin, double length)
 {
-    const struct page *page = maker->page;
-    double last = html_seconds(json_object_get(page->journal, "experiment"), "duration_ns");
+    const struct html_report *html = maker->html;
+    double last = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
     double end = fmin(begin + length, last), sum = 0;
     if (maker->side == SERIES_ALL)
         return end - begin;
-    for (size_t i = 0; i < page->span_count; i++)
-        if (html_has_minority(&page->spans[i]))
-            sum += fmax(0, fmin(end, page->spans[i].end) - fmax(begin, page->spans[i].begin));
+    for (size_t i = 0; i < html->span_count; i++)
+        if (html->spans[i].has_minority)
+            sum += fmax(0, fmin(end, html->spans[i].end) - fmax(begin, html->spans[i].begin));
     return sum;
 }
 
 /* How many ended so in each second: who answers late has not answered before. */
 static void add_rate(const struct maker *maker)
 {
-    const struct page *page = maker->page;
-    double length = page->duration / (double)maker->series->buckets;
+    const struct html_report *html = maker->html;
+    double length = html->duration / (double)maker->series->buckets;
     double *values = add_line(maker, "", 2)->values;
-    for (size_t i = 0; i < page->count; i++) {
-        const struct html_operation *operation = &page->operations[i];
+    for (size_t i = 0; i < html->count; i++) {
+        const struct html_operation *operation = &html->operations[i];
         double at = maker->kind->asked ? operation->begin : operation->end;
-        if (counts(maker, operation, at))
+        if (counts(maker, operation,
+                   maker->kind->asked ? operation->began_in_minority
+                                      : operation->ended_in_minority))
             values[bucket_of(maker, at)]++;
     }
     for (size_t i = 0; i < maker->series->buckets; i++) {
@@ -115,45 +114,44 @@ static void add_rate(const struct maker *maker)
     }
 }
 
-static int compare_numbers(const void *left, const void *right)
+int html_compare_numbers(const void *left, const void *right)
 {
     double a = *(const double *)left, b = *(const double *)right;
     return (a > b) - (a < b);
 }
 
-static double percentile(double *values, size_t count, size_t of_hundred)
+/* Adds the percentiles of the operations that began in each bucket. */
+static void add_percentiles(const struct maker *maker)
 {
-    size_t rank = (of_hundred * count + 99) / 100;
-    qsort(values, count, sizeof(*values), compare_numbers);
-    return count ? values[rank ? rank - 1 : 0] : NAN;
-}
-
-/* Of the operations that began in each bucket. */
-static void add_percentile(const struct maker *maker, size_t which)
-{
-    const struct html_operation *next = maker->page->operations, *end = next + maker->page->count;
-    struct series_line *line =
-        add_line(maker, maker->kind->percentiles[which].name, which ? 1 : 2.5);
-    double *values = memory_allocate_zeroed(maker->page->count + 1, sizeof(*values));
+    const struct html_operation *next = maker->html->operations, *end = next + maker->html->count;
+    struct series_line *lines[SERIES_PERCENTILES] = {0};
+    for (size_t k = 0; k < SERIES_PERCENTILES && maker->kind->percentiles[k].name; k++)
+        lines[k] = add_line(maker, maker->kind->percentiles[k].name, k ? 1 : 2.5);
+    double *values = memory_resize(NULL, maker->html->count + 1, sizeof(*values));
     for (size_t i = 0; i < maker->series->buckets; i++) {
         size_t count = 0;
         for (; next < end && bucket_of(maker, next->begin) <= i; next++)
-            if (counts(maker, next, next->begin))
+            if (counts(maker, next, next->began_in_minority))
                 values[count++] = maker->kind->value(next);
-        line->values[i] = percentile(values, count, maker->kind->percentiles[which].of_hundred);
+        qsort(values, count, sizeof(*values), html_compare_numbers);
+        for (size_t k = 0; k < SERIES_PERCENTILES && lines[k]; k++) {
+            size_t rank = (maker->kind->percentiles[k].of_hundred * count + 99) / 100;
+            lines[k]->values[i] = count ? values[rank ? rank - 1 : 0] : NAN;
+        }
     }
     free(values);
 }
 
-struct series *series_make(const struct page *page, const struct series_kind *kind, size_t buckets)
+struct series *series_make(const struct html_report *html, const struct series_kind *kind,
+                           size_t buckets)
 {
-    struct maker maker = {page, kind, memory_allocate_zeroed(1, sizeof(struct series)), SERIES_ALL};
+    struct maker maker = {html, kind, memory_allocate_zeroed(1, sizeof(struct series)), SERIES_ALL};
     maker.series->buckets = buckets;
     for (; maker.side < SERIES_SIDES; maker.side++) {
         if (!kind->percentiles[0].name)
             add_rate(&maker);
-        for (size_t i = 0; i < SERIES_PERCENTILES && kind->percentiles[i].name; i++)
-            add_percentile(&maker, i);
+        else
+            add_percentiles(&maker);
     }
     return maker.series;
 }

@@ -1,4 +1,4 @@
-/* The numbers behind the charts: the run is cut into buckets of equal length, and a line has a
+/* Computes the numbers behind the charts. The run is cut into equal buckets, and a line has a
  * value for each. During a partition, each side has its own lines. */
 #ifndef SEVER_CHAOS_REPORT_HTML_SERIES_H
 #define SEVER_CHAOS_REPORT_HTML_SERIES_H
@@ -33,6 +33,7 @@ struct series {
 };
 
 /* To be freed. */
-struct series *series_make(const struct page *page, const struct series_kind *kind, size_t buckets);
+struct series *series_make(const struct html_report *html, const struct series_kind *kind,
+                           size_t buckets);
 
 #endif

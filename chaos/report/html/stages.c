@@ -1,4 +1,4 @@
-/* Who could reach whom and who led, a picture for each stretch in which that stayed the same. */
+/* Draws the connectivity and the leaders, with one picture for each time in which they held. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,7 +24,7 @@ struct lead { /* a node said that it leads, or no longer */
 };
 
 struct past { /* what is asked for at each moment */
-    const struct page *page;
+    const struct html_report *html;
     struct lead *leads;
     size_t count;
 };
@@ -44,7 +44,7 @@ static bool is_leader(const char *role)
 
 static void collect_leads(struct past *past)
 {
-    const json_t *roles = json_object_get(past->page->journal, "roles"), *change;
+    const json_t *roles = json_object_get(past->html->journal, "roles"), *change;
     json_t *leaders = json_object();
     size_t i;
     past->leads = memory_allocate_zeroed(json_array_size(roles) + 1, sizeof(*past->leads));
@@ -74,9 +74,9 @@ static json_t *find_leaders(const struct past *past, const struct html_span *spa
     return leaders;
 }
 
-static const json_t *find_cuts(const struct page *page, double at)
+static const json_t *find_cuts(const struct html_report *html, double at)
 {
-    const json_t *list = json_object_get(page->journal, "cuts"), *item, *cuts = NULL;
+    const json_t *list = json_object_get(html->journal, "cuts"), *item, *cuts = NULL;
     size_t i;
     json_array_foreach(list, i, item)
     {
@@ -92,7 +92,7 @@ static bool has_same_links(const struct stage *a, const struct stage *b)
            (a->cuts == b->cuts || json_equal(a->cuts, b->cuts));
 }
 
-/* Nodes are asked who leads every 50 ms. What they said for less than that tells only who was asked
+/* Sever queries the leader every 50 ms. A shorter stage shows only which node was queried
  * first. */
 static bool is_blink(const struct stage *stage, const struct stage *next)
 {
@@ -108,13 +108,13 @@ static int compare_numbers(const void *left, const void *right)
 /* When anything may have changed, in order; the caller frees them. */
 static double *collect_times(const struct past *past, size_t *count)
 {
-    const struct page *page = past->page;
-    const json_t *cuts = json_object_get(page->journal, "cuts"), *cut;
+    const struct html_report *html = past->html;
+    const json_t *cuts = json_object_get(html->journal, "cuts"), *cut;
     size_t i;
     double *times = memory_allocate_zeroed(
-        page->span_count + json_array_size(cuts) + past->count + 1, sizeof(*times));
-    for (*count = 0; *count < page->span_count; ++*count)
-        times[*count] = page->spans[*count].begin;
+        html->span_count + json_array_size(cuts) + past->count + 1, sizeof(*times));
+    for (*count = 0; *count < html->span_count; ++*count)
+        times[*count] = html->spans[*count].begin;
     json_array_foreach(cuts, i, cut) times[(*count)++] = html_seconds(cut, "time_ns");
     for (i = 0; i < past->count; i++)
         times[(*count)++] = past->leads[i].at;
@@ -136,13 +136,13 @@ static void add_stage(struct stage *stages, size_t *count, struct stage now)
 }
 
 /* The stages, whose leaders the caller frees. */
-static size_t collect_stages(const struct page *page, struct stage *stages)
+static size_t collect_stages(const struct html_report *html, struct stage *stages)
 {
-    struct past past = {.page = page};
+    struct past past = {.html = html};
     size_t time_count, count = 0;
     collect_leads(&past);
     double *times = collect_times(&past, &time_count);
-    const struct html_span *span = page->spans, *end = page->spans + page->span_count;
+    const struct html_span *span = html->spans, *end = html->spans + html->span_count;
     for (size_t i = 0; i < time_count && count <= STAGES_MAX && span < end; i++) {
         while (span + 1 < end && span[1].begin <= times[i])
             span++;
@@ -150,7 +150,7 @@ static size_t collect_stages(const struct page *page, struct stage *stages)
             add_stage(stages, &count,
                       (struct stage){.begin = times[i],
                                      .span = span,
-                                     .cuts = find_cuts(page, times[i]),
+                                     .cuts = find_cuts(html, times[i]),
                                      .leaders = find_leaders(&past, span, times[i])});
     }
     for (size_t i = 0; i < count; i++)
@@ -186,7 +186,7 @@ static const char *colour_of(const json_t *node)
     return !is_alive(node) ? "#888" : strcmp(side, "minority") == 0 ? "#d55e00" : "#0072b2";
 }
 
-/* An older run tells sides only. */
+/* A journal of an earlier version records only the sides. */
 static bool is_open(const struct stage *stage, const char *from, const char *to)
 {
     char link[600];
@@ -205,8 +205,8 @@ static bool is_open(const struct stage *stage, const char *from, const char *to)
 }
 
 /* What is open one way only is half a line, from whom it is open. */
-static void append_link(const struct page *page, const struct scene *scene, size_t from, size_t to,
-                        bool there, bool back)
+static void append_link(const struct html_report *html, const struct scene *scene, size_t from,
+                        size_t to, bool there, bool back)
 {
     double x1, y1, x2, y2;
     place(scene, from, &x1, &y1);
@@ -214,14 +214,14 @@ static void append_link(const struct page *page, const struct scene *scene, size
     if (!there && !back)
         return;
     double middle_x = (x1 + x2) / 2, middle_y = (y1 + y2) / 2;
-    text_append(page->out,
+    text_append(html->out,
                 "<path class=\"link\" stroke=\"#666\" stroke-width=\"2\" d=\"M%.0f %.0fL%.0f "
                 "%.0f\"/>",
                 there ? x1 : middle_x, there ? y1 : middle_y, back ? x2 : middle_x,
                 back ? y2 : middle_y);
 }
 
-static void append_links(const struct page *page, const struct scene *scene)
+static void append_links(const struct html_report *html, const struct scene *scene)
 {
     json_t *nodes = (json_t *)(uintptr_t)scene->stage->span->nodes, *a, *b;
     const char *one, *other;
@@ -232,7 +232,7 @@ static void append_links(const struct page *page, const struct scene *scene)
         json_object_foreach(nodes, other, b)
         {
             if (k > i && is_alive(a) && is_alive(b))
-                append_link(page, scene, i, k, is_open(scene->stage, one, other),
+                append_link(html, scene, i, k, is_open(scene->stage, one, other),
                             is_open(scene->stage, other, one));
             k++;
         }
@@ -240,7 +240,7 @@ static void append_links(const struct page *page, const struct scene *scene)
     }
 }
 
-static void append_nodes(const struct page *page, const struct scene *scene)
+static void append_nodes(const struct html_report *html, const struct scene *scene)
 {
     json_t *nodes = (json_t *)(uintptr_t)scene->stage->span->nodes, *node;
     const char *name;
@@ -249,14 +249,14 @@ static void append_nodes(const struct page *page, const struct scene *scene)
     {
         double x, y;
         place(scene, i++, &x, &y);
-        text_append(page->out,
+        text_append(html->out,
                     "<circle class=\"node\" cx=\"%.0f\" cy=\"%.0f\" r=\"%d\" fill=\"%s\" "
                     "stroke=\"#222\" stroke-width=\"%d\"/><text x=\"%.0f\" y=\"%.0f\" "
                     "fill=\"#fff\" text-anchor=\"middle\">",
                     x, y, RADIUS, colour_of(node),
                     json_object_get(scene->stage->leaders, name) ? 4 : 0, x, y + 4);
-        html_append_text(page->out, name);
-        text_append(page->out, "</text>");
+        html_append_text(html->out, name);
+        text_append(html->out, "</text>");
     }
 }
 
@@ -289,63 +289,63 @@ static bool is_leading(const struct stage *stage, const char *name)
 }
 
 /* "partitioned; unavailable: n1; n3 leads" */
-static void append_caption(const struct page *page, const struct stage *stage)
+static void append_caption(const struct html_report *html, const struct stage *stage)
 {
     struct text what = {0};
     if (stage->span->partitioned)
-        text_append(&what, html_has_minority(stage->span) ? "partitioned" : "a link is cut");
+        text_append(&what, stage->span->has_minority ? "partitioned" : "a link is cut");
     append_names(&what, "unavailable: ", stage, is_missing);
     if (!what.length && stage->span->faulty)
         text_append(&what, "a fault is active");
     size_t leaders = append_names(&what, "", stage, is_leading);
     text_append(&what, leaders == 0 ? "" : leaders == 1 ? " leads" : " lead");
-    text_append(page->out, "<figcaption>%.2f to %.2f s<br><span>", stage->begin, stage->end);
-    html_append_text(page->out, text_get(&what));
-    text_append(page->out, "</span></figcaption>");
+    text_append(html->out, "<figcaption>%.2f to %.2f s<br><span>", stage->begin, stage->end);
+    html_append_text(html->out, text_get(&what));
+    text_append(html->out, "</span></figcaption>");
     text_free(&what);
 }
 
-static void append_stage(const struct page *page, const struct stage *stage)
+static void append_stage(const struct html_report *html, const struct stage *stage)
 {
     size_t count = json_object_size(stage->span->nodes);
     double least = count > 1 ? 50 : 5, needed = PLACE * (double)count / (2 * M_PI);
     struct scene scene = {
         .stage = stage, .count = count, .circle = needed > least ? needed : least};
-    text_append(page->out,
+    text_append(html->out,
                 "<figure class=\"stage\" data-begin=\"%.3f\" data-end=\"%.3f\">"
                 "<svg viewBox=\"0 0 %.0f %.0f\" width=\"%.0f\" role=\"img\" "
                 "font-family=\"sans-serif\" font-size=\"12\">",
                 stage->begin, stage->end, size_of(&scene), size_of(&scene), size_of(&scene));
     if (count <= LINKED_MAX)
-        append_links(page, &scene);
-    append_nodes(page, &scene);
-    text_append(page->out, "</svg>");
-    append_caption(page, stage);
-    text_append(page->out, "</figure>\n");
+        append_links(html, &scene);
+    append_nodes(html, &scene);
+    text_append(html->out, "</svg>");
+    append_caption(html, stage);
+    text_append(html->out, "</figure>\n");
 }
 
-void html_append_stages(const struct page *page)
+void html_append_stages(const struct html_report *html)
 {
     struct stage stages[STAGES_MAX + 1];
-    size_t count = collect_stages(page, stages);
+    size_t count = collect_stages(html, stages);
     if (count > 0)
-        text_append(page->out,
+        text_append(html->out,
                     "<p class=\"legend\">A line joins nodes that can reach each other. Half a line "
                     "means that only the node that it touches can send. A thick border marks a "
                     "node that claims to be the leader. Orange nodes are in the minority, and grey "
                     "nodes are down or paused.</p>\n<div class=\"stages\">\n");
     for (size_t i = 0; i < count && i < STAGES_MAX; i++) {
         if (i == SHOWN_MAX)
-            text_append(page->out,
+            text_append(html->out,
                         "</div><details><summary>%zu more</summary>"
                         "<div class=\"stages\">\n",
                         count - SHOWN_MAX);
-        append_stage(page, &stages[i]);
+        append_stage(html, &stages[i]);
     }
     if (count > 0)
-        text_append(page->out, "</div>%s\n", count > SHOWN_MAX ? "</details>" : "");
+        text_append(html->out, "</div>%s\n", count > SHOWN_MAX ? "</details>" : "");
     if (count > STAGES_MAX)
-        text_append(page->out,
+        text_append(html->out,
                     "<p>Only the first %d states are drawn. The table lists all events.</p>\n",
                     STAGES_MAX);
     for (size_t i = 0; i < count; i++)

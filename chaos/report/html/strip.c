@@ -1,5 +1,5 @@
-/* The steps of the timeline by name, each where it was begun; the charts follow beneath. Names that
- * would run into each other stand in rows, as wide as they are on a phone. */
+/* Labels the steps of the timeline above the charts, each at the time when it began. Labels that
+ * would overlap on a phone are placed in separate rows. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,22 +28,22 @@ static size_t find_row(const struct name *name, double *ends)
     return row;
 }
 
-static void append_name(const struct page *page, const struct name *name, size_t rows)
+static void append_name(const struct html_report *html, const struct name *name, size_t rows)
 {
     double y = (double)name->row * ROW;
-    text_append(page->out,
+    text_append(html->out,
                 "<line class=\"rule\" stroke=\"#bbb\" x1=\"%.2f%%\" x2=\"%.2f%%\" y1=\"%.0f\" "
                 "y2=\"%zu\"/><text class=\"ink\" fill=\"#555\" x=\"%.2f%%\" dx=\"%d\" y=\"%.0f\" "
                 "text-anchor=\"%s\" font-size=\"11\">",
                 name->x, name->x, y + 2, rows * ROW + 3, name->x, name->before ? -3 : 3, y + 11,
                 name->before ? "end" : "start");
-    html_append_bytes(page->out, name->text, name->length);
-    text_append(page->out, "</text>\n");
+    html_append_bytes(html->out, name->text, name->length);
+    text_append(html->out, "</text>\n");
 }
 
-void html_append_strip(const struct page *page)
+void html_append_strip(const struct html_report *html)
 {
-    const json_t *timeline = json_object_get(page->journal, "timeline"), *step;
+    const json_t *timeline = json_object_get(html->journal, "timeline"), *step;
     struct name *names = memory_allocate_zeroed(json_array_size(timeline) + 1, sizeof(*names));
     double ends[ROWS] = {0};
     size_t i, count = 0, rows = 0;
@@ -57,7 +57,7 @@ void html_append_strip(const struct page *page)
             .text = text,
             .length =
                 length <= NAME_MAX_BYTES ? length : html_whole_characters(text, NAME_MAX_BYTES),
-            .x = html_x(page, html_seconds(step, "began_ns")),
+            .x = html_x(html, html_seconds(step, "began_ns")),
         };
         name.before = name.x + LETTER * (double)name.length > 100;
         name.row = find_row(&name, ends);
@@ -66,11 +66,11 @@ void html_append_strip(const struct page *page)
             names[count++] = name;
     }
     if (count > 0)
-        html_begin_picture(page, "time", "The steps of the timeline", (double)rows * ROW + 3,
+        html_begin_picture(html, "time", "The steps of the timeline", (double)rows * ROW + 3,
                            (double)rows * ROW + 3);
     for (i = 0; i < count; i++)
-        append_name(page, &names[i], rows);
+        append_name(html, &names[i], rows);
     if (count > 0)
-        html_end_picture(page);
+        html_end_picture(html);
     free(names);
 }

@@ -1,4 +1,4 @@
-/* The page of a run, made of a small journal and history. */
+/* Tests the HTML report and the comparison of runs, with small journals and histories. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
 
 #define NASTY "</title><script>alert(1)</script>\033[2J"
@@ -45,60 +46,73 @@ static json_t *make_journal(void)
     "\",\"key\":\"k1\"," rest "}\n"
 
 static const char history[] = LINE("1000", "0", "invoke", "write", "\"value\":5,\"node\":\"n1\"")
-    LINE("2000000", "0", "ok", "write", "\"value\":5,\"node\":\"n1\"") LINE(
-        "1500000000", "1", "invoke", "read",
-        "\"value\":null,\"node\":\"n2\"") LINE("1600000000", "1", "ok", "read",
-                                               "\"value\":null,\"node\":\"n2\"")
-        LINE("1700000000", "1", "invoke", "cas", "\"value\":[5,6],\"node\":\"n2\"") LINE(
-            "1800000000", "1", "fail", "cas", "\"value\":[5,6],\"node\":\"n2\",\"error\":\"<b>no\"")
-            LINE("1900000000", "1", "invoke", "write",
-                 "\"value\":7,\"node\":\"n2\"") "{\"time_ns\":2000000000,\"type\":\"final\","
-                                                "\"key\":\"set\",\"value\":[],\"node\":\"n1\"}\n";
+    LINE("2000000", "0", "ok", "write", "\"value\":5,\"node\":\"n1\"")
+        LINE("1500000000", "1", "invoke", "read", "\"value\":null,\"node\":\"n2\"")
+            LINE("1600000000", "1", "ok", "read", "\"value\":null,\"node\":\"n2\"")
+                LINE("1700000000", "1", "invoke", "cas", "\"value\":[5,6],\"node\":\"n2\"")
+                    LINE("1800000000", "1", "fail", "cas",
+                         "\"value\":[5,6],\"node\":\"n2\",\"error\":\"<b>no\"")
+                        LINE("1900000000", "1", "invoke", "write", "\"value\":7,\"node\":\"n2\"");
 
-static int write_page(const json_t *journal, const char *text, struct text *out,
-                      struct error *error)
+static int write_report(const json_t *journal, const char *text, struct text *out,
+                        struct error *error)
 {
     static char said[] = "it began <&>\n";
     static const struct html_part part = {0, sizeof(said) - 1, said};
     static const struct html_log log = {"n1", NULL, &part, 1};
-    return html_write(journal, text, strlen(text), &log, 1, out, error);
+    struct history parsed;
+    int code = history_read_run(text, strlen(text), "history.jsonl", &parsed, error);
+    code = code ? code : html_write(&(struct html_run){journal, &parsed}, &log, 1, out, error);
+    history_free(&parsed);
+    return code;
 }
 
-static void expect(const struct text *page, const char *what)
+static void compare(const json_t *journal, const char *one, const char *other, struct text *out)
 {
-    if (!strstr(text_get(page), what))
-        fail_msg("'%s' is not in the page", what);
+    struct history parsed[2];
+    assert_int_equal(history_read_run(one, strlen(one), "one", &parsed[0], NULL), 0);
+    assert_int_equal(history_read_run(other, strlen(other), "other", &parsed[1], NULL), 0);
+    const struct html_run runs[2] = {{journal, &parsed[0]}, {journal, &parsed[1]}};
+    assert_int_equal(html_compare(runs, out, NULL), 0);
+    history_free(&parsed[0]);
+    history_free(&parsed[1]);
 }
 
-static void the_page_tells_what_was_wrong(void **state)
+static void expect(const struct text *html, const char *what)
+{
+    if (!strstr(text_get(html), what))
+        fail_msg("'%s' is not in the report", what);
+}
+
+static void the_report_shows_what_was_wrong(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, history, &page, &error), 0);
-    expect(&page, "<b>Fail</b>: 1 of 2 expectations failed: linearizable: no order.");
-    expect(&page, "<p>n2 read &lt;old&gt;.</p>"); /* the reason */
-    expect(&page,
+    assert_int_equal(write_report(journal, history, &html, &error), 0);
+    expect(&html, "<b>Fail</b>: 1 of 2 expectations failed: linearizable: no order.");
+    expect(&html, "<p>n2 read &lt;old&gt;.</p>"); /* the reason */
+    expect(&html,
            "c1 read k1: nothing on n2 <small>at 1.500 s, on the minority side"); /* what shows it */
-    expect(&page, "c1 cas k1: [5,6] (refused: &lt;b&gt;no) on n2, 1.700 to 1.800 s");
-    expect(&page, "1.00 to 2.00 s<br><span>partitioned; n1 leads</span>");
-    expect(&page, "isolate n2: dropped 3 packets");
-    expect(&page, "1</td><td>&lt;b&gt;no &#8212; 1 on the minority side</td>");
-    expect(&page,
+    expect(&html, "c1 cas k1: [5,6] (refused: &lt;b&gt;no) on n2, 1.700 to 1.800 s");
+    expect(&html, "1.00 to 2.00 s<br><span>partitioned; n1 leads</span>");
+    expect(&html, "isolate n2: dropped 3 packets");
+    expect(&html, "1</td><td>&lt;b&gt;no &#8212; 1 on the minority side</td>");
+    expect(&html,
            "1</td><td>no response by the end of the run &#8212; 1 on the minority side</td>");
-    expect(&page, "n1 is leader in term 7");
-    expect(&page,
+    expect(&html, "n1 is leader in term 7");
+    expect(&html,
            "<code><span>sever</span> <span>run</span> <span>'a</span> <span>b.yaml'</span></code>");
-    expect(&page, "it began &lt;&amp;&gt;");
-    text_free(&page);
+    expect(&html, "it began &lt;&amp;&gt;");
+    text_free(&html);
     json_decref(journal);
 }
 
 /* Whether the legend beneath the operations that show the failure has these words. */
-static bool is_in_proof(const struct text *page, const char *what)
+static bool is_in_proof(const struct text *html, const char *what)
 {
-    const char *proof = strstr(text_get(page), "Counterexample"), *at = strstr(proof, what);
+    const char *proof = strstr(text_get(html), "Counterexample"), *at = strstr(proof, what);
     return at && at < strstr(proof, "</section>");
 }
 
@@ -111,44 +125,44 @@ static void bars_and_rows_are_explained(void **state)
                 LINE("3000", "0", "invoke", "read", "\"value\":null,\"node\":\"n2\"")
                     LINE("4000", "0", "ok", "read", "\"value\":1,\"node\":\"n2\"");
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, history, &page, &error), 0);
-    expect(&page, ">c0&#160;uses&#160;n1, c1&#160;uses&#160;n2.</p>");
-    assert_true(is_in_proof(&page, "a fault is active"));
-    text_clear(&page);
-    assert_int_equal(write_page(journal, moving, &page, &error), 0); /* before the fault */
-    assert_null(strstr(text_get(&page), "&#160;uses"));
-    assert_true(is_in_proof(&page, "duration of the operation"));
-    assert_false(is_in_proof(&page, "a fault is active"));
-    text_free(&page);
+    assert_int_equal(write_report(journal, history, &html, &error), 0);
+    expect(&html, ">c0&#160;uses&#160;n1, c1&#160;uses&#160;n2.</p>");
+    assert_true(is_in_proof(&html, "a fault is active"));
+    text_clear(&html);
+    assert_int_equal(write_report(journal, moving, &html, &error), 0); /* before the fault */
+    assert_null(strstr(text_get(&html), "&#160;uses"));
+    assert_true(is_in_proof(&html, "duration of the operation"));
+    assert_false(is_in_proof(&html, "a fault is active"));
+    text_free(&html);
     json_decref(journal);
 }
 
 /* Nothing is fetched, and what others wrote is no markup. */
-static void the_page_is_whole_and_harmless(void **state)
+static void the_report_is_whole_and_harmless(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, history, &page, &error), 0);
-    assert_null(strstr(text_get(&page), "<script>alert"));
-    assert_null(strchr(text_get(&page), '\033'));
-    assert_null(strstr(text_get(&page), " src="));
-    assert_null(strstr(text_get(&page), " href="));
-    assert_null(strstr(text_get(&page), "url("));
-    assert_null(strstr(text_get(&page), "@import"));
-    text_free(&page);
+    assert_int_equal(write_report(journal, history, &html, &error), 0);
+    assert_null(strstr(text_get(&html), "<script>alert"));
+    assert_null(strchr(text_get(&html), '\033'));
+    assert_null(strstr(text_get(&html), " src="));
+    assert_null(strstr(text_get(&html), " href="));
+    assert_null(strstr(text_get(&html), "url("));
+    assert_null(strstr(text_get(&html), "@import"));
+    text_free(&html);
     json_decref(journal);
 }
 
 /* The first line of this class in the charts: of what was answered. */
-static void take_line(const struct text *page, const char *class, char line[2000])
+static void take_line(const struct text *html, const char *class, char line[2000])
 {
     char before[64];
     snprintf(before, sizeof(before), "<path class=\"%s\" fill=", class);
-    const char *path = strstr(text_get(page), before);
+    const char *path = strstr(text_get(html), before);
     assert_non_null(path);
     path = strstr(path, " d=\"") + strlen(" d=\"");
     snprintf(line, 2000, "%.*s", (int)strcspn(path, "\""), path);
@@ -159,18 +173,18 @@ static void silence_is_told_and_only_where_there_was_load(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
     char line[2000];
-    assert_int_equal(write_page(journal, history, &page, &error), 0);
-    take_line(&page, "all", line);
+    assert_int_equal(write_report(journal, history, &html, &error), 0);
+    take_line(&html, "all", line);
     assert_memory_equal(line, "M5 36.0h2L15 96.0L25 96.0L", 26);
     assert_string_equal(strrchr(line, 'L'), "L995 96.0");
     assert_ptr_equal(strrchr(line, 'M'), line); /* without a gap */
-    take_line(&page, "minority", line);
+    take_line(&html, "minority", line);
     assert_memory_equal(line, "M335 96.0h2L345 96.0L", 21);
     assert_string_equal(strrchr(line, 'L'), "L665 96.0");
-    text_free(&page);
+    text_free(&html);
     json_decref(journal);
 }
 
@@ -181,20 +195,20 @@ static void an_answer_counts_when_it_came(void **state)
     static const char late[] = LINE("1000", "0", "invoke", "read", "\"value\":null,\"node\":\"n1\"")
         LINE("2500000000", "0", "ok", "read", "\"value\":1,\"node\":\"n1\"");
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
     char line[2000];
-    assert_int_equal(write_page(journal, late, &page, &error), 0);
-    take_line(&page, "all", line);
+    assert_int_equal(write_report(journal, late, &html, &error), 0);
+    take_line(&html, "all", line);
     assert_memory_equal(line, "M5 96.0h2L15 96.0L", 18);
     assert_non_null(strstr(line, "L825 96.0L835 36.0L845 96.0"));
-    text_clear(&page); /* where clients ask again, the first chart is of when they asked */
+    text_clear(&html); /* where clients ask again, the first chart is of when they asked */
     json_object_set_new(json_object_get(journal, "experiment"), "retries", json_true());
-    assert_int_equal(write_page(journal, late, &page, &error), 0);
-    take_line(&page, "all", line);
+    assert_int_equal(write_report(journal, late, &html, &error), 0);
+    take_line(&html, "all", line);
     assert_memory_equal(line, "M5 36.0h2L15 96.0L", 18);
     assert_non_null(strstr(line, "L825 96.0L835 96.0L845 96.0"));
-    text_free(&page);
+    text_free(&html);
     json_decref(journal);
 }
 
@@ -207,23 +221,24 @@ static void reasons_that_are_alike_are_one(void **state)
     LINE(time "9", process, "fail", "read",                                                        \
          "\"value\":null,\"node\":\"" node "\",\"error\":\"" node " of 3 waits " wait " ms\"")
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, NO("100000", "0", "n1", "5") NO("200000", "1", "n2", "70"),
-                                &page, &error),
+    assert_int_equal(write_report(journal,
+                                  NO("100000", "0", "n1", "5") NO("200000", "1", "n2", "70"), &html,
+                                  &error),
                      0);
-    expect(&page, "<td align=\"right\">2</td><td>n&#8230; of 3 waits &#8230; ms</td>");
-    text_free(&page);
+    expect(&html, "<td align=\"right\">2</td><td>n&#8230; of 3 waits &#8230; ms</td>");
+    text_free(&html);
     json_decref(journal);
 }
 
 /* How many times something is drawn in the stage that begins then. */
-static size_t count_in_stage(const struct text *page, const char *begin, const char *what)
+static size_t count_in_stage(const struct text *html, const char *begin, const char *what)
 {
     char mark[64];
     size_t count = 0;
     snprintf(mark, sizeof(mark), "data-begin=\"%s\" data-end", begin);
-    const char *at = strstr(text_get(page), mark), *end = at ? strstr(at, "</figure>") : NULL;
+    const char *at = strstr(text_get(html), mark), *end = at ? strstr(at, "</figure>") : NULL;
     if (!end)
         fail_msg("no stage begins at %s", begin);
     for (; at && (at = strstr(at, what)) && at < end; at++)
@@ -236,7 +251,7 @@ static void who_could_reach_whom_is_told_link_by_link(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
     json_object_set_new(journal, "cuts",
                         json_pack("[{s:f, s:[]}, {s:f, s:[s]}, {s:f, s:[s, s]}]", "time_ns", 0.0,
@@ -245,26 +260,27 @@ static void who_could_reach_whom_is_told_link_by_link(void **state)
     json_array_append_new(
         json_object_get(journal, "roles"),
         json_pack("{s:f, s:s, s:s}", "time_ns", 2.4e9, "node", "n2", "role", "leader"));
-    assert_int_equal(write_page(journal, "", &page, &error), 0);
-    assert_int_equal(count_in_stage(&page, "0.000", "class=\"link\""), 1);
-    assert_int_equal(count_in_stage(&page, "0.000", "stroke-width=\"4\""), 0);
-    assert_int_equal(count_in_stage(&page, "0.500", "stroke-width=\"4\""), 1);
-    assert_int_equal(count_in_stage(&page, "2.200", "M68 68L68 118"), 1); /* from n2 to half way */
-    assert_int_equal(count_in_stage(&page, "2.400", "stroke-width=\"4\""), 2);
-    assert_int_equal(count_in_stage(&page, "2.600", "class=\"link\""), 0);
-    text_free(&page);
+    assert_int_equal(write_report(journal, "", &html, &error), 0);
+    assert_int_equal(count_in_stage(&html, "0.000", "class=\"link\""), 1);
+    assert_int_equal(count_in_stage(&html, "0.000", "stroke-width=\"4\""), 0);
+    assert_int_equal(count_in_stage(&html, "0.500", "stroke-width=\"4\""), 1);
+    assert_int_equal(count_in_stage(&html, "2.200", "M68 68L68 118"), 1); /* from n2 to half way */
+    assert_int_equal(count_in_stage(&html, "2.400", "stroke-width=\"4\""), 2);
+    assert_int_equal(count_in_stage(&html, "2.600", "class=\"link\""), 0);
+    text_free(&html);
     json_decref(journal);
 }
 
 /* ---- logs ------------------------------------------------------------------------------------ */
 
 static void write_log(const json_t *marks, const struct html_part *parts, size_t count,
-                      struct text *page)
+                      struct text *html)
 {
     const struct html_log log = {"n1", marks, parts, count};
     json_t *journal = make_journal();
     struct error error = {0};
-    assert_int_equal(html_write(journal, "", 0, &log, 1, page, &error), 0);
+    assert_int_equal(
+        html_write(&(struct html_run){journal, &(struct history){0}}, &log, 1, html, &error), 0);
     json_decref(journal);
 }
 
@@ -275,14 +291,14 @@ static void lines_have_the_time_when_they_were_seen(void **state)
     char said[] = "one\ntwo\nthree\nfour\nfive";
     const struct html_part part = {0, strlen(said), said};
     json_t *marks = json_pack("[[i,i],[f,i],[f,i]]", 7, 4, 1.5e9, 10, 2e9, 19);
-    struct text page = {0};
-    write_log(marks, &part, 1, &page);
-    expect(&page, "<pre><span data-at=\"0.000\">   before  one\n"
+    struct text html = {0};
+    write_log(marks, &part, 1, &html);
+    expect(&html, "<pre><span data-at=\"0.000\">   before  one\n"
                   "</span><span data-at=\"1.500\">   1.50 s  two\n"
                   "</span><span data-at=\"2.000\">   2.00 s  three\n"
                   "   2.00 s  four\n"
                   "</span><span data-at=\"Infinity\">    after  five\n</span></pre>");
-    text_free(&page);
+    text_free(&html);
     json_decref(marks);
 }
 
@@ -336,9 +352,9 @@ static void marks_of_nonsense_do_no_harm(void **state)
     assert_compare(sum_parts(parts, count), <=, 64 * 1024);
     char said[] = "a\nb\n";
     const struct html_part part = {0, 4, said};
-    struct text page = {0};
-    write_log(marks, &part, 1, &page);
-    text_free(&page);
+    struct text html = {0};
+    write_log(marks, &part, 1, &html);
+    text_free(&html);
     json_decref(marks);
 }
 
@@ -351,11 +367,11 @@ static void nothing_is_cut_within_a_letter(void **state)
     const struct html_part parts[] = {{0, strlen(first), first},
                                       {100, 100 + strlen(second), second},
                                       {200, 200 + strlen(third), third}};
-    struct text page = {0};
-    write_log(NULL, parts, 3, &page);
-    expect(&page, "<pre>so \n[108 bytes omitted]\nwhole \xe2\x82\xac\n"
+    struct text html = {0};
+    write_log(NULL, parts, 3, &html);
+    expect(&html, "<pre>so \n[108 bytes omitted]\nwhole \xe2\x82\xac\n"
                   "[80 bytes omitted]\n\xe2\x82\xac!\n</pre>");
-    text_free(&page);
+    text_free(&html);
 }
 
 /* What a node wrote is text, with a NUL in it, too. */
@@ -364,26 +380,26 @@ static void a_log_is_text(void **state)
     (void)state;
     char said[] = "</pre><script>alert(1)</script>\0behind\n";
     const struct html_part part = {0, sizeof(said) - 1, said};
-    struct text page = {0};
-    write_log(NULL, &part, 1, &page);
-    expect(&page, "<pre>&lt;/pre&gt;&lt;script&gt;alert(1)&lt;/script&gt;\\x00behind\n</pre>");
-    text_free(&page);
+    struct text html = {0};
+    write_log(NULL, &part, 1, &html);
+    expect(&html, "<pre>&lt;/pre&gt;&lt;script&gt;alert(1)&lt;/script&gt;\\x00behind\n</pre>");
+    text_free(&html);
 }
 
 /* ---- the rest -------------------------------------------------------------------------------- */
 
 /* A run that did not get through has no load and no stages. */
-static void a_page_of_nothing_is_one(void **state)
+static void a_run_without_operations_has_a_report(void **state)
 {
     (void)state;
     json_t *journal = json_pack("{s:{s:s}, s:{s:s, s:s}}", "experiment", "name", "short", "verdict",
                                 "verdict", "cannot run", "obstacle", "n1 is not ready");
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, "", &page, &error), 0);
-    expect(&page, "<b>Could not run</b>: n1 is not ready</p>");
-    assert_null(strstr(text_get(&page), "<svg"));
-    text_free(&page);
+    assert_int_equal(write_report(journal, "", &html, &error), 0);
+    expect(&html, "<b>Could not run</b>: n1 is not ready</p>");
+    assert_null(strstr(text_get(&html), "<svg"));
+    text_free(&html);
     json_decref(journal);
 }
 
@@ -396,12 +412,12 @@ static void a_fault_without_effect_is_told_first(void **state)
         "name", "dry", "timeline", "step", "kill: n1", "proof", "proved", "step", "loss: 5%",
         "proof", "unproved", "evidence", "touched 0 packets", "verdict", "verdict", "cannot run",
         "obstacle", "expectations", "expectation", "linearizable", "verdict", "pass");
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
     assert_non_null(journal);
-    assert_int_equal(write_page(journal, "", &page, &error), 0);
-    expect(&page, "<b>Could not run</b>: 'loss: 5%' had no effect: touched 0 packets</p>");
-    text_free(&page);
+    assert_int_equal(write_report(journal, "", &html, &error), 0);
+    expect(&html, "<b>Could not run</b>: 'loss: 5%' had no effect: touched 0 packets</p>");
+    text_free(&html);
     json_decref(journal);
 }
 
@@ -409,14 +425,16 @@ static void what_cannot_be_read_is_named(void **state)
 {
     (void)state;
     json_t *journal = make_journal(), *empty = json_object();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, "{\"type\":\"ok\",\"process\":7}\n[1]\n", &page, &error),
+    assert_int_equal(write_report(journal,
+                                  LINE("1", "0", "invoke", "read", "\"value\":null") "[1]\n", &html,
+                                  &error),
                      -EINVAL);
     assert_string_equal(error.place, "history.jsonl:2");
-    assert_int_equal(write_page(empty, "", &page, &error), -EINVAL);
+    assert_int_equal(write_report(empty, "", &html, &error), -EINVAL);
     assert_string_equal(error.place, "journal.json");
-    text_free(&page);
+    text_free(&html);
     json_decref(journal);
     json_decref(empty);
 }
@@ -425,23 +443,21 @@ static void two_runs_side_by_side(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
-    const struct html_run runs[2] = {{journal, history, strlen(history)}, {journal, "", 0}};
-    struct text told = {0};
-    struct error error = {0};
-    assert_int_equal(html_compare(runs, &told, &error), 0);
-    expect(&told,
+    struct text table = {0};
+    compare(journal, history, "", &table);
+    expect(&table,
            "  verdict                                                        fail       fail\n");
-    expect(&told,
+    expect(&table,
            "  linearizable                                                   fail       fail\n");
-    expect(&told,
+    expect(&table,
            "* requests                                                       4          0\n");
-    expect(&told,
+    expect(&table,
            "* completed                                                      2          0\n");
-    expect(&told,
+    expect(&table,
            "* refused or failed                                              1          0\n");
-    expect(&told,
+    expect(&table,
            "* p99 latency                                                    100 ms     0 ms\n");
-    text_free(&told);
+    text_free(&table);
     json_decref(journal);
 }
 
@@ -456,22 +472,19 @@ static void recovery_is_told(void **state)
                     LINE("1500000000", "0", "invoke", "read", "\"value\":null");
     static const char back[] = LINE("2500001000", "0", "ok", "read", "\"value\":1");
     json_t *journal = make_journal();
-    struct text recovered = {0}, told = {0};
-    struct error error = {0};
+    struct text recovered = {0}, table = {0};
     text_append(&recovered, "%s%s", lasting, back);
-    const struct html_run runs[2] = {{journal, lasting, strlen(lasting)},
-                                     {journal, text_get(&recovered), recovered.length}};
-    assert_int_equal(html_compare(runs, &told, &error), 0);
-    expect(&told,
+    compare(journal, lasting, text_get(&recovered), &table);
+    expect(&table,
            "  completed per second before the faults                         2          2\n");
-    expect(&told,
+    expect(&table,
            "  completed per second during the faults                         0          0\n");
-    expect(&told,
+    expect(&table,
            "* completed per second after the faults                          0          1\n");
-    expect(&told,
+    expect(&table,
            "* time to recover half of the earlier throughput                 never      0.5 s\n");
     text_free(&recovered);
-    text_free(&told);
+    text_free(&table);
     json_decref(journal);
 }
 
@@ -479,36 +492,103 @@ static void what_reads_found_has_a_chart(void **state)
 {
     (void)state;
 #define TXN(time, steps)                                                                           \
-    LINE(time "0", "0", "invoke", "txn", "\"value\":" steps)                                       \
-    LINE(time "9", "0", "ok", "txn", "\"value\":" steps)
+    "{\"time_ns\":" time "0,\"process\":0,\"type\":\"invoke\",\"f\":\"txn\",\"value\":" steps      \
+    "}\n"                                                                                          \
+    "{\"time_ns\":" time "9,\"process\":0,\"type\":\"ok\",\"f\":\"txn\",\"value\":" steps "}\n"
     static const char bank[] = TXN("1000", "[[\"add\",\"k1\",-105],[\"add\",\"k2\",105]]")
         TXN("4000000", "[[\"r\",\"k1\",-5],[\"r\",\"k2\",100]]");
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, history, &page, &error), 0);
-    assert_null(strstr(text_get(&page), "Total balance"));
-    assert_int_equal(write_page(journal, bank, &page, &error), 0);
-    expect(&page, "c0 reads k1 -5, k2 100 (sum 95)");
-    expect(&page, "Total balance");
-    expect(&page, "\"values\":\",95,,");
-    expect(&page, "\"values\":\",-5,,");
-    text_free(&page);
+    assert_int_equal(write_report(journal, history, &html, &error), 0);
+    assert_null(strstr(text_get(&html), "Total balance"));
+    assert_int_equal(write_report(journal, bank, &html, &error), 0);
+    expect(&html, "c0 reads k1 -5, k2 100 (sum 95)");
+    expect(&html, "Total balance");
+    expect(&html, "\"values\":\",95,,");
+    expect(&html, "\"values\":\",-5,,");
+    text_free(&html);
     json_decref(journal);
 }
 
-static void a_history_that_is_left_out_is_said_to_be(void **state)
+/* A client that never pauses gets one bar. A refusal in between keeps a bar of its own. */
+static void a_long_run_is_drawn_from_aggregates(void **state)
 {
     (void)state;
+    enum { COUNT = 60000, STEP_NS = 50000 };
     json_t *journal = make_journal();
-    struct text page = {0};
-    struct error error = {0};
-    char *huge = memory_allocate_zeroed(HTML_HISTORY_MAX_BYTES + 1, 1);
-    assert_int_equal(html_write(journal, huge, HTML_HISTORY_MAX_BYTES + 1, NULL, 0, &page, &error),
-                     0);
-    expect(&page, "omitted because history.jsonl is larger than 48 MiB");
-    free(huge);
-    text_free(&page);
+    struct history run = {0};
+    struct text html = {0};
+    for (uint64_t i = 0; i < COUNT; i++)
+        history_add(
+            &run, &(struct history_operation){.function = HISTORY_WRITE,
+                                              .outcome = i == COUNT / 2 ? HISTORY_FAIL : HISTORY_OK,
+                                              .invoke_ns = 1000 + i * STEP_NS,
+                                              .settled_ns = 1000 + (i + 1) * STEP_NS - 1});
+    assert_int_equal(html_write(&(struct html_run){journal, &run}, NULL, 0, &html, NULL), 0);
+    expect(&html, "d=\"M0 0v4h100000v-4z\"");
+    expect(&html, "d=\"M50000 0v4h2v-4z\"");
+    expect(&html, "at most 0.06 ms apart");
+    expect(&html, "\"values\":\"20000,20000,");
+    history_free(&run);
+    text_free(&html);
+    json_decref(journal);
+}
+
+/* The key of a register may be called "counter". Older journals do not name the workload. */
+static void the_workload_chooses_the_charts(void **state)
+{
+    (void)state;
+    struct history run = {0};
+    json_t *journal = make_journal();
+    history_add(&run, &(struct history_operation){.key = "counter", .value = 7});
+    const char *const workloads[] = {NULL, "counter", "register"};
+    for (size_t i = 0; i < 3; i++) {
+        struct text html = {0};
+        if (workloads[i])
+            json_object_set_new(json_object_get(journal, "experiment"), "workload",
+                                json_string(workloads[i]));
+        assert_int_equal(html_write(&(struct html_run){journal, &run}, NULL, 0, &html, NULL), 0);
+        assert_int_equal(strstr(text_get(&html), "Counter value read") != NULL, i < 2);
+        text_free(&html);
+    }
+    history_free(&run);
+    json_decref(journal);
+}
+
+/* Transactions and strings pass through Jepsen's events, and must lose nothing on the way. */
+static void recorded_histories_are_read_back_whole(void **state)
+{
+    (void)state;
+#define EVENT(time, type, rest)                                                                    \
+    "{\"time_ns\":" time ",\"process\":9,\"type\":\"" type "\"," rest "}\n"
+#define STEPS(list) "\"f\":\"txn\",\"value\":[[\"r\",\"k1\"," list "],[\"append\",\"k2\",9]]"
+#define STRING(f, value) "\"f\":\"" f "\",\"key\":\"k1\",\"value\":" value
+#define CALL(time, type, asked, answered, error)                                                   \
+    EVENT(time "0", "invoke", asked ",\"node\":\"n2\",\"client\":1")                               \
+    EVENT(time "9", type, answered ",\"node\":\"n2\"" error)
+    static const char *const cases[][2] = {
+        {CALL("1", "ok", STEPS("null"), STEPS("[3,7]"), ""),
+         "c1 reads k1 [3,7], appends 9 to k2 on n2"},
+        {CALL("1", "fail", STEPS("null"), STEPS("null"), ""), "appends 9 to k2 on n2"},
+        {CALL("1", "fail", STEPS("null"), STEPS("null"), ",\"error\":\"NO\""),
+         "c1 reads k1 null, appends 9 to k2 (refused: NO) on n2"},
+        {CALL("1", "ok", STRING("get", "null"), STRING("get", "\"4,\""), "")
+             CALL("2", "info", STRING("append", "\"5,\""), STRING("append", "\"5,\""), ""),
+         "c1 append k1: &quot;5,&quot; (unknown outcome) on n2"}};
+    json_t *journal = make_journal();
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct history run;
+        struct text written = {0}, html = {0};
+        assert_int_equal(history_read_run(cases[i][0], strlen(cases[i][0]), "f", &run, NULL), 0);
+        history_write(&run, &written);
+        assert_string_equal(text_get(&written), cases[i][0]);
+        assert_int_equal(html_write(&(struct html_run){journal, &run}, NULL, 0, &html, NULL), 0);
+        expect(&html, cases[i][1]);
+        history_free(&run);
+        text_free(&written);
+        text_free(&html);
+    }
     json_decref(journal);
 }
 
@@ -518,21 +598,21 @@ static void of_a_long_set_the_newest_elements_are_told(void **state)
     static const char read[] = LINE("1000", "0", "invoke", "read", "\"value\":null")
         LINE("2000", "0", "ok", "read", "\"value\":[1,2,3,4,5,6,7,8]");
     json_t *journal = make_journal();
-    struct text page = {0};
+    struct text html = {0};
     struct error error = {0};
-    assert_int_equal(write_page(journal, read, &page, &error), 0);
-    expect(&page, "c0 read k1: 8 elements, [...,3,4,5,6,7,8]");
-    expect(&page, "\"values\":\"8,,");
-    text_free(&page);
+    assert_int_equal(write_report(journal, read, &html, &error), 0);
+    expect(&html, "c0 read k1: 8 elements, [...,3,4,5,6,7,8]");
+    expect(&html, "\"values\":\"8,,");
+    text_free(&html);
     json_decref(journal);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_page_tells_what_was_wrong),
+        cmocka_unit_test(the_report_shows_what_was_wrong),
         cmocka_unit_test(bars_and_rows_are_explained),
-        cmocka_unit_test(the_page_is_whole_and_harmless),
+        cmocka_unit_test(the_report_is_whole_and_harmless),
         cmocka_unit_test(silence_is_told_and_only_where_there_was_load),
         cmocka_unit_test(an_answer_counts_when_it_came),
         cmocka_unit_test(reasons_that_are_alike_are_one),
@@ -542,14 +622,16 @@ int main(void)
         cmocka_unit_test(marks_of_nonsense_do_no_harm),
         cmocka_unit_test(nothing_is_cut_within_a_letter),
         cmocka_unit_test(a_log_is_text),
-        cmocka_unit_test(a_page_of_nothing_is_one),
+        cmocka_unit_test(a_run_without_operations_has_a_report),
         cmocka_unit_test(a_fault_without_effect_is_told_first),
         cmocka_unit_test(what_cannot_be_read_is_named),
         cmocka_unit_test(two_runs_side_by_side),
         cmocka_unit_test(recovery_is_told),
         cmocka_unit_test(what_reads_found_has_a_chart),
-        cmocka_unit_test(a_history_that_is_left_out_is_said_to_be),
+        cmocka_unit_test(a_long_run_is_drawn_from_aggregates),
+        cmocka_unit_test(the_workload_chooses_the_charts),
+        cmocka_unit_test(recorded_histories_are_read_back_whole),
         cmocka_unit_test(of_a_long_set_the_newest_elements_are_told),
     };
-    return cmocka_run_group_tests_name("page", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("html", tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
-/* What a run may have left, or somebody else in its place: the journal, how long a log was when,
- * that log, and the history, each on a line but the last. What can't be read is refused with a
- * reason; the page has no script but its own. */
+/* Fuzzes the HTML report. The input has the journal, the marks of a log and that log on one line
+ * each, and then the history. What cannot be read must be refused with a reason, and the report
+ * must have no script but its own. */
+#include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -19,11 +20,11 @@ static void check_choice(const json_t *marks, uint64_t length)
     require(sum <= 64 * 1024 && (count == 0 || parts[count - 1].end == length));
 }
 
-static void check_page(const struct text *page)
+static void check_html(const struct text *html)
 {
-    const char *script = strstr(text_get(page), "<script");
+    const char *script = strstr(text_get(html), "<script");
     require(script != NULL && !strstr(script + 1, "<script"));
-    require(strlen(text_get(page)) == page->length && !strchr(text_get(page), '\033'));
+    require(strlen(text_get(html)) == html->length && !strchr(text_get(html), '\033'));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -36,13 +37,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     const struct html_part parts[] = {{0, half, lines[2]},
                                       {half + GAP, half + GAP + rest, lines[2] + half}};
     const struct html_log log = {"n1", marks, parts, 2};
-    struct text page = {0};
-    int code = html_write(journal, (const char *)bytes, size, &log, 1, &page, &fuzz_error);
+    struct text html = {0};
+    struct history history;
+    int code = history_read_run((const char *)bytes, size, "history.jsonl", &history, &fuzz_error);
+    if (code == 0)
+        code = html_write(&(struct html_run){journal, &history}, &log, 1, &html, &fuzz_error);
+    history_free(&history);
     if (fuzz_is_read(code))
-        check_page(&page);
+        check_html(&html);
     for (uint64_t length = 0; length < UINT64_MAX / 1000; length = 3 * length + 1000)
         check_choice(marks, length);
-    text_free(&page);
+    text_free(&html);
     json_decref(journal);
     json_decref(marks);
     for (size_t i = 0; i < 3; i++)
