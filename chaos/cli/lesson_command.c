@@ -98,11 +98,11 @@ static int make_directory(const struct lesson *lesson, char **shown, char **abso
                           struct error *error)
 {
     char name[NAME_MAX];
-    if (safe_path_path_is_stable(".")) {
+    if (safe_path_is_stable(".")) {
         snprintf(name, sizeof(name), "lesson-%s", lesson->name);
         return directory_make(NULL, name, shown, absolute, error);
     }
-    if (!safe_path_path_is_stable("/tmp"))
+    if (!safe_path_is_stable("/tmp"))
         return error_set(error, -EPERM,
                          "another user could replace the lesson's files, both here and in /tmp: "
                          "run the lesson in your home directory");

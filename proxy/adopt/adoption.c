@@ -1,4 +1,4 @@
-/* The adoption's life, and its turn on the control thread. */
+/* Creates and destroys the adoption, and runs its periodic work on the control thread. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,9 +66,9 @@ static void report_state(struct adopted *node)
 {
     enum adopted_state state = adopted_state_of(node);
     const char *name = node->target.node;
-    if (!node->member || state == node->told || state == ADOPTED_JOINING)
+    if (!node->member || state == node->reported_state || state == ADOPTED_JOINING)
         return;
-    node->told = state;
+    node->reported_state = state;
     if (state == ADOPTED_FAILED)
         adoption_fail_open(node->adoption, name, node->problem.message);
     else

@@ -1,9 +1,9 @@
-/* Containers and network namespaces that somebody else has started, as nodes (doc/CONTAINERS.md).
+/* Adopts running containers and network namespaces as nodes (doc/CONTAINERS.md).
  *
- * Theory of operation. Each node has a thread for all that may wait: it follows its target
- * (follow.h), and gives each of its devices a cable (cable.h). The control thread publishes these
- * to the workers, and renews their leases while it and they are alive. All functions here are the
- * control thread's, and none waits but adoption_destroy. */
+ * Theory of operation. Each node has a thread for blocking work, which follows its target
+ * (follow.h) and attaches a cable (cable.h) to each of its devices. The control thread publishes
+ * the cables to the workers, and renews their leases as long as it and the workers are responsive.
+ * Only the control thread calls these functions, and only adoption_destroy blocks. */
 #ifndef SEVER_ADOPT_ADOPTION_H
 #define SEVER_ADOPT_ADOPTION_H
 
@@ -21,7 +21,7 @@ struct adoption_options {
     void *context;
     /* Makes the nodes of adoption_node those of the ruleset, and publishes that. */
     int (*change)(void *context, bool asked, struct error *error);
-    void (*publish)(void *context); /* what is in force, once more */
+    void (*publish)(void *context); /* Republishes the active plan. */
     /* Whether all workers have taken a turn since this was asked last. */
     bool (*workers_live)(void *context);
 };

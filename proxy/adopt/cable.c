@@ -93,8 +93,8 @@ static int add_port(struct cable *cable, enum packet_direction direction)
     return 0;
 }
 
-/* Addresses are translated at the other end of the device. If the gate has no hook there, that is
- * taken to be severd's own namespace. */
+/* Addresses are translated at the device's peer. If the hook is not attached there, the peer is
+ * assumed to be in severd's own namespace. */
 static int open_conntrack(const struct hook *hook)
 {
     int other = hook->places[hook->flagged ? PACKET_OUT : PACKET_IN].space;
@@ -124,8 +124,8 @@ void cable_close(struct cable *cable)
     }
 }
 
-/* An empty frame, which the gate drops: where that is before it is sent, it is told as ENOBUFS. Not
- * by the sender once that is in use, for its buffer may be full. */
+/* Sends an empty frame, which the hook drops. A drop before transmission is reported as ENOBUFS.
+ * The sender's socket is avoided once it is in use, because its buffer may be full. */
 static int signal_hook(const struct cable *cable, enum packet_direction direction,
                        enum hook_mark kind)
 {
@@ -170,7 +170,7 @@ bool cable_renew(struct cable *cable)
         out = signal_hook(cable, PACKET_OUT, HOOK_RENEW);
     cable->down = in == -ENETDOWN || out == -ENETDOWN || out == -ENXIO;
     bool has_held = cable_check_lease(cable);
-    /* Where renewals keep failing, each lease that it should have had is a lapse. */
+    /* While renewals keep failing, each missed lease counts as a fail-open interval. */
     if ((in == 0 && out == 0) || (!cable->down && !cable->renewed_ns))
         cable->renewed_ns = now_ns;
     return has_held;

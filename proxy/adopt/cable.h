@@ -1,5 +1,5 @@
-/* One adopted device: its gate, and a port for each direction. Making ports and closing anything
- * takes tens of milliseconds, for the kernel waits for all processors; a lease takes no time. */
+/* A cable is the hook of one adopted device and a port for each direction. Opening ports and any
+ * closing take tens of milliseconds, as the kernel waits for all CPUs. Leases change at once. */
 #ifndef SEVER_ADOPT_CABLE_H
 #define SEVER_ADOPT_CABLE_H
 

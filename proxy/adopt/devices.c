@@ -1,8 +1,8 @@
-/* The cables of one node, as its devices come and go.
+/* Maintains the cables of one node as its devices appear and disappear.
  *
- * A node under a cut or a fault gets all its gates first, shut: it had better lose its first
- * packets than have them pass. And a cable is closed on a thread of its own, for a container that
- * restarts is back before that is done. */
+ * If a cut or fault affects the node, all its hooks are installed and activated first, because
+ * losing its first packets is better than letting them pass. A cable is closed on a separate
+ * thread, because a restarting container comes back before the close finishes. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -158,6 +158,6 @@ int adopted_set_devices(struct adopted *node, const struct survey *survey,
         if (cable_add_ports(&made[i]->cable, error) || hand_over(made[i], late, error))
             discard(made[i]);
     if (node->adoption->way->is_orphan && node->target.kind != TARGET_CONTAINER)
-        drop_orphans(node, *survey, has, request); /* engines delete their devices themselves */
+        drop_orphans(node, *survey, has, request); /* Runtimes delete their own devices. */
     return error->code;
 }

@@ -94,7 +94,8 @@ static void take_ports(struct follow *follow, json_t *answer)
     target_read_ports(answer, &follow->ports);
 }
 
-/* The host's ports can change at each start, which is often detected before the engine responds. */
+/* The host's ports can change at each start, which is often detected before the runtime
+ * responds. */
 static void take_ports_late(struct follow *follow, json_t *answer)
 {
     char id[TARGET_ID_MAX];

@@ -1,13 +1,13 @@
-/* Where a target is now: its namespace and its process, through restarts.
+/* Tracks the namespace and process of a target across restarts.
  *
- * Theory of operation. An engine tells the process of a container only when that runs, which is too
- * late for a cut. So while a container is stopped each new process of the machine is looked at:
- * the container's first one has its files and its namespace some time before it
- * executes anything. The engine is asked besides, for whether the container is still there or has
- * been made anew under its name. Its files then have another id, which is searched for as soon as
- * any container is being prepared.
+ * Theory of operation. A container runtime reports a container's process only once it runs, which
+ * is too late for a cut. While a container is stopped, each new process on the machine is therefore
+ * inspected. The container's first process has its files and namespace some time before it calls
+ * exec. The runtime is also asked whether the container still exists or was recreated under the
+ * same name. Its files then have a new ID, which is looked up as soon as any container is being
+ * prepared.
  *
- * The namespace of a stopped container is kept: the kernel goes on sending what it had written. */
+ * The namespace of a stopped container is kept, because the kernel still sends its queued data. */
 #ifndef SEVER_ADOPT_FOLLOW_H
 #define SEVER_ADOPT_FOLLOW_H
 
@@ -25,7 +25,7 @@ struct follow {
     char id[TARGET_ID_MAX];
     bool running, gone; /* gone: for good */
     bool relayed;       /* its published ports are dialled from inside, as by rootless podman */
-    bool inspected;     /* The engine has described the container since it last started. */
+    bool inspected;     /* The runtime has described the container since it last started. */
     struct target_ports ports;
     struct runtime_call call, search;
 
@@ -40,8 +40,8 @@ struct follow {
     size_t young_count;
 };
 
-/* May wait for an engine, until `stop` is readable. To be ended after a failure, too.
- * -EXDEV: it is only implied, and has ended or has somebody else's network. */
+/* May wait for a container runtime until `stop` is readable. End it even after a failure. Returns
+ * -EXDEV if the target is only implied, and has ended or uses another container's network. */
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error);
 /* Looks again. Returns the ms until that is due, if its descriptors stay quiet.
  * urgent: a start must be seen before the container runs. */

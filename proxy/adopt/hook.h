@@ -1,14 +1,14 @@
-/* A gate: what makes the kernel hand us the frames of a device, instead of passing them on.
+/* A hook makes the kernel divert a device's frames to severd instead of forwarding them.
  *
- * Theory of operation. Marks tell what a frame is. The gate marks what it takes and shows it to
- * packet sockets; what these send is marked too, and goes on. It lives as long as its descriptors,
- * so it goes with severd. And it takes frames only for HOOK_LEASE_NS after a frame of ours has told
- * it to: the kernel itself opens the gate of a severd that hangs.
+ * Theory of operation. Packet marks record the state of a frame. The hook marks each frame that it
+ * diverts and shows it to packet sockets. Frames that these sockets send carry another mark and
+ * pass. A hook lives as long as its descriptors, so it ends with severd. It diverts frames only for
+ * HOOK_LEASE_NS after a renewal frame, so the kernel lets traffic pass if severd hangs.
  *
- * Frames that go out from one known Ethernet address to another are not taken: their receiver's
- * gate does that (packet/cable.h). Outgoing ARP and neighbour discovery are not taken either. A
- * restarted container may announce a new Ethernet address before severd reads its frames, and its
- * peers could not reach it if that announcement were lost. */
+ * Outgoing frames between two known Ethernet addresses are not diverted, because the receiver's
+ * hook does that (packet/cable.h). Neither are outgoing ARP and neighbour discovery. A restarted
+ * container may announce a new Ethernet address before severd reads its frames, and its peers could
+ * not reach it if that announcement were lost. */
 #ifndef SEVER_PROXY_ADOPT_HOOK_H
 #define SEVER_PROXY_ADOPT_HOOK_H
 
@@ -52,7 +52,7 @@ struct hook_request {
 struct hook {
     const struct hook_way *way;
     struct hook_place {
-        int space;              /* valid as long as the request's and the gate */
+        int space;              /* It is valid as long as the request's and the hook. */
         int shown_on, taken_at; /* devices there */
     } places[PACKET_DIRECTIONS];
     /* Frames are taken where they arrive, so they are sent again from the opposite direction's
@@ -66,9 +66,9 @@ struct hook_way {
     int (*probe)(void);
     int (*create)(const struct hook_request *request, struct hook **hook, struct error *error);
     /* The addresses of these cables are the known ones. */
-    void (*tell)(struct hook *hook, const struct packet_cables *cables);
-    /* Whether the device is there only because its gate holds a namespace that was deleted. NULL
-     * where gates hold no other. */
+    void (*set_addresses)(struct hook *hook, const struct packet_cables *cables);
+    /* Returns whether the device exists only because its hook holds a deleted namespace. This is
+     * NULL for hooks that hold no other namespace. */
     bool (*is_orphan)(const struct hook_request *request);
     void (*destroy)(struct hook *hook);
 };
@@ -76,7 +76,7 @@ struct hook_way {
 extern const struct hook_way hook_by_ebpf, hook_by_nftables;
 /* The one of that name; for NULL eBPF where it works. */
 const struct hook_way *hook_choose_way(const char *name);
-/* Of that cable; zeros when it does not tell who is meant. */
+/* Returns the cable's Ethernet address, or zeros if that address does not identify a node. */
 static inline const unsigned char *hook_known_mac(const struct packet_cables *cables, size_t index)
 {
     static const unsigned char none[FRAME_MAC];

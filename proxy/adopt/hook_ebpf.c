@@ -1,6 +1,6 @@
-/* A gate of two eBPF programs on the device itself (tcx, Linux 6.6). Packet sockets see what comes
- * in before any program does, so a frame of either direction is shown to them by sending it into
- * the device's ingress, where it is dropped then.
+/* Implements a hook as two eBPF programs on the device (tcx, Linux 6.6). Packet sockets see
+ * incoming frames before any program does, so a frame of either direction is shown to them by
+ * redirecting it to the device's ingress, which then drops it.
  *
  *     mark          egress                       ingress
  *     passed out    goes on
@@ -9,11 +9,11 @@
  *     renew, end    sets the lease, dropped
  *     any other     under a lease: taken, to the ingress
  *
- * A packet socket can't be given a tunnel's super-packet, nor one above 64 KiB. These make a detour
- * through lo, for which the kernel cuts them up; a third program there sends them back.
+ * A packet socket cannot receive a tunnel's GSO packet or one above 64 KiB. Such packets take a
+ * detour through lo, for which the kernel segments them, and a third program there sends them back.
  *
- * One hash map has the end of the lease, and the known addresses. The programs are written out
- * here, so that building severd needs no compiler for eBPF. */
+ * One hash map holds the lease's expiry and the known addresses. The instructions are written out
+ * here, so that building severd needs no eBPF compiler. */
 #include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -361,7 +361,7 @@ static bool contains(const uint64_t *keys, size_t count, uint64_t key)
     return false;
 }
 
-static void tell(struct hook *base, const struct packet_cables *cables)
+static void set_addresses(struct hook *base, const struct packet_cables *cables)
 {
     struct ebpf_hook *hook = (struct ebpf_hook *)base;
     uint64_t known[PACKET_CABLES_MAX] = {0}, nothing = 0;
@@ -386,4 +386,4 @@ static int probe(void)
     return result == -ENODEV ? 0 : result == -EINVAL ? -EOPNOTSUPP : result;
 }
 
-const struct hook_way hook_by_ebpf = {"ebpf", probe, create, tell, NULL, destroy};
+const struct hook_way hook_by_ebpf = {"ebpf", probe, create, set_addresses, NULL, destroy};

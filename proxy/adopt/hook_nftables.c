@@ -1,16 +1,16 @@
-/* A gate of two nftables tables, one where each end of a veth pair sends. It needs no right beyond
- * those over the two namespaces, which the user of a rootless engine has. What is taken is shown to
- * the packet sockets on lo of that namespace, and dropped there.
+/* Implements a hook as two nftables tables, one on the egress of each end of a veth pair. It needs
+ * privileges only over the two namespaces, which the user of a rootless container runtime has. A
+ * diverted frame is shown to the packet sockets on lo of that namespace, and dropped there.
  *
- * No device is added and no bridge is told anything, so the pair may as well be routed, or lead
- * straight to another node. Then each end has two tables, and the receiver's comes first.
+ * No device is added and no bridge is changed, so the pair may also be routed, or lead directly to
+ * another node. In that case each end has two tables, and the receiver's runs first.
  *
- * Before Linux 5.19 nothing can be forwarded from where it is sent, so the tables are where each
- * end receives, and frames are flagged (gate.h). That can't be the only form: the flag has to be
- * taken off, and new kernels let nobody change a frame in a user namespace.
+ * Before Linux 5.19 the egress cannot forward frames, so the tables are on the ingress of each end,
+ * and frames are flagged (hook.h). That form cannot be used everywhere, because the flag must be
+ * removed again, and newer kernels forbid changing a frame in a user namespace.
  *
- * The lease is an element of a set that times out. Frames renew it, not transactions: each of those
- * makes everybody who is reading the host's firewall begin again. */
+ * The lease is a set element with a timeout. Frames renew it, because each transaction would force
+ * every program that is reading the host's firewall to start again. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -243,7 +243,7 @@ static int create(const struct hook_request *request, struct hook **out, struct 
     return result;
 }
 
-static void tell(struct hook *base, const struct packet_cables *cables)
+static void set_addresses(struct hook *base, const struct packet_cables *cables)
 {
     const struct table *table = &((struct nftables_hook *)base)->tables[PACKET_OUT];
     struct nft nft = {.table = table->name};
@@ -274,4 +274,5 @@ static int probe(void)
     return result;
 }
 
-const struct hook_way hook_by_nftables = {"nftables", probe, create, tell, is_orphan, destroy};
+const struct hook_way hook_by_nftables = {"nftables",    probe,     create,
+                                          set_addresses, is_orphan, destroy};

@@ -1,5 +1,5 @@
-/* What the files of the adoption share. One lock guards what the control thread and a node's thread
- * both use; nobody waits for anything else while holding it. */
+/* Declares what the files of this module share. One lock protects the data that both the control
+ * thread and a node's thread use. No thread blocks on anything else while it holds that lock. */
 #ifndef SEVER_ADOPT_INTERNAL_H
 #define SEVER_ADOPT_INTERNAL_H
 
@@ -32,8 +32,8 @@ struct adopted {
 
     /* The control thread's. */
     bool member;  /* it is a node of the ruleset */
-    bool stopped; /* it was told to end */
-    enum adopted_state told;
+    bool stopped; /* The node was asked to stop. */
+    enum adopted_state reported_state;
 
     atomic_bool troubled; /* a link of it has a cut or a fault; for any thread */
 
@@ -76,7 +76,7 @@ struct adoption {
     uint64_t renew_ns;
     struct adopted *nodes[TARGETS_MAX];
     size_t count;
-    const struct packet_cables *cables; /* of the publication in force */
+    const struct packet_cables *cables; /* These belong to the active publication. */
     struct adoption_request request;
     json_t *notes; /* what the last request has left undone: texts */
 
@@ -90,7 +90,7 @@ struct adoption {
     json_t *news;
 };
 
-/* tell.c: for any thread, the last two under the lock */
+/* report.c: any thread may call these, and the last two require the lock. */
 
 void adoption_wake(struct adoption *adoption);
 void adoption_report(struct adoption *adoption, const char *format, ...)

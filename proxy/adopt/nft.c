@@ -1,4 +1,4 @@
-/* Room for the longest message is there from the beginning, so putting an attribute can't fail. */
+/* The buffer always has room for the longest message, so adding an attribute cannot fail. */
 #include "proxy/adopt/nft.h"
 
 #include <endian.h>

@@ -1,5 +1,5 @@
-/* Transactions on one nftables table of the family netdev, as netlink has them. libnftables would
- * open a socket of its own; ours is of another namespace, and owns the table. */
+/* Runs netlink transactions on one nftables table of the netdev family. libnftables would open its
+ * own socket, but this socket must belong to another namespace and own the table. */
 #ifndef SEVER_ADOPT_NFT_H
 #define SEVER_ADOPT_NFT_H
 

@@ -1,5 +1,5 @@
-/* The thread of an adopted node. It surveys the node's namespace when that is another one, when the
- * kernel tells of a change in it, and now and then, for the host's addresses and to try again. */
+/* Runs the thread of an adopted node. The thread surveys the namespace when it is replaced, when
+ * the kernel reports a change, and periodically, to retry and to refresh the host's addresses. */
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -47,8 +47,8 @@ static void leave_space(struct watch *watch)
     watch->route = NULL;
 }
 
-/* Two gates on one device would each pass every frame on. A name in the namespace prevents that,
- * among all severds, and goes with its holder. */
+/* Two hooks on one device would each forward every frame. A name in the namespace prevents that
+ * across all severd processes, and is released when its owner exits. */
 static int claim(struct watch *watch)
 {
     static const struct sockaddr_un name = {AF_UNIX, "\0sever-adopted"};
@@ -199,7 +199,7 @@ int adopted_start(struct adoption *adoption, const struct target *target, struct
     *node = (struct adopted){.adoption = adoption,
                              .target = *target,
                              .stop = eventfd(0, EFD_CLOEXEC),
-                             .told = ADOPTED_RUNNING,
+                             .reported_state = ADOPTED_RUNNING,
                              .diagnosis = -1};
     int result = node->stop < 0 ? errno : pthread_create(&node->thread, NULL, node_main, node);
     if (result == 0) {

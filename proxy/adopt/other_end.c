@@ -21,15 +21,15 @@ static int number_of(struct nl_sock *route, int space)
         struct rtgenmsg head;
         _Alignas(NLA_ALIGNTO) struct nlattr attribute;
         int fd;
-    } question;
+    } query;
     union {
         struct nlmsghdr header;
         char room[256];
     } answer;
-    memset(&question, 0, sizeof(question));
-    question.attribute = (struct nlattr){sizeof(struct nlattr) + sizeof(int), NETNSA_FD};
-    question.fd = space;
-    if (nl_send_simple(route, RTM_GETNSID, 0, &question, sizeof(question)) < 0 ||
+    memset(&query, 0, sizeof(query));
+    query.attribute = (struct nlattr){sizeof(struct nlattr) + sizeof(int), NETNSA_FD};
+    query.fd = space;
+    if (nl_send_simple(route, RTM_GETNSID, 0, &query, sizeof(query)) < 0 ||
         recv(nl_socket_get_fd(route), &answer, sizeof(answer), MSG_DONTWAIT) <= 0 ||
         answer.header.nlmsg_type != RTM_NEWNSID)
         return NETNSA_NSID_NOT_ASSIGNED;
@@ -79,7 +79,7 @@ static int try_processes(struct nl_sock *route, int number)
 int other_end_open(struct nl_sock *route, int number, pid_t pid)
 {
     int space = try_path(route, number, SPACE_OWN);
-    if (space < 0 && pid) /* a rootless engine's, which only its own processes see */
+    if (space < 0 && pid) /* Only its own processes see a rootless runtime's namespace. */
         space = try_mounts(route, number, proc_parent(pid));
     if (space < 0)
         space = try_mounts(route, number, getpid());

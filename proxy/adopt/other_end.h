@@ -1,5 +1,5 @@
-/* Where the other end of a veth is. The kernel tells only a number that its namespace has in this
- * one, so the likely namespaces are asked for theirs. */
+/* Finds the namespace of a veth device's peer. The kernel reports only an ID that is relative to
+ * this namespace, so the IDs of the likely namespaces are compared with it. */
 #ifndef SEVER_ADOPT_OTHER_END_H
 #define SEVER_ADOPT_OTHER_END_H
 

@@ -1,4 +1,4 @@
-/* What /proc tells of the processes of containers. */
+/* Reads information about the processes of containers from /proc. */
 #ifndef SEVER_ADOPT_PROC_H
 #define SEVER_ADOPT_PROC_H
 
@@ -11,8 +11,8 @@
 struct text proc_read(pid_t pid, const char *name);
 pid_t proc_parent(pid_t pid); /* 0: not known */
 pid_t proc_newest(void);
-/* Whether it has executed nothing since it was forked: so is a container's first process while its
- * engine still prepares it. */
+/* Returns whether the process has not called exec since its fork, like a container's first process
+ * while the runtime is still preparing it. */
 bool proc_is_unborn(pid_t pid);
 /* Whether it has the /etc/hostname of the container with this id, which is mounted when all its
  * namespaces are made. */

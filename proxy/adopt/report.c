@@ -1,4 +1,4 @@
-/* What the threads of nodes have to tell the control thread, and that the users. */
+/* Passes reports from the nodes' threads to the control thread, and from there to users. */
 #include <stdlib.h>
 #include <sys/eventfd.h>
 

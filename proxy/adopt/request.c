@@ -1,6 +1,6 @@
-/* A request to adopt: its words are resolved, on a thread; a node is started for each target; when
- * all have their cables they become members at once, else all are stopped. It ends, as one to
- * release does, when nothing is left of those that were stopped. */
+/* Handles a request to adopt. A thread resolves its arguments, and a node starts for each target.
+ * Once all nodes have cables, they become members together; otherwise all are stopped. A request to
+ * adopt or release finishes when the stopped nodes are completely gone. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* The devices by which packets leave a network namespace. Those that lie on top of them (bridges,
- * VLANs, tunnels) are not among them: their packets cross one of these, too. */
+/* Lists the devices through which packets leave a network namespace. It omits devices stacked on
+ * them (bridges, VLANs, tunnels), whose packets also cross a listed device. */
 #ifndef SEVER_ADOPT_SURVEY_H
 #define SEVER_ADOPT_SURVEY_H
 

@@ -40,7 +40,7 @@ static int add(struct targets *targets, const char *node, enum target_kind kind,
     return 0;
 }
 
-/* --- what engines tell --- */
+/* --- responses of container runtimes --- */
 
 static const char *text_of(json_t *json)
 {
@@ -261,10 +261,10 @@ void target_read_ports(json_t *answer, struct target_ports *ports)
 
 static int read_id(json_t *container, char id[TARGET_ID_MAX])
 {
-    const char *told = text_of(json_object_get(container, "Id"));
-    if (strlen(told) != TARGET_ID_MAX - 1 || !is_made_of(told, DIGITS "abcdef"))
+    const char *reported = text_of(json_object_get(container, "Id"));
+    if (strlen(reported) != TARGET_ID_MAX - 1 || !is_made_of(reported, DIGITS "abcdef"))
         return -ENOENT;
-    memcpy(id, told, TARGET_ID_MAX);
+    memcpy(id, reported, TARGET_ID_MAX);
     return 0;
 }
 
@@ -293,7 +293,7 @@ int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], 
 struct lookup {
     struct runtimes runtimes;
     json_t *lists[RUNTIMES_MAX]; /* NULL: not asked yet */
-    struct text told;            /* what each has said, for people */
+    struct text summary;         /* what each has said, for people */
     int stop;
 };
 
@@ -304,12 +304,12 @@ static json_t *list_of(struct lookup *lookup, size_t index)
     json_t **list = &lookup->lists[index];
     if (*list)
         return *list;
-    text_append(&lookup->told, "%s%s", index ? "; " : "", runtime);
+    text_append(&lookup->summary, "%s%s", index ? "; " : "", runtime);
     if (runtime_ask(runtime, NULL, lookup->stop, list, &error) == 0) {
-        text_append(&lookup->told, " lists %zu containers for user %u", json_array_size(*list),
+        text_append(&lookup->summary, " lists %zu containers for user %u", json_array_size(*list),
                     geteuid());
     } else {
-        text_append(&lookup->told, ": %s", error.message);
+        text_append(&lookup->summary, ": %s", error.message);
         *list = json_null();
     }
     return *list;
@@ -334,7 +334,7 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
     return error_set(
         error, -ENOENT,
         "no running container, compose service, compose project or namespace has this name (%s)%s",
-        lookup->runtimes.count ? text_get(&lookup->told)
+        lookup->runtimes.count ? text_get(&lookup->summary)
                                : "severd found neither Docker's socket nor podman: start it with "
                                  "DOCKER_HOST=unix://PATH",
         geteuid() ? ""
@@ -373,6 +373,6 @@ int targets_resolve(struct targets *targets, json_t *words, int stop, struct err
     }
     for (size_t i = 0; i < lookup.runtimes.count; i++)
         json_decref(lookup.lists[i]);
-    text_free(&lookup.told);
+    text_free(&lookup.summary);
     return result;
 }

@@ -1,6 +1,6 @@
-/* What a user's word means: [NODE=]WHAT, where WHAT is a PID, the path or name of a network
- * namespace, a container's name or id, or of compose a service, a project (also PROJECT/), or
- * PROJECT/SERVICE. */
+/* Resolves an argument of the form [NODE=]WHAT. WHAT is a PID, the path or name of a network
+ * namespace, a container's name or ID, a Compose service, a Compose project (also written
+ * PROJECT/), or PROJECT/SERVICE. */
 #ifndef SEVER_ADOPT_TARGET_H
 #define SEVER_ADOPT_TARGET_H
 
@@ -34,16 +34,18 @@ struct targets {
     char idle[TARGET_TEXT_MAX]; /* the first containers that were meant and do not run */
 };
 
-/* Adds what the words, an array of texts, mean. Asks the engines where it must, until `stop` is
- * readable. -EINVAL, -ENOENT, -E2BIG, with the word as place. */
+/* Adds the targets that an array of strings names. Queries container runtimes if necessary, until
+ * `stop` is readable. Fails with -EINVAL, -ENOENT or -E2BIG, with the string as the place. */
 int targets_resolve(struct targets *targets, json_t *words, int stop, struct error *error);
 
-/* Adds those of an engine's list that WHAT means, if any. node: their name; "" for their own. */
+/* Adds the containers in a runtime's list that match WHAT, if any. `node` is their node name, or ""
+ * to use their own names. */
 int targets_choose(struct targets *targets, const char *runtime, json_t *containers,
                    const char *node, const char *what, struct error *error);
 /* Whether WHAT means it: by itself, by its service or by its project. */
 bool target_is_meant(const struct target *target, const char *what);
-/* What an engine has told of the container of that name. *pid: 0 when it does not run. -ENOENT. */
+/* Reads a runtime's description of the named container. *pid is 0 if it is not running. Fails with
+ * -ENOENT. */
 int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
 /* The same from a list, which has no process. */
 int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX]);

@@ -1,4 +1,4 @@
-/* What is told of adopted nodes (doc/API.md). */
+/* Describes adopted nodes for the API (doc/API.md). */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-/* Between cables and workers. A lease begins when the workers read the cable and ends before they
- * stop, so that nothing is lost; and its gate stays until they have stopped, for without it a frame
- * that they send in would go out. */
+/* Connects cables to workers. A lease starts once the workers read the cable and ends before they
+ * stop, so no frame is lost. The hook stays until they have stopped, because without it an inbound
+ * frame that they send would go outward. */
 #include <string.h>
 
 #include "proxy/adopt/internal.h"
@@ -200,7 +200,7 @@ static void note_published(struct adoption *adoption)
     {
         device->published = device->wired;
         if (device->wired)
-            adoption->way->tell(device->cable.hook, adoption->cables);
+            adoption->way->set_addresses(device->cable.hook, adoption->cables);
     }
     pthread_cond_broadcast(&adoption->changed);
     pthread_mutex_unlock(&adoption->lock);

@@ -1,11 +1,11 @@
-/* The HTTP server's life: listening sockets, and nesting in the caller's loop.
+/* Starts and stops the HTTP server, and nests it in the caller's event loop.
  *
- * Theory of operation. One libmicrohttpd daemon for each listening socket, without a thread of its
- * own: it has an epoll descriptor, and MHD_run does what can be done without blocking. Accepting is
- * done here, and the listening sockets are watched with those descriptors by one more epoll, which
- * the caller's loop watches: left to itself, a daemon that finds no descriptor for a connection
- * accepts nothing until one that it has is closed, which may be long. Sockets are non-blocking
- * throughout. */
+ * Theory of operation. Each listening socket has one libmicrohttpd daemon without a thread. The
+ * daemon has an epoll descriptor, and MHD_run does all work that does not block. This file accepts
+ * the connections itself, because a daemon that runs out of descriptors stops accepting until one
+ * of its own connections closes, which may take long. One more epoll set, which the caller's loop
+ * watches, holds the listening sockets and the daemons' descriptors. All sockets are
+ * non-blocking. */
 #include "proxy/api/api.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
-/* The HTTP control API (proxy/doc/API.md) on the control thread.
+/* Serves the HTTP control API (proxy/doc/API.md) on the control thread.
  *
- * The api knows no worker and no socket of the data plane: it reads and changes rulesets through
- * struct api_backend, which the daemon provides. All calls happen on the control thread, inside
- * api_run. */
+ * The API knows nothing of workers or of the data plane's sockets. It reads and changes rulesets
+ * through struct api_backend, which the daemon provides. All calls happen on the control thread,
+ * inside api_run. */
 #ifndef SEVER_API_API_H
 #define SEVER_API_API_H
 
@@ -27,8 +27,7 @@ struct api_link_state {
     uint64_t units, bytes;
     uint64_t dropped_cut, dropped_loss, dropped_queue, dropped_reject, dropped_discard;
     uint64_t held_bytes, held_connections, connections, refused;
-    /* Rejected packets of a lab whose senders were not told, for there were too many: by TCP RST,
-     * by ICMP. */
+    /* Counts a lab's rejected packets whose TCP RST or ICMP reply the rate limit suppressed. */
     uint64_t untold_reset, untold_unreachable;
 };
 
@@ -38,7 +37,7 @@ struct api_link_state {
 struct api_route_state {
     uint64_t received_bytes[2], sent_bytes[2], dropped_bytes[2];
     uint64_t connections, ended; /* or sessions; ended: of these */
-    uint64_t untold;             /* rejected datagrams whose senders were not told: too many */
+    uint64_t untold;             /* Counts ICMP replies that the rate limit suppressed. */
     bool refusing;               /* the kernel refuses all its connections: nobody counts them */
     bool unfiltered; /* the kernel refuses a filter: a cut stalls there, and a loss is none */
 };
@@ -172,13 +171,12 @@ struct api_captures {
 
 struct api_backend {
     void *context;
-    /* The ruleset in force; valid until the next change. */
+    /* Returns the active ruleset, which is valid until the next change. */
     const struct ruleset *(*current)(void *context);
-    /* Checks `next` (version as copied from current), puts it in force on every worker, and returns
-     * 0 only then, with its version raised by one. Faults and partitions that are in force already
-     * and the same keep their set_at_ns and set_by; those of all others are filled in, set_by from
-     * `by`, whatever `next` has there. On failure nothing has changed: -EINVAL, -EEXIST,
-     * -EADDRINUSE, ... `next` is copied. */
+    /* Validates and copies `next`, whose version is the current one. Returns 0 only once it is
+     * active on every worker, with its version raised by one. Unchanged faults and partitions keep
+     * their set_at_ns and set_by. For all others these are overwritten, set_by from `by`. A failure
+     * (-EINVAL, -EEXIST, -EADDRINUSE, ...) changes nothing. */
     int (*change)(void *context, const struct ruleset *next, const char *by, struct error *error);
     void (*link_state)(void *context, const char *from, const char *to, struct api_link_state *out);
     uint64_t (*fault_touched)(void *context, const char *fault);
@@ -220,7 +218,7 @@ struct api_options {
      * instead. */
     const char *token;
     bool any_host;        /* Host need not be a loopback name: a token protects, or nothing shall */
-    bool open_to_all;     /* whoever reaches it has the rights of severd's own user (rights.h) */
+    bool open_to_all;     /* Every client has the permissions of severd's user (permissions.h). */
     bool proxy_metrics;   /* GET /metrics has toxiproxy_proxy_* */
     bool runtime_metrics; /* ... and process_* */
 };
@@ -235,10 +233,10 @@ size_t api_poll_fds(const struct api *api, int *fds, size_t size);
 uint64_t api_deadline_ns(const struct api *api, uint64_t now_ns); /* UINT64_MAX: none */
 void api_run(struct api *api, uint64_t now_ns);
 
-/* A change came into force by another way than the API (for example SIGHUP): tells listeners. */
+/* Notifies listeners of a change that did not come through the API, such as one on SIGHUP. */
 void api_note_change(struct api *api, const struct ruleset *before, const struct ruleset *after,
                      const char *by);
-/* Something has happened to an adopted node: tells listeners. */
+/* Notifies listeners that something has happened to an adopted node. */
 void api_note_adoption(struct api *api, const char *text);
 
 #endif

@@ -1,4 +1,4 @@
-/* Putting a ruleset in force for a request, and telling of it. */
+/* Activates a ruleset for a request, and publishes the change as an event. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

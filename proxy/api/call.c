@@ -1,4 +1,4 @@
-/* What handlers ask and say in the same way. */
+/* Provides the functions that handlers share to read requests and build responses. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

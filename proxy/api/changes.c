@@ -1,6 +1,6 @@
-/* Theory of operation. Every element begins with its name. The two arrays are walked together: the
- * search for a name begins where the last one was found, so that arrays that differ by a few
- * insertions and removals, which is what happens, cost one step an element. */
+/* Theory of operation. Every element begins with its name. The two arrays are walked together, and
+ * each search starts at the previous match. Arrays that differ by a few insertions and removals,
+ * which is the usual case, therefore cost one step per element. */
 #include "proxy/api/changes.h"
 
 #include <assert.h>
@@ -86,91 +86,92 @@ static bool same_table(const void *a, const void *b)
 
 /* --- telling --- */
 
-struct teller {
+struct change_list {
     json_t *texts;
-    size_t more; /* that were not told */
+    size_t more; /* Counts the changes that were not listed. */
 };
 
 static void __attribute__((format(printf, 2, 3)))
-tell(struct teller *teller, const char *format, ...)
+add_change(struct change_list *list, const char *format, ...)
 {
     char text[TEXT_MAX];
-    if (json_array_size(teller->texts) == API_CHANGES_MAX) {
-        teller->more++;
+    if (json_array_size(list->texts) == API_CHANGES_MAX) {
+        list->more++;
         return;
     }
     va_list args;
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    json_array_append_new(teller->texts, json_string(text));
+    json_array_append_new(list->texts, json_string(text));
 }
 
 /* How one kind of element is compared and spoken of. */
 struct kind {
     const char *noun, *appeared, *gone;
     bool (*same)(const void *a, const void *b);
-    void (*report_changed)(struct teller *teller, const void *before, const void *after);
+    void (*report_changed)(struct change_list *list, const void *before, const void *after);
 };
 
-static void report_difference(struct teller *teller, const struct kind *kind, struct array before,
-                              struct array after)
+static void report_difference(struct change_list *list, const struct kind *kind,
+                              struct array before, struct array after)
 {
     size_t hint = 0;
     for (size_t i = 0; i < before.count; i++)
         if (!find(&after, element_at(&before, i), &hint))
-            tell(teller, "%s %s %s", kind->noun, (const char *)element_at(&before, i), kind->gone);
+            add_change(list, "%s %s %s", kind->noun, (const char *)element_at(&before, i),
+                       kind->gone);
     hint = 0;
     for (size_t i = 0; i < after.count; i++) {
         const void *now = element_at(&after, i);
         const void *old = find(&before, now, &hint);
         if (!old && kind->appeared)
-            tell(teller, "%s %s %s", kind->noun, (const char *)now, kind->appeared);
+            add_change(list, "%s %s %s", kind->noun, (const char *)now, kind->appeared);
         else if (!old || !kind->same(old, now))
-            kind->report_changed(teller, old, now);
+            kind->report_changed(list, old, now);
     }
 }
 
-static void report_node(struct teller *teller, const void *before, const void *after)
+static void report_node(struct change_list *list, const void *before, const void *after)
 {
     const struct ruleset_node *node = after;
     (void)before;
-    tell(teller, "node %s changed", node->name);
+    add_change(list, "node %s changed", node->name);
 }
 
-static void report_route(struct teller *teller, const void *before, const void *after)
+static void report_route(struct change_list *list, const void *before, const void *after)
 {
     const struct ruleset_route *old = before, *route = after;
     struct ruleset_route only_enabled = *old;
     only_enabled.enabled = route->enabled;
     if (old->enabled != route->enabled)
-        tell(teller, "route %s %s", route->name, route->enabled ? "enabled" : "disabled");
+        add_change(list, "route %s %s", route->name, route->enabled ? "enabled" : "disabled");
     if (!same_route(&only_enabled, route))
-        tell(teller, "route %s changed", route->name);
+        add_change(list, "route %s changed", route->name);
 }
 
-static void report_partition(struct teller *teller, const void *before, const void *after)
+static void report_partition(struct change_list *list, const void *before, const void *after)
 {
     const struct ruleset_partition *partition = after;
     (void)before;
-    tell(teller, "partition %s changed", partition->name);
+    add_change(list, "partition %s changed", partition->name);
 }
 
-static void report_fault(struct teller *teller, const void *before, const void *after)
+static void report_fault(struct change_list *list, const void *before, const void *after)
 {
     const struct ruleset_fault *fault = after;
     (void)before;
-    tell(teller, "fault %s changed", fault->name);
+    add_change(list, "fault %s changed", fault->name);
 }
 
-static void report_table(struct teller *teller, const void *before, const void *after)
+static void report_table(struct change_list *list, const void *before, const void *after)
 {
     const struct ruleset_table *table = after;
     (void)before;
-    tell(teller, "table %s changed", table->name);
+    add_change(list, "table %s changed", table->name);
 }
 
-static void report_clock(struct teller *teller, const void *before, const void *after)
+static void report_clock(struct change_list *list, const void *before, const void *after)
 {
     const struct ruleset_clock *clock = after;
     struct text rule = {0};
@@ -178,7 +179,7 @@ static void report_clock(struct teller *teller, const void *before, const void *
     if (!clock->rule.offset_ns && clock->rule.drift_ppb)
         text_append(&rule, "0s ");
     clock_rule_format(&clock->rule, &rule);
-    tell(teller, "clock %s %s", clock->node, text_get(&rule));
+    add_change(list, "clock %s %s", clock->node, text_get(&rule));
     text_free(&rule);
 }
 
@@ -198,22 +199,22 @@ json_t *api_describe_changes(const struct ruleset *before, const struct ruleset 
     static const struct kind clocks = {"clock", NULL, "back to true time", same_clock,
                                        report_clock};
     static const struct kind tables = {"table", "added", "removed", same_table, report_table};
-    struct teller teller = {.texts = memory_must(json_array())};
+    struct change_list list = {.texts = memory_must(json_array())};
     if (before->seed != after->seed)
-        tell(&teller, "seed %llu", (unsigned long long)after->seed);
-    report_difference(&teller, &nodes, ARRAY(before, nodes, node_count),
+        add_change(&list, "seed %llu", (unsigned long long)after->seed);
+    report_difference(&list, &nodes, ARRAY(before, nodes, node_count),
                       ARRAY(after, nodes, node_count));
-    report_difference(&teller, &routes, ARRAY(before, routes, route_count),
+    report_difference(&list, &routes, ARRAY(before, routes, route_count),
                       ARRAY(after, routes, route_count));
-    report_difference(&teller, &partitions, ARRAY(before, partitions, partition_count),
+    report_difference(&list, &partitions, ARRAY(before, partitions, partition_count),
                       ARRAY(after, partitions, partition_count));
-    report_difference(&teller, &faults, ARRAY(before, faults, fault_count),
+    report_difference(&list, &faults, ARRAY(before, faults, fault_count),
                       ARRAY(after, faults, fault_count));
-    report_difference(&teller, &clocks, ARRAY(before, clocks, clock_count),
+    report_difference(&list, &clocks, ARRAY(before, clocks, clock_count),
                       ARRAY(after, clocks, clock_count));
-    report_difference(&teller, &tables, ARRAY(before, tables, table_count),
+    report_difference(&list, &tables, ARRAY(before, tables, table_count),
                       ARRAY(after, tables, table_count));
-    if (teller.more > 0)
-        json_array_append_new(teller.texts, json_sprintf("and %zu more", teller.more));
-    return teller.texts;
+    if (list.more > 0)
+        json_array_append_new(list.texts, json_sprintf("and %zu more", list.more));
+    return list.texts;
 }

@@ -1,4 +1,4 @@
-/* What is different between two rulesets, for people. Pure. */
+/* Describes the differences between two rulesets in words. This code is pure. */
 #ifndef SEVER_API_CHANGES_H
 #define SEVER_API_CHANGES_H
 

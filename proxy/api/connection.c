@@ -1,11 +1,11 @@
-/* Connections of the API, and how they end.
+/* Tracks the API's connections, and closes slow ones.
  *
- * Theory of operation. A slow client costs memory (its headers and at most one body), never time.
- * That memory is bounded: a connection has to hand in its request, and to take its answer, before
- * its deadline, which every request sets anew; the number of connections is limited, and one more
- * ends the connection whose deadline is next, so that silent clients never lock others out. Ending
- * is a shutdown of the socket, which libmicrohttpd then finds closed. Who waits for a change of the
- * lab has no deadline: the change has. */
+ * Theory of operation. A slow client costs memory (its headers and at most one body), but never
+ * time. That memory is bounded. A connection must send its request and read the response before a
+ * deadline, which each request resets. The number of connections is limited, and an extra one
+ * closes the connection with the nearest deadline, so silent clients cannot lock others out. A
+ * connection is closed by shutting down its socket, which libmicrohttpd then notices. A request
+ * that waits for a change of the lab has no deadline, because the change has its own. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

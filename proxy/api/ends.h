@@ -1,5 +1,5 @@
-/* What is set for a time ends here, whoever has set it and whatever has become of them. Internal to
- * proxy/api. */
+/* Removes settings whose duration has expired, even if the client that made them is gone. This
+ * header is internal to proxy/api. */
 #ifndef SEVER_API_ENDS_H
 #define SEVER_API_ENDS_H
 

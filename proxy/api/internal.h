@@ -1,4 +1,4 @@
-/* What the files of proxy/api share. */
+/* Declares what the files of proxy/api share. */
 #ifndef SEVER_API_INTERNAL_H
 #define SEVER_API_INTERNAL_H
 
@@ -160,8 +160,8 @@ void api_choose_name(const struct ruleset *ruleset, const char *prefix,
 
 /* apply.c: for handlers. */
 
-/* Puts next in force and tells the listeners. 0, or a negative errno that status_of has a fitting
- * status for; error->code may be another, that of the system call that failed. */
+/* Activates `next` and notifies the listeners. Returns 0, or a negative errno that status_of maps
+ * to a fitting status. error->code may differ, and be that of the failed system call. */
 int api_apply(struct api_call *call, const struct ruleset *next, struct error *error);
 /* As api_apply for a change of one element: "faults[7].delay_ns" becomes "delay_ns",
  * "faults[7]" nothing. */

@@ -1,11 +1,11 @@
-/* Theory of operation. libmicrohttpd asks a listener's reader for bytes whenever its socket takes
- * some. The reader copies from the queue; when that is empty it suspends the connection, which
- * takes it out of libmicrohttpd's epoll altogether, and the next event resumes it. (Nothing becomes
- * readable by that, so `resumed` makes the API's deadline come at once.) So a queue is
- * empty exactly while its connection is suspended. A peer that is gone is found by the next
- * heartbeat, or when a new listener finds no room. A peer that does not read fills the socket, then
- * the queue; the event that finds the queue full resets the connection instead, and libmicrohttpd
- * then releases everything in its own time, through release_listener. */
+/* Theory of operation. libmicrohttpd calls a listener's reader whenever its socket is writable, and
+ * the reader copies from the queue. When the queue is empty, the reader suspends the connection,
+ * which removes it from libmicrohttpd's epoll set, and the next event resumes it. (That makes no
+ * descriptor readable, so `resumed` brings the API's deadline forward.) A queue is thus empty
+ * exactly while its connection is suspended. A vanished peer is detected by the next heartbeat, or
+ * when a new listener finds no room. A peer that does not read fills the socket and then the queue.
+ * An event that finds the queue full resets the connection, and libmicrohttpd later frees it
+ * through release_listener. */
 #include "proxy/api/listeners.h"
 
 #include <assert.h>
@@ -112,8 +112,8 @@ static void push_to_all(struct api_listeners *listeners, struct api_event *event
 }
 
 /* What came to be, by whom: `changes` is borrowed. */
-static struct api_event *create_reported(uint64_t version, const char *type, const char *by,
-                                         json_t *changes)
+static struct api_event *create_change_event(uint64_t version, const char *type, const char *by,
+                                             json_t *changes)
 {
     json_t *data =
         json_pack("{s:I, s:s, s:O}", "version", (json_int_t)version, "by", by, "changes", changes);
@@ -126,7 +126,7 @@ static struct api_event *create_reported(uint64_t version, const char *type, con
 void api_listeners_report_change(struct api_listeners *listeners, uint64_t version, const char *by,
                                  json_t *changes)
 {
-    struct api_event *event = create_reported(version, "ruleset", by, changes);
+    struct api_event *event = create_change_event(version, "ruleset", by, changes);
     struct api_event **place =
         &listeners->history[listeners->history_count++ % API_LISTENER_EVENTS_MAX];
     push_to_all(listeners, event);
@@ -139,7 +139,7 @@ void api_listeners_report_news(struct api_listeners *listeners, uint64_t version
 {
     json_t *changes = json_array();
     json_array_append_new(changes, json_string(text));
-    struct api_event *event = create_reported(version, type, by, changes);
+    struct api_event *event = create_change_event(version, type, by, changes);
     push_to_all(listeners, event);
     release_event(event);
     json_decref(changes);
@@ -257,7 +257,7 @@ struct MHD_Response *api_listeners_add(struct api_listeners *listeners,
         listeners->heartbeat_ns = now_ns + HEARTBEAT_NS;
     if (!since || !push_history(listener, *since, version)) {
         json_t *none = json_array();
-        struct api_event *event = create_reported(version, "ruleset", by, none);
+        struct api_event *event = create_change_event(version, "ruleset", by, none);
         push(listener, event);
         release_event(event);
         json_decref(none);

@@ -1,7 +1,7 @@
-/* Listeners of GET /v1/events: bounded queues, nobody waits for anybody.
+/* Delivers events to the listeners of GET /v1/events through bounded queues, without blocking.
  *
- * An event is made once and shared. A listener that has nothing to send is suspended in
- * libmicrohttpd and resumed by the next event; one whose queue is full is disconnected. */
+ * An event is built once and shared. A listener with nothing to send is suspended in libmicrohttpd
+ * until the next event. A listener whose queue is full is disconnected. */
 #ifndef SEVER_API_LISTENERS_H
 #define SEVER_API_LISTENERS_H
 

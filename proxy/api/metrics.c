@@ -1,9 +1,8 @@
-/* GET /metrics: Prometheus text format 0.0.4.
+/* Serves GET /metrics in the Prometheus text format 0.0.4.
  *
- * Theory of operation. Everything is read at the moment of the request, from the same counters that
- * the data plane writes while connections live. Links and routes that carried nothing yet are told
- * too where there are few of them; of links, which may be sixteen thousand, only those that have
- * something to tell. */
+ * Theory of operation. All values are read at request time, from the counters that the data plane
+ * updates while connections are open. Routes are listed even if they have carried nothing yet.
+ * There may be sixteen thousand links, so only those that have something to report are listed. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,7 +117,7 @@ static const struct link_metric {
 #undef FIELD
 };
 
-static bool tells(const struct api_link_state *state)
+static bool has_activity(const struct api_link_state *state)
 {
     static const struct api_link_state nothing;
     return memcmp(state, &nothing, sizeof(nothing)) != 0;
@@ -136,7 +135,7 @@ static struct reported_link *read_links(const struct api_backend *backend,
         link->from = ruleset->nodes[i / nodes].name;
         link->to = ruleset->nodes[i % nodes].name;
         backend->link_state(backend->context, link->from, link->to, &link->state);
-        *count += link->from != link->to && tells(&link->state);
+        *count += link->from != link->to && has_activity(&link->state);
     }
     return links;
 }

@@ -1,4 +1,4 @@
-/* process_* of GET /metrics, read from /proc/self. */
+/* Reads the process_* values of GET /metrics from /proc/self. */
 #include <dirent.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -12,8 +12,8 @@
 
 enum { STAT_UTIME = 11, STAT_STIME = 12, STAT_START = 19, STAT_VSIZE = 20, STAT_RSS = 21 };
 
-static void tell(struct text *page, const char *name, const char *type, const char *help,
-                 double value)
+static void write_metric(struct text *page, const char *name, const char *type, const char *help,
+                         double value)
 {
     text_append(page, "# HELP process_%s %s\n# TYPE process_%s %s\nprocess_%s %.*f\n", name, help,
                 name, type, name, value == (double)(uint64_t)value ? 0 : 2, value);
@@ -57,10 +57,11 @@ static unsigned count_descriptors(void)
 static void report_descriptors(struct text *page)
 {
     struct rlimit limit;
-    tell(page, "open_fds", "gauge", "Number of open file descriptors.", count_descriptors());
+    write_metric(page, "open_fds", "gauge", "Number of open file descriptors.",
+                 count_descriptors());
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        tell(page, "max_fds", "gauge", "Maximum number of open file descriptors.",
-             (double)limit.rlim_cur);
+        write_metric(page, "max_fds", "gauge", "Maximum number of open file descriptors.",
+                     (double)limit.rlim_cur);
 }
 
 void metrics_report_process(struct text *page)
@@ -70,16 +71,16 @@ void metrics_report_process(struct text *page)
     kernel_file_read("/proc/self/stat", stat, sizeof(stat));
     if (stat[0] && ticks > 0) {
         uint64_t cpu = stat_field(stat, STAT_UTIME) + stat_field(stat, STAT_STIME);
-        tell(page, "cpu_seconds_total", "counter",
-             "Total user and system CPU time spent in seconds.", (double)cpu / ticks);
-        tell(page, "virtual_memory_bytes", "gauge", "Virtual memory size in bytes.",
-             (double)stat_field(stat, STAT_VSIZE));
-        tell(page, "resident_memory_bytes", "gauge", "Resident memory size in bytes.",
-             (double)stat_field(stat, STAT_RSS) * (double)sysconf(_SC_PAGESIZE));
+        write_metric(page, "cpu_seconds_total", "counter",
+                     "Total user and system CPU time spent in seconds.", (double)cpu / ticks);
+        write_metric(page, "virtual_memory_bytes", "gauge", "Virtual memory size in bytes.",
+                     (double)stat_field(stat, STAT_VSIZE));
+        write_metric(page, "resident_memory_bytes", "gauge", "Resident memory size in bytes.",
+                     (double)stat_field(stat, STAT_RSS) * (double)sysconf(_SC_PAGESIZE));
         if (boot > 0)
-            tell(page, "start_time_seconds", "gauge",
-                 "Start time of the process since unix epoch in seconds.",
-                 boot + (double)stat_field(stat, STAT_START) / ticks);
+            write_metric(page, "start_time_seconds", "gauge",
+                         "Start time of the process since unix epoch in seconds.",
+                         boot + (double)stat_field(stat, STAT_START) / ticks);
     }
     report_descriptors(page);
 }

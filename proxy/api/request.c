@@ -1,24 +1,23 @@
-/* One HTTP request: who may ask, the body, the handler, the answer.
+/* Handles one HTTP request: its authorization, its body, the handler and the response.
  *
- * Theory of operation. libmicrohttpd calls once with the headers, then with pieces of the body,
- * then once more. What the headers decide (who asks, path, method, query) is decided at the first
- * call, so that nobody who may not ask makes severd keep a body. It is answered at the last one: an
- * answer in the middle of a body would close the connection under a client that is still sending.
- * A body that nobody will read (of a request that is refused, or of GET and DELETE), that is too
- * large, or for which there is no room among the bodies of all connections, is read on and thrown
- * away (the connection's deadline bounds that). A request that is answered later is suspended, and
- * libmicrohttpd calls once more when it is resumed.
+ * Theory of operation. libmicrohttpd calls once with the headers, once for each piece of the body,
+ * and once at the end. The first call checks the caller, path, method and query, so that an
+ * unauthorized client cannot make severd store a body. The last call sends the response, because an
+ * earlier one would close the connection while the client is still sending. A body is read and
+ * discarded if it is not needed (for a refused request, GET or DELETE), is too large, or exceeds
+ * the memory for all bodies. The connection's deadline bounds that reading. A request whose
+ * response must wait is suspended, and libmicrohttpd calls again when it is resumed.
  *
- * A web page must not drive severd. Its requests carry the page's Origin, or tell in Sec-Fetch-Site
- * that they are from elsewhere (images and scripts have no Origin, and /v1/doctor and /v1/events
- * are dear), or, after DNS rebinding, carry the page's Host. The first must be ours, the second not
- * another site, the third a loopback name (on TCP, while no token does the same). Where neither a
- * loopback name nor a token is wanted (--no-token on a network), what a browser sends must be to an
- * address: only names can be led here.
+ * A foreign web page must not control severd. Its requests carry the page's Origin, which must be
+ * severd's own. Images and scripts send no Origin, and /v1/doctor and /v1/events are expensive, so
+ * Sec-Fetch-Site must not name another site either. After DNS rebinding, requests carry the page's
+ * Host, so on TCP without a token the Host must be a loopback name. If neither is required
+ * (--no-token on a network), a browser's Host must be an IP address, since only names can be
+ * rebound.
  *
- * Two APIs share all of this, and differ in paths and in the form of answers: /v1 is ours, the rest
- * is Toxiproxy's (toxiproxy_http.h). But a browser gets the three files of the live page, and
- * without the token: they tell nothing, and the page is what asks its user for the token. */
+ * Two APIs share this code, and differ in their paths and response formats: /v1 is Sever's, and the
+ * rest is Toxiproxy's (toxiproxy/http.h). A browser also gets the three files of the web UI without
+ * the token, because they reveal nothing and the web UI is what asks the user for the token. */
 #include <errno.h>
 #include <malloc.h>
 #include <stdio.h>
@@ -115,7 +114,7 @@ static int check_token(const struct api_server *server, struct MHD_Connection *c
         "SEVER_TOKEN, or set SEVER_TOKEN_FILE to a file that contains it");
 }
 
-/* Who asks: X-Sever-By, or what User-Agent tells. */
+/* Identifies the caller from X-Sever-By, or else from User-Agent. */
 static int read_by(struct api_call *call, const char *otherwise, struct error *error)
 {
     const char *by = header_of(call->connection, "X-Sever-By");
@@ -376,7 +375,7 @@ static enum MHD_Result respond_toxiproxy(struct api_request *request)
     if (request->code < 0)
         response = toxiproxy_refuse(&request->toxiproxy, status, request->error.message);
     else
-        response = toxiproxy_response(&request->toxiproxy, &request->call, &request->body, &status);
+        response = toxiproxy_respond(&request->toxiproxy, &request->call, &request->body, &status);
     forget_body(request);
     return send_response(&request->call, status, response);
 }

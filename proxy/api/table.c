@@ -1,4 +1,4 @@
-/* The table of paths, and finding one in it. */
+/* Lists the API's paths, and looks up the handler for a request. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

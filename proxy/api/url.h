@@ -1,4 +1,4 @@
-/* Pieces of a URL. Pure. */
+/* Parses the parts of a URL. This code is pure. */
 #ifndef SEVER_API_URL_H
 #define SEVER_API_URL_H
 

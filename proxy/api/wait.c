@@ -1,4 +1,3 @@
-/* What is described in wait.h. */
 #include "proxy/api/wait.h"
 
 #include <stdint.h>

@@ -1,8 +1,8 @@
-/* A request whose answer has to wait for something that runs elsewhere.
+/* Defers the response to a request until work that runs elsewhere has finished.
  *
- * Its handler sets something going, hands in the call, and returns API_LATER: the connection is
- * suspended in libmicrohttpd, and everybody else is served. When it is over the handler is called
- * once more, with call->wait, to answer. A peer that goes meanwhile is not noticed before that. */
+ * The handler starts the work, registers the call and returns API_LATER. libmicrohttpd suspends the
+ * connection and serves the others. When the work is done, the handler is called again with
+ * call->wait, and responds. A peer that disconnects in between is not noticed until then. */
 #ifndef SEVER_API_WAIT_H
 #define SEVER_API_WAIT_H
 

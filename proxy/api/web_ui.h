@@ -1,5 +1,5 @@
-/* The files of the live page (page/), which are inside severd. They are the same for everybody:
- * all that the page shows, it asks of /v1. */
+/* Serves the files of the web UI (web/), which are embedded in severd. They are the same for all
+ * users, because the web UI fetches all its data from /v1. */
 #ifndef SEVER_PROXY_API_WEB_UI_H
 #define SEVER_PROXY_API_WEB_UI_H
 

@@ -1,4 +1,4 @@
-/* Socket addresses as text: "127.0.0.1:80", "[::1]:80", "localhost:80", "unix:/path". */
+/* Parses and prints socket addresses: "127.0.0.1:80", "[::1]:80", "localhost:80", "unix:/path". */
 #ifndef SEVER_BASE_ADDRESS_H
 #define SEVER_BASE_ADDRESS_H
 

@@ -1,4 +1,4 @@
-/* Apart from address.c, which needs no kernel and is built for WebAssembly, too. */
+/* This is separate from address.c, which needs no kernel and is also built for WebAssembly. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
-/* How many senders are told that what they sent was refused: as many as a kernel would tell
- * (icmp_msgs_per_sec, icmp_msgs_burst), so that a flood is not answered by another one. */
+/* Limits the rate of rejection replies as the kernel does (icmp_msgs_per_sec, icmp_msgs_burst), so
+ * that one flood does not cause another. */
 #ifndef SEVER_BASE_ANSWER_LIMIT_H
 #define SEVER_BASE_ANSWER_LIMIT_H
 
@@ -18,8 +18,8 @@ struct answer_limit {
     uint64_t used_ns; /* up to when the rate has been used up */
 };
 
-/* Whether one more may be told now; then it counts as told. burst: how many at once; now_ns: never
- * smaller than before. */
+/* Returns whether another reply may be sent now, and counts it if so. `burst` replies may be sent
+ * at once. now_ns must never decrease. */
 bool answer_limit_allow(struct answer_limit *limit, unsigned burst, uint64_t now_ns);
 
 #endif

@@ -1,15 +1,15 @@
-/* What a node's wall clock is asked to do (the rule), and how far it is then ahead of true time
- * (the shift). Pure, and all inline: severd, the simulator, the clock library and the replaced vDSO
- * compute with these same functions.
+/* A rule says how a node's wall clock should behave, and a shift says how far that clock is ahead
+ * of true time. The functions are pure and inline, so severd, the simulator, the preload library
+ * and the replacement vDSO all compute the same values.
  *
- * A new rule replaces the whole rule before it. Only what a drift has gained is carried over:
+ * A new rule replaces the previous one entirely. Only the accumulated drift carries over:
  *
- *   +2ms               steps by +2 ms
- *   +2ms drift 50ppm   no step; from here on it gains 50 us each second
- *   +2ms, 100 s later  no step; it keeps the 5 ms that it has gained
- *   +3ms               steps by +1 ms
- *   slew 500ppm        no step; it loses its 8 ms in 16 s, and is true from then on
- *   all zero           true time at once */
+ *   +2ms               The clock steps by +2 ms.
+ *   +2ms drift 50ppm   It does not step, but starts to gain 50 us each second.
+ *   +2ms, 100 s later  It does not step, and keeps the 5 ms that it has gained.
+ *   +3ms               It steps by +1 ms.
+ *   slew 500ppm        It does not step, loses its 8 ms in 16 s, and then shows true time.
+ *   all zero           It returns to true time at once. */
 #ifndef SEVER_BASE_CLOCK_RULE_H
 #define SEVER_BASE_CLOCK_RULE_H
 
@@ -30,7 +30,7 @@ struct clock_rule {
     int64_t slew_ppb;            /* the offset is approached at this rate, not stepped to */
 };
 
-/* A rule in force. All zero: true time. */
+/* A shift is the state of an active rule. All zero means true time. */
 struct clock_shift {
     struct clock_rule rule;
     int64_t since_ns;   /* true time at which the rule was set */
@@ -98,7 +98,7 @@ static inline int64_t clock_shift_at(const struct clock_shift *shift, int64_t no
     return clock_add(asked_ns, clock_shift_gained(shift, elapsed_ns));
 }
 
-/* Puts `rule` in force at now_ns. The rule that is in force already goes on undisturbed: false. */
+/* Activates `rule` at now_ns. If it is already active, nothing changes and the result is false. */
 static inline bool clock_shift_set(struct clock_shift *shift, const struct clock_rule *rule,
                                    int64_t now_ns)
 {

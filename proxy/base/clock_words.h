@@ -1,4 +1,4 @@
-/* A clock's rule as people write it, on the command line and in experiments. */
+/* Handles the text form of a clock rule, which the command line and experiments use. */
 #ifndef SEVER_BASE_CLOCK_WORDS_H
 #define SEVER_BASE_CLOCK_WORDS_H
 

@@ -1,5 +1,6 @@
-/* CRC32C, eight bytes at a time ("slicing by 8"): table[k][b] is what byte b does to the checksum
- * k bytes later. Reflected polynomial 0x82f63b78. Starts and large values wait for it. */
+/* Processes eight bytes at a time ("slicing by 8"), because startup and large values wait for it.
+ * table[k][b] is the effect of byte b after k more bytes. The reflected polynomial is
+ * 0x82f63b78. */
 #include "proxy/base/crc32c.h"
 
 #include <stdbool.h>

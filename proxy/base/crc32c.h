@@ -1,5 +1,4 @@
-/* CRC32C (Castagnoli, RFC 3720 B.4): what raftkv's log and the frames between nodes are checked by.
- */
+/* Computes CRC32C (Castagnoli, RFC 3720 B.4), which protects raftkv's log and network frames. */
 #ifndef SEVER_BASE_CRC32C_H
 #define SEVER_BASE_CRC32C_H
 

@@ -1,4 +1,4 @@
-/* Files inside a program. */
+/* Embeds files in a program. */
 #ifndef SEVER_BASE_EMBED_H
 #define SEVER_BASE_EMBED_H
 

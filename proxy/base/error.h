@@ -1,4 +1,4 @@
-/* What went wrong, where, and what to write instead.
+/* An error says what went wrong, where, and what to write instead.
  *
  * Functions that can fail return 0 or a negative errno code and fill the caller's struct error. */
 #ifndef SEVER_BASE_ERROR_H

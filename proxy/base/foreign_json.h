@@ -1,4 +1,4 @@
-/* JSON that another program wrote, such as a container runtime that repeats its users' labels.
+/* Parses JSON that another program wrote, such as a container runtime that echoes user labels.
  *
  * RFC 8259 allows some texts that jansson refuses. One such value would make a whole response
  * unreadable, even if it is in a field that Sever never looks at. */

@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * Words of any size add up to the same sum once it is folded, in either byte order (RFC 1071, 2).
- * So each 64-bit word adds its two halves to a 64-bit sum, which leaves the carries in place; four
- * at a time have a sum each, so that none waits for the other. */
+/* Theory of operation. Words of any size and either byte order give the same folded sum (RFC 1071,
+ * section 2). Each 64-bit word therefore adds its two halves to a 64-bit sum, which keeps the
+ * carries. Four independent sums run in parallel, so that no addition waits for another. */
 #include "proxy/base/internet_checksum.h"
 
 #include <string.h>

@@ -1,9 +1,8 @@
-/* The Internet checksum: the one's complement of the one's complement sum of 16-bit words (RFC
- * 1071, RFC 1624). Sums and checksums are in the byte order of the packet, for memcpy from and into
- * it.
+/* Computes the Internet checksum, which is the one's complement of the one's complement sum of
+ * 16-bit words (RFC 1071, RFC 1624). Values are in the packet's byte order, ready for memcpy.
  *
- * A sum is kept in 64 bits and folded at the end. Pieces may be added one after the other as long
- * as each but the last has an even number of bytes. */
+ * A sum is kept in 64 bits and folded at the end. Pieces may be added one after another if each but
+ * the last has an even number of bytes. */
 #ifndef SEVER_BASE_INTERNET_CHECKSUM_H
 #define SEVER_BASE_INTERNET_CHECKSUM_H
 

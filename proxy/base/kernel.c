@@ -29,7 +29,7 @@ bool kernel_lacks(int code)
 }
 
 /* Of two filters that answer with an errno, the later one's counts. */
-static void respond_enosys(unsigned call)
+static void fail_with_enosys(unsigned call)
 {
     struct sock_filter instructions[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
@@ -50,21 +50,21 @@ void kernel_let_libc_fall_back(void)
     static const unsigned calls[] = {CLONE3, FACCESSAT2, FCHMODAT2};
     for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
         if (syscall(calls[i], -1L, 0L, -1L, -1L) < 0 && errno == EPERM) /* else EINVAL */
-            respond_enosys(calls[i]);
+            fail_with_enosys(calls[i]);
 }
 
 /* The kernel lists descriptors by number, so that it goes on behind the one just closed. */
 static int leave_one_by_one(int first, bool at_exec)
 {
     _Alignas(struct dirent64) char entries[4096];
-    int folder = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    ssize_t got = folder < 0 ? -1 : getdents64(folder, entries, sizeof(entries));
-    for (; got > 0; got = getdents64(folder, entries, sizeof(entries)))
+    int directory = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    ssize_t got = directory < 0 ? -1 : getdents64(directory, entries, sizeof(entries));
+    for (; got > 0; got = getdents64(directory, entries, sizeof(entries)))
         for (ssize_t at = 0; at < got;) {
             const struct dirent64 *entry = (const void *)(entries + at);
             int fd = (int)strtol(entry->d_name, NULL, 10); /* 0 for . and .. */
             at += entry->d_reclen;
-            if (fd < first || fd == folder)
+            if (fd < first || fd == directory)
                 continue;
             if (at_exec)
                 fcntl(fd, F_SETFD, FD_CLOEXEC);
@@ -72,8 +72,8 @@ static int leave_one_by_one(int first, bool at_exec)
                 close(fd);
         }
     int result = got < 0 ? -errno : 0;
-    if (folder >= 0)
-        close(folder);
+    if (directory >= 0)
+        close(directory);
     return result;
 }
 

@@ -1,5 +1,5 @@
-/* System calls that are newer than some kernels that we run on, and than the profiles of some
- * containers. */
+/* Wraps system calls that some supported kernels lack, or that the seccomp profiles of some
+ * containers do not allow yet. */
 #ifndef SEVER_BASE_KERNEL_H
 #define SEVER_BASE_KERNEL_H
 
@@ -11,9 +11,10 @@
  * have no use for EPERM themselves. */
 bool kernel_lacks(int code);
 
-/* glibc uses new calls by itself, as clone3 for threads, and falls back to old ones only on ENOSYS.
- * Where a profile answers them with EPERM, this process and all that it starts get ENOSYS from now
- * on; without CAP_SYS_ADMIN they then gain no rights by set-user-ID. Before the first thread. */
+/* glibc uses new calls such as clone3 by itself, and falls back to old ones only on ENOSYS. If a
+ * seccomp profile fails them with EPERM, this makes them fail with ENOSYS for this process and its
+ * descendants, which without CAP_SYS_ADMIN also disables set-user-ID. Call it before any thread
+ * starts. */
 void kernel_let_libc_fall_back(void);
 
 /* Whether this is Linux major.minor or newer. */

@@ -1,6 +1,6 @@
-/* Log lines on standard error: "2026-01-02T03:04:05.678Z level message". One write per line, which
- * never waits: what can't be written (a full disk, a pipe that nobody reads) is lost, and how many
- * lines were is said before the next one that can be. */
+/* Logs to standard error in the form "2026-01-02T03:04:05.678Z level message". Each line takes one
+ * write, which never blocks. A line that cannot be written (to a full disk or an unread pipe) is
+ * lost, and the number of lost lines is reported before the next line that succeeds. */
 #ifndef SEVER_BASE_LOG_H
 #define SEVER_BASE_LOG_H
 
@@ -31,8 +31,8 @@ void log_write(enum log_level level, const char *format, ...) __attribute__((for
             log_write(LOG_LEVEL_DEBUG, __VA_ARGS__);                                               \
     } while (0)
 
-/* The story of one thing among many, such as a connection: its debug lines begin with its number
- * ("#17"). */
+/* The debug lines about one object among many, such as a connection, begin with that object's
+ * number ("#17"). */
 
 /* A number that nothing else has; 0 while such lines are not written. Any thread. */
 uint64_t log_number(void);

@@ -1,5 +1,5 @@
-/* What others wrote (a node's log, a server's error, a name in a file), shown so that it is text
- * and nothing else: it can't move the cursor, colour, hide or reorder what stands around it. */
+/* Sanitizes untrusted text, such as a node's log, a server's error or a name in a file, so that it
+ * cannot move the cursor, or colour, hide or reorder the surrounding output. */
 #ifndef SEVER_BASE_PLAIN_H
 #define SEVER_BASE_PLAIN_H
 

@@ -1,9 +1,9 @@
-/* Keyed randomness: the value for the k-th unit depends on its key and k alone, never on what else
- * has happened. A key is made by folding in (seed, link or route, direction, fault) once; a draw
- * then costs two multiplications.
+/* Provides keyed random numbers. The value for the k-th unit depends only on its key and on k,
+ * never on other events. The seed, link or route, direction and fault are folded into a key once,
+ * and each draw then costs two multiplications.
  *
- * Mixing function: the SplitMix64 finalizer (Steele, Lea, Flood: Fast splittable pseudorandom
- * number generators, OOPSLA 2014), applied at each fold. Not for secrets. */
+ * Each fold applies the SplitMix64 finalizer (Steele, Lea, Flood: Fast splittable pseudorandom
+ * number generators, OOPSLA 2014). Do not use these numbers for secrets. */
 #ifndef SEVER_BASE_RANDOM_H
 #define SEVER_BASE_RANDOM_H
 
@@ -34,7 +34,7 @@ static inline uint64_t random_key_fold(uint64_t key, uint64_t word)
 /* Folds a string (its bytes and its length) into a key. */
 uint64_t random_key_fold_text(uint64_t key, const char *text);
 
-/* The 64 random bits of `key` for unit `sequence`; `draw` tells several draws of one unit apart. */
+/* Returns 64 random bits of `key` for unit `sequence`. `draw` numbers the draws of one unit. */
 static inline uint64_t random_draw(uint64_t key, uint64_t sequence, uint32_t draw)
 {
     return random_mix(random_mix(key ^ (sequence * UINT64_C(0x9e3779b97f4a7c15))) +

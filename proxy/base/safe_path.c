@@ -17,7 +17,7 @@ static bool others_can_write(const struct stat *status)
            (status->st_mode & S_IWGRP && status->st_gid != status->st_uid);
 }
 
-/* Root is who has the root folder: in a user namespace its number is another. */
+/* Root is the owner of the root directory, because its ID differs in a user namespace. */
 static bool is_own_or_roots(const struct stat *status)
 {
     struct stat root;
@@ -139,9 +139,9 @@ int safe_path_make_directory(const char *path, bool *made, struct error *error)
     int at = walk(path, made);
     if (at < 0)
         return refuse_path(at, path, error);
-    int folder = safe_path_open_directory(at, ".", &cause);
+    int directory = safe_path_open_directory(at, ".", &cause);
     close(at);
-    return folder < 0 ? error_set_at(error, folder, path, "%s", cause.message) : folder;
+    return directory < 0 ? error_set_at(error, directory, path, "%s", cause.message) : directory;
 }
 
 int safe_path_find_directory(const char *path, struct error *error)
@@ -189,18 +189,18 @@ static int open_entry(int at, const char *name, bool last, uid_t owner, const ch
     return -EPERM;
 }
 
-int safe_path_open_beneath(int folder, const char *shown, const char *name, struct error *error)
+int safe_path_open_beneath(int directory, const char *shown, const char *name, struct error *error)
 {
     char rest[PATH_MAX], step[NAME_MAX + 1], place[ERROR_PLACE_MAX];
     const char *objection = NULL;
     struct stat top;
-    int at = fstat(folder, &top) ? -errno : *name ? folder : -ENOENT;
+    int at = fstat(directory, &top) ? -errno : *name ? directory : -ENOENT;
     if (snprintf(rest, sizeof(rest), "%s", name) >= (int)sizeof(rest))
         at = -ENAMETOOLONG;
     while (at >= 0 && *rest) {
         int code = take_name(rest, step);
         int next = code ? code : open_entry(at, step, !*rest, top.st_uid, &objection);
-        if (at != folder)
+        if (at != directory)
             close(at);
         at = next;
     }
@@ -212,7 +212,7 @@ int safe_path_open_beneath(int folder, const char *shown, const char *name, stru
                      : error_set_at(error, at, place, "%s", strerror(-at));
 }
 
-bool safe_path_path_is_stable(const char *path)
+bool safe_path_is_stable(const char *path)
 {
     char real[PATH_MAX];
     struct stat status;

@@ -1,4 +1,4 @@
-/* Secrets that came in the environment. */
+/* Handles secrets that were passed in environment variables. */
 #ifndef SEVER_BASE_SECRET_H
 #define SEVER_BASE_SECRET_H
 

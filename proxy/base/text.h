@@ -1,7 +1,7 @@
-/* A growing, NUL-terminated text buffer for reports, JSON-free output and messages.
+/* Provides a growing, NUL-terminated text buffer for reports, plain-text output and messages.
  *
- * Ownership: zero-initialise, append, then text_free. Allocation failure aborts the process with
- * a message: callers are control-plane code that cannot go on without memory. */
+ * Zero-initialise the buffer, append to it, and release it with text_free. A failed allocation
+ * aborts with a message, because the callers are control-plane code that cannot continue. */
 #ifndef SEVER_BASE_TEXT_H
 #define SEVER_BASE_TEXT_H
 

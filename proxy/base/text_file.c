@@ -69,11 +69,11 @@ int text_file_read(const char *path, size_t limit, struct text *content, struct 
     return finish(code, path, limit, content, error);
 }
 
-int text_file_read_beneath(int folder, const char *shown, const char *name, size_t limit,
+int text_file_read_beneath(int directory, const char *shown, const char *name, size_t limit,
                            struct text *content, struct error *error)
 {
     char path[ERROR_PLACE_MAX];
-    int fd = safe_path_open_beneath(folder, shown, name, error);
+    int fd = safe_path_open_beneath(directory, shown, name, error);
     if (fd < 0)
         return fd;
     int code = read_all(fd, limit, content);

@@ -1,4 +1,4 @@
-/* Text files as people save them: every file that a program of ours is given is read here. */
+/* Reads text files as editors save them. Sever's programs read all their input files here. */
 #ifndef SEVER_BASE_TEXT_FILE_H
 #define SEVER_BASE_TEXT_FILE_H
 
@@ -12,8 +12,8 @@
  * content: -errno; -E2BIG when there are more than `limit` bytes; -EINVAL for UTF-16. */
 int text_file_read(const char *path, size_t limit, struct text *content, struct error *error);
 
-/* The same for a file below a directory, which is opened with safe_path_open_beneath (guard.h). */
-int text_file_read_beneath(int folder, const char *shown, const char *name, size_t limit,
+/* Reads a file below a directory, opening it with safe_path_open_beneath (safe_path.h). */
+int text_file_read_beneath(int directory, const char *shown, const char *name, size_t limit,
                            struct text *content, struct error *error);
 
 /* How many of the bytes are UTF-8's byte-order mark: 3 or 0. For texts that come otherwise. */

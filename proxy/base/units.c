@@ -1,6 +1,6 @@
-/* Theory of operation: every number is read as a decimal with up to nine digits after the point,
- * held as an integer count of 1e-9, and multiplied by its unit in 128 bits, so that no value goes
- * through floating point and "0.1s" is exactly 100,000,000 ns. */
+/* Theory of operation. Each number is read as a decimal with up to nine fractional digits, stored
+ * as an integer count of 1e-9, and multiplied by its unit in 128 bits. No value passes through
+ * floating point, so "0.1s" is exactly 100,000,000 ns. */
 #include "proxy/base/units.h"
 #include "proxy/base/random.h"
 

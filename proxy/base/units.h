@@ -1,10 +1,10 @@
-/* Durations, rates, sizes and percentages as people write them, and back.
+/* Parses and formats durations, rates, sizes and percentages.
  *
- * Parsers take the whole text, refuse trailing garbage, overflow and missing units, and say in
- * *error what to write instead. On failure outputs are untouched.
+ * Parsers consume the whole text. They reject trailing garbage, overflow and missing units, and
+ * explain in *error what to write instead. Outputs are unchanged on failure.
  *
- * A space may stand between a number and its unit ("100 ms", "10 %"). Letter case matters only
- * where it distinguishes bits from bytes. */
+ * A space may separate a number from its unit ("100 ms", "10 %"). Letter case matters only where it
+ * distinguishes bits from bytes. */
 #ifndef SEVER_BASE_UNITS_H
 #define SEVER_BASE_UNITS_H
 

@@ -1,4 +1,4 @@
-/* The one version of everything that this tree builds. */
+/* Defines the version of everything that this tree builds. */
 #ifndef SEVER_BASE_VERSION_H
 #define SEVER_BASE_VERSION_H
 

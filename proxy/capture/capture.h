@@ -1,10 +1,10 @@
-/* Captures: what crossed a lab, each packet with what became of it.
+/* A capture records the packets that cross a lab, each with its fate.
  *
- * Theory of operation. A capture means a node, a link or the whole lab, with a filter in libpcap's
- * language. The packet plane notes each packet when its fate is known; for each capture that means
- * it, its first bytes are copied into a bounded ring of that worker, without a lock and without
- * waiting: what finds no room is counted and told in the file. The control thread reads the rings
- * and writes pcapng, with the packet's fate as its comment:
+ * Theory of operation. A capture selects a node, a link or the whole lab, with a filter in
+ * libpcap's language. The packet plane records each packet once its fate is known. For each capture
+ * that selects it, the worker copies its first bytes into its own bounded ring, without locking or
+ * waiting. Packets that do not fit are counted, and the file reports that count. The control thread
+ * reads the rings and writes pcapng, with each packet's fate as its comment:
  *
  *   n1->n2 delivered after 80.012 ms
  *   n1->n2 dropped: loss, by fault wan-loss
@@ -12,21 +12,20 @@
  *   n1->n2 answered by severd
  *   n2->n1 severd's answer, by fault no-service
  *
- * Which names belong to the slots of a packet is decided when it is noted, by the set that its
- * worker is on; so a record means the same however late it is read.
+ * The names for a packet's slots come from the set that its worker uses when it records the packet,
+ * so a record keeps its meaning however late it is read.
  *
- * What the file says. Each packet is there once (Wireshark takes a second copy for a
- * retransmission), in the order in which fates became known, and its time is that of its fate: when
- * it was given to the receiver, or dropped. The time before, which it spent in severd, is in the
- * comment. In a capture of one node all packets are on one interface with the node's name, outbound
- * what the node sent and inbound what was for it (also when it never got there). In a capture of a
- * link or of the whole lab there is an interface for each sender, and packets are outbound on it.
- * What severd itself says in a node's place (answers to ARP and neighbour solicitations, the
- * refusals of a reject) crosses no link and is counted on none; it is in the captures of the link
- * from that node, behind what it answers, and marked as severd's.
+ * Each packet appears in the file once, because Wireshark would take a second copy for a
+ * retransmission. Packets are ordered and timestamped by when they were delivered or dropped, and
+ * the comment gives the time that they spent in severd. A capture of one node has one interface
+ * with the node's name. Packets from the node are outbound, and packets for it are inbound, even if
+ * they never arrived. A capture of a link or of the whole lab has one interface per sender, on
+ * which packets are outbound. Replies that severd sends on behalf of a node (to ARP and neighbour
+ * solicitations, or for a reject fault) cross no link and are not counted. They appear in captures
+ * of the link from that node, after the packet that caused them, and are marked as severd's.
  *
- * A filter sees IP packets. ARP and whatever else is not IP is in captures without a filter only.
- * A checksum that the sender left to its device is completed when all of the packet is there. */
+ * A filter sees IP packets, so ARP and other protocols appear only in unfiltered captures. An
+ * offloaded checksum is completed if the whole packet was captured. */
 #ifndef SEVER_CAPTURE_CAPTURE_H
 #define SEVER_CAPTURE_CAPTURE_H
 
@@ -51,7 +50,7 @@ enum {
 enum capture_fate {
     CAPTURE_DROPPED,
     CAPTURE_DELIVERED,
-    CAPTURE_ANSWERED, /* a question about a node's address, which severd answers */
+    CAPTURE_ANSWERED, /* severd answered this query for a node's address. */
     CAPTURE_RESPONSE, /* what severd says to node `to` in the place of node `from` */
 };
 
@@ -69,7 +68,7 @@ struct capture_packet {
     uint16_t fault_slot;    /* that dropped it, or answers; or UINT16_MAX */
 };
 
-/* Those in force, published to the workers like a plan. NULL is an empty set. */
+/* The set of active captures is published to the workers like a plan. NULL is an empty set. */
 struct capture_set;
 
 /* Any worker, of its own number; only while it is on a publication that has the set. */

@@ -1,4 +1,4 @@
-/* The captures that there are, and their ends. */
+/* Keeps the list of captures, and starts and ends them. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

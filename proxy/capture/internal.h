@@ -1,4 +1,4 @@
-/* What the files of proxy/capture share. Nobody else includes this. */
+/* Declares what the files of proxy/capture share. No other module includes this header. */
 #ifndef SEVER_CAPTURE_INTERNAL_H
 #define SEVER_CAPTURE_INTERNAL_H
 
@@ -49,7 +49,7 @@ struct capture {
     uint64_t wall_offset_ns; /* wall clock less monotonic clock */
     uint64_t begun_ns;       /* monotonic, as all */
     uint64_t read_ns;        /* the last read that found something */
-    uint64_t reported_ns;    /* when loss was told */
+    uint64_t reported_ns;    /* Loss was last reported at this time. */
     uint64_t reported_lost;
     uint64_t ended_ns;         /* once it has ended: younger packets are not its own */
     bool begun, ended, closed; /* the first, and the last block written */

@@ -1,4 +1,4 @@
-/* The workers' side: a packet into the rings of the captures that mean it. */
+/* Copies a packet into the rings of the captures that select it. Workers run this code. */
 #include <string.h>
 #include <unistd.h>
 

@@ -1,6 +1,6 @@
-/* Theory of operation. A block is its type, its length, a body, options, and its length again; all
- * parts begin at multiples of four bytes. A block is written in place, each part only if it still
- * fits, and its lengths at the end; when a part did not fit the buffer is as it was. */
+/* Theory of operation. A block consists of its type, its length, a body, options and its length
+ * again, all aligned to four bytes. Each part is written in place if it still fits, and the lengths
+ * are filled in last. If a part does not fit, the buffer is left as it was. */
 #include "proxy/capture/pcapng.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Writes pcapng (draft-ietf-opsawg-pcapng), the file format of Wireshark, block by block into the
- * caller's memory. Pure. In the byte order of this machine, which the format allows. */
+/* Writes Wireshark's file format pcapng (draft-ietf-opsawg-pcapng) block by block into the caller's
+ * memory, in this machine's byte order, as the format allows. This code is pure. */
 #ifndef SEVER_CAPTURE_PCAPNG_H
 #define SEVER_CAPTURE_PCAPNG_H
 

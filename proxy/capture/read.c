@@ -1,13 +1,11 @@
-/* Theory of operation
+/* Theory of operation. The reader takes the oldest record of all rings. Each worker's records are
+ * in time order, but one worker may write a record after another has written a newer one. With
+ * several workers, a record is therefore taken only once it is SETTLE_NS old, unless its ring is
+ * filling up. Reads are READ_NS apart, so that the control thread does not run for every single
+ * packet. When all rings are empty, the reader asks to be woken (`armed`).
  *
- * The reader takes the oldest record over all rings. Each worker's records are in the order of
- * time, but one worker may write a record when another has written a younger one: so, with several
- * workers, a record is taken only when it is SETTLE_NS old, unless its ring is filling up. Between
- * two reads READ_NS pass, so that packets that come one by one do not make the control thread run
- * for each; when nothing is there at all the reader asks to be woken (`armed`).
- *
- * What the rings had no room for is told as the interface's statistics when it has changed, and
- * once more at the end. */
+ * The number of records that overflowed the rings is written as interface statistics whenever it
+ * changes, and once more at the end. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -64,7 +62,7 @@ void capture_describe(const struct captures *captures, const struct capture_reco
     char drop[CAPTURE_COMMENT_MAX / 2], held[48] = "";
     uint64_t us = (record->held_ns + 500) / NS_PER_US;
     bool delivered = record->fate == CAPTURE_DELIVERED;
-    if (delivered || record->held_ns >= NS_PER_MS) /* a drop is at once, if not told */
+    if (delivered || record->held_ns >= NS_PER_MS) /* An immediate drop shows no time. */
         snprintf(held, sizeof(held), " after %" PRIu64 ".%03u ms", us / 1000,
                  (unsigned)(us % 1000));
     size_t length =
@@ -279,8 +277,8 @@ static bool write_statistics(struct capture *capture, uint16_t interface, uint64
     return true;
 }
 
-/* Interfaces that have lost packets since they were told. */
-static bool print_lost(struct capture *capture, uint64_t now_ns, struct pcapng_buffer *buffer)
+/* Reports the interfaces that have lost packets since their last report. */
+static bool report_lost(struct capture *capture, uint64_t now_ns, struct pcapng_buffer *buffer)
 {
     uint64_t lost = lost_sum(capture);
     if (lost == capture->reported_lost || now_ns < capture->reported_ns + REPORT_NS)
@@ -311,7 +309,7 @@ size_t capture_read(struct capture *capture, uint64_t now_ns, void *bytes, size_
 {
     struct pcapng_buffer buffer = {.bytes = bytes, .size = size};
     if (write_beginning(capture, &buffer) && write_packets(capture, now_ns, &buffer) &&
-        print_lost(capture, now_ns, &buffer) && capture->ended && !capture->closed)
+        report_lost(capture, now_ns, &buffer) && capture->ended && !capture->closed)
         write_end(capture, now_ns, &buffer);
     if (buffer.used)
         capture->read_ns = now_ns;

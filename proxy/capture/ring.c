@@ -1,10 +1,11 @@
-/* Theory of operation. In front of each record stands its size with this word; a record that does
- * not fit before the end of the memory begins at its start instead, and the rest is a word that
- * says so, over which the reader steps. Both ends only grow; their difference is what is in use.
+/* Theory of operation. Each record is preceded by a word with its size, including that word. A
+ * record that does not fit before the end of the buffer goes to its start, and a marker word makes
+ * the reader skip the remainder. Both positions only grow, and their difference is the space in
+ * use.
  *
- * head is stored and loaded with sequential consistency because the writer looks, after it, whether
- * the reader wants to be woken, while the reader says so and then looks at head again
- * (capture.c). */
+ * head is stored and loaded with sequential consistency. The writer stores it and then checks
+ * whether the reader wants a wake-up, while the reader asks for one and then loads head
+ * (read.c). */
 #include "proxy/capture/ring.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
-/* A bounded ring of records of any size, from one thread to one other. No lock, no wait: the writer
- * is told when there is no room.
+/* This bounded ring passes records of any size from one thread to another. It never locks or waits,
+ * and a write fails if there is no room.
  *
- * A record lies in one piece and begins at a multiple of 8 bytes. */
+ * A record is contiguous and aligned to 8 bytes. */
 #ifndef SEVER_CAPTURE_RING_H
 #define SEVER_CAPTURE_RING_H
 

@@ -1,4 +1,4 @@
-/* What the captures mean under one plan. */
+/* Resolves what each capture selects under one plan. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,11 +1,11 @@
-/* Theory of operation: the page is a file, because the processes of a node are not children of
- * severd and find it by name. It is never truncated and never shrunk: a process that has it mapped
- * would die of SIGBUS at its next clock read. So a page found at the path is taken over in place,
- * through the same lock as any other change.
+/* Theory of operation. The clock page is a file, because a node's processes are not children of
+ * severd and must find it by name. It is never truncated, because a process that has it mapped
+ * would die of SIGBUS at its next clock read. An existing page is therefore reused in place, under
+ * the same lock as any other change.
  *
- * severd itself doesn't map it: somebody else may cut the file off. It has a copy of its own,
- * always whole, and writes each part that changes to the file, one after the other: a mapping sees
- * those in the order of the calls. */
+ * severd does not map the page itself, because another process might truncate the file. It keeps a
+ * consistent copy, and writes each changed part to the file in turn. A mapping sees these writes in
+ * the order of the calls. */
 #include "proxy/clock/clock_control.h"
 
 #include <errno.h>
@@ -106,12 +106,12 @@ static const char *refusal(int fd)
 }
 
 /* New file, or a page of ours that is there already. */
-static int open_page(int folder, const char *name, struct error *error)
+static int open_page(int directory, const char *name, struct error *error)
 {
-    int fd = openat(folder, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0644);
+    int fd = openat(directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0644);
     bool taken_over = fd < 0 && errno == EEXIST;
     if (taken_over)
-        fd = openat(folder, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+        fd = openat(directory, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
         return error_set_at(error, -errno, name, "cannot create the clock file: %s",
                             strerror(errno));
@@ -126,29 +126,29 @@ static int open_page(int folder, const char *name, struct error *error)
     if (code) {
         close(fd);
         if (!taken_over)
-            unlinkat(folder, name, 0);
+            unlinkat(directory, name, 0);
         return error_set_at(error, code, name, "cannot create the clock file: %s", strerror(-code));
     }
     return fd;
 }
 
 /* A page of the release before is replaced: its readers would misread what is written today. */
-static int open_current_page(int folder, const char *name, struct error *error)
+static int open_current_page(int directory, const char *name, struct error *error)
 {
     const uint64_t earlier = UINT64_C(0x31304b4c43565321); /* "!SVCLK01" */
     uint64_t magic = 0;
-    int fd = open_page(folder, name, error);
+    int fd = open_page(directory, name, error);
     if (fd < 0 || pread(fd, &magic, sizeof(magic), 0) != sizeof(magic) || magic != earlier)
         return fd;
     close(fd);
-    unlinkat(folder, name, 0);
-    return open_page(folder, name, error);
+    unlinkat(directory, name, 0);
+    return open_page(directory, name, error);
 }
 
-int clock_page_create(int folder, const char *name, struct clock_page_file **made,
+int clock_page_create(int directory, const char *name, struct clock_page_file **made,
                       struct error *error)
 {
-    int fd = open_current_page(folder, name, error);
+    int fd = open_current_page(directory, name, error);
     if (fd < 0)
         return fd;
     struct clock_page_file *file = memory_allocate_zeroed(1, sizeof(*file));
@@ -169,7 +169,7 @@ int clock_page_create(int folder, const char *name, struct clock_page_file **mad
     return 0;
 }
 
-void clock_page_destroy(struct clock_page_file *file, int folder, const char *name)
+void clock_page_destroy(struct clock_page_file *file, int directory, const char *name)
 {
     if (!file)
         return;
@@ -177,5 +177,5 @@ void clock_page_destroy(struct clock_page_file *file, int folder, const char *na
     close(file->fd);
     free(file);
     if (name)
-        unlinkat(folder, name, 0);
+        unlinkat(directory, name, 0);
 }

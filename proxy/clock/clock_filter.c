@@ -1,9 +1,9 @@
-/* Theory of operation: the filter forbids nothing. It reports execve, and waits until a moment of
- * the wall clock whose instruction lies in the lowest 4 GiB. Only a program that is linked to a
- * fixed address or was moved (vdso/move.c) has code there, and only a static one makes system calls
- * from it: libc.so, whose waits the preload library has converted, lies above, and so does the
- * replaced vDSO, which repeats the call. For all other numbers the kernel knows the answer
- * beforehand, and does not run the filter. */
+/* Theory of operation. The filter forbids nothing. It reports execve, and reports waits for a
+ * wall-clock deadline if their instruction is in the lowest 4 GiB. Only a program that is linked at
+ * a fixed address or was moved (vdso/move.c) has code there, and only a static one makes system
+ * calls from it. libc.so, whose waits the preload library has converted, is mapped higher, and so
+ * is the replacement vDSO, which repeats the call. The kernel caches the result for all other
+ * system calls and skips the filter. */
 #include "proxy/clock/clock_filter.h"
 
 #include <errno.h>

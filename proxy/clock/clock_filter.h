@@ -1,4 +1,4 @@
-/* The seccomp filter that tells the tracer of a node's execs, and of static programs' waits. */
+/* This seccomp filter reports a node's execs and the waits of static programs to the tracer. */
 #ifndef SEVER_CLOCK_FILTER_H
 #define SEVER_CLOCK_FILTER_H
 

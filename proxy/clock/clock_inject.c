@@ -1,10 +1,10 @@
-/* Theory of operation: the new program has not run an instruction yet. Its first one is replaced
- * for a moment by a system call, which maps memory; the image is copied there, and does the rest by
- * itself, untraced (vdso/image.c). The image is part of this program, so that there is no file that
- * the process would have to be able to open.
+/* Theory of operation. The new program has not run any instruction yet. Its first one is briefly
+ * replaced by a system call that maps memory. The image is copied there, and does the rest by
+ * itself, untraced (vdso/image.c). The image is embedded in this program, so the process does not
+ * need access to any file.
  *
- * Signals that come meanwhile are passed on: after an exec none has a handler, and a stop takes
- * effect afterwards. */
+ * Signals that arrive meanwhile are passed on. No signal has a handler after an exec, and a stop
+ * takes effect afterwards. */
 #include "proxy/clock/clock_inject.h"
 
 #include <elf.h>

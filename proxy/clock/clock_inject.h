@@ -1,5 +1,5 @@
-/* What the tracer does to a thread that it has stopped. On any failure the thread goes on as it
- * was. */
+/* Declares the tracer's operations on a thread that it has stopped. If one fails, the thread
+ * continues unchanged. */
 #ifndef SEVER_CLOCK_INJECT_H
 #define SEVER_CLOCK_INJECT_H
 
@@ -10,7 +10,7 @@
 
 enum { CLOCK_INJECT_RESTART = 512 }; /* the kernel's ERESTARTSYS: the call is to be made again */
 
-/* At its exec stop: gives it the replaced vDSO, and has it start there. */
+/* Gives a thread at its exec stop the replacement vDSO, and makes it start there. */
 void clock_inject_image(pid_t pid, const struct image_orders *orders);
 
 /* It is about to get that signal: a call which that would not have ended without filter and tracer

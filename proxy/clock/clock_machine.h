@@ -1,6 +1,6 @@
-/* All that the tracer knows of the processor. Another one (aarch64) needs a section here, its
- * vdso/entry_NAME.S, and in vdso/ the symbols and the version of its kernel's vDSO. Until then its
- * programs have the preload library alone. */
+/* Holds all of the tracer's processor-specific code. Another architecture, such as aarch64, needs a
+ * section here, a vdso/entry_NAME.S, and the symbols and version of its kernel's vDSO in vdso/.
+ * Without these, its programs get only the preload library. */
 #ifndef SEVER_CLOCK_MACHINE_H
 #define SEVER_CLOCK_MACHINE_H
 

@@ -1,22 +1,20 @@
-/* The shared clock page: how severd tells the processes of one node what time it is.
+/* severd sets the time for the processes of one node through a shared clock page.
  *
- * One file of CLOCK_PAGE_SIZE bytes per node, mapped shared: written by severd, read at each clock
- * read by the replaced vDSO or the preload library. It holds a struct clock_shift (clock_rule.h):
+ * Each node has one file of CLOCK_PAGE_SIZE bytes, which severd writes. The replacement vDSO or the
+ * preload library maps it and reads it at each clock read. It holds a clock_shift (clock_rule.h):
  *
  *   shifted = t + clock_shift_at(shift, t)
  *
- * t is the machine's CLOCK_REALTIME, so one reading is enough, and a frozen clock stands to the
- * nanosecond. Wall clocks (CLOCK_REALTIME, CLOCK_REALTIME_COARSE, CLOCK_TAI and what derives from
- * them) are shifted; monotonic and CPU clocks are not: they measure intervals, as on a real machine
- * whose wall clock is stepped.
+ * t is the machine's CLOCK_REALTIME, so one reading suffices and a frozen clock is exactly still.
+ * Wall clocks (CLOCK_REALTIME, CLOCK_REALTIME_COARSE, CLOCK_TAI and those derived from them) are
+ * shifted. Monotonic and CPU clocks are not, as on a real machine whose wall clock is stepped.
  *
- * The lock. A seqlock in which the writer may die at any instruction without hanging a reader: two
- * copies of the values, and the lowest bit of `sequence` says which one is whole (the kernel calls
- * this seqcount_latch). The writer makes it odd, writes copy 0, makes it even, writes copy 1. A
- * reader takes the copy that the bit names, and reads again when `sequence` has changed meanwhile:
- * so it waits for nobody, only for a writer that overtook it. One writer at a time. The values are
- * stored with release and loaded with acquire in place of fences, which costs nothing on x86 and
- * which the thread sanitizer understands. */
+ * The page has a seqlock whose single writer may die at any instruction without hanging a reader
+ * (the kernel's seqcount_latch). There are two copies of the values, and the lowest bit of
+ * `sequence` selects the consistent one. The writer makes it odd, writes copy 0, makes it even, and
+ * writes copy 1. A reader reads the selected copy and retries if `sequence` changed, so it repeats
+ * only when a writer overtakes it. Values use release stores and acquire loads instead of fences,
+ * which cost nothing on x86 and which ThreadSanitizer understands. */
 #ifndef SEVER_CLOCK_PAGE_H
 #define SEVER_CLOCK_PAGE_H
 
@@ -47,7 +45,7 @@ struct clock_page {
 _Static_assert(sizeof(struct clock_page) <= CLOCK_PAGE_SIZE, "the page holds it all");
 _Static_assert(ATOMIC_LLONG_LOCK_FREE == 2, "shared between processes: no lock may be hidden");
 
-/* The values in force. Any thread, any process, signal handlers. */
+/* Returns the active values. This is safe in any thread, process or signal handler. */
 static inline struct clock_shift clock_page_read(const struct clock_page *page)
 {
     for (;;) {

@@ -1,6 +1,5 @@
-/* Theory of operation: the replaced vDSO is known by its shape, code without a file directly in
- * front of a clock page (vdso/image.h). The image maps the page last, when nothing else can
- * fail. */
+/* Theory of operation. The replacement vDSO is recognized by its layout: anonymous code directly
+ * before a clock page (vdso/image.h). The image maps the page last, when nothing else can fail. */
 #include "proxy/clock/clock_process.h"
 
 #include <dirent.h>
@@ -144,7 +143,7 @@ static bool is_secure(pid_t pid)
     return entry.a_type == AT_SECURE && entry.a_un.a_val;
 }
 
-static void judge(pid_t pid, const struct clock_maps *maps, struct clock_process *process)
+static void classify(pid_t pid, const struct clock_maps *maps, struct clock_process *process)
 {
     struct clock_program program = clock_process_program(pid);
     if (maps->image) {
@@ -181,6 +180,6 @@ bool clock_process_inspect(pid_t pid, struct clock_process *process)
     if (code)
         process->why = "this is unverified, because its memory map can't be read";
     else
-        judge(pid, &maps, process);
+        classify(pid, &maps, process);
     return true;
 }

@@ -1,4 +1,4 @@
-/* By which means a running process has its node's clock, by what the kernel says of it (/proc). */
+/* Determines from /proc by which mechanism a running process gets its node's clock. */
 #ifndef SEVER_CLOCK_PROCESS_H
 #define SEVER_CLOCK_PROCESS_H
 
@@ -10,7 +10,7 @@
 #include "proxy/clock/clock_program.h"
 
 struct clock_maps {
-    uintptr_t image; /* the address of the replaced vDSO; 0: it has none */
+    uintptr_t image; /* This is the replacement vDSO's address, or 0 if there is none. */
     bool has_library;
     bool is_low;         /* it has code in the lowest 4 GiB (clock_filter.c) */
     char page[PATH_MAX]; /* the clock page that it maps; "": none */

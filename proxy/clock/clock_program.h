@@ -1,4 +1,4 @@
-/* What a program needs to run under a node's clock: the preload library and the node's page. */
+/* Gives a program what it needs to use a node's clock: the preload library and the clock page. */
 #ifndef SEVER_CLOCK_PROGRAM_H
 #define SEVER_CLOCK_PROGRAM_H
 
@@ -22,7 +22,7 @@ struct clock_program {
     bool is_set_id;
     uintptr_t entry; /* as it is linked */
 };
-/* All zero when it is no ELF file of this class, or can't be read; but a path tells is_set_id. */
+/* Returns all zero, except for is_set_id, if the file is unreadable or not ELF of this class. */
 struct clock_program clock_program_inspect(int fd);
 struct clock_program clock_program_inspect_path(const char *path);
 

@@ -1,16 +1,15 @@
-/* Theory of operation
+/* Theory of operation. A seccomp filter (clock_filter.c) suspends each execve in the node until the
+ * tracer's worker (clock_worker.c) has handled it.
  *
- * A seccomp filter (clock_filter.c) holds each execve of the node until the tracer's worker
- * (clock_worker.c) has seen to it.
+ * execve fails with ENOSYS if nobody listens to the filter. The tracer is therefore two processes
+ * in their own session, which ignore all signals except SIGKILL and SIGSTOP: a worker, and a parent
+ * that replaces it. Either may be killed. Both are forks that allocate nothing.
  *
- * With nobody to listen to the filter, execve fails with ENOSYS. So the tracer is two processes in
- * a session of their own, deaf to all signals but SIGKILL and SIGSTOP: a worker, and its parent,
- * which replaces it. Either may be killed. Both are forks that allocate nothing.
- *
- * Joining, over a socket pair, on which the kernel tells each side the other's pid:
- *
- *     tracer: hello       joiner: allows it (Yama), hello
- *     tracer: attaches once, and tells how that went       joiner: the filter's descriptor */
+ * A process joins over a socket pair, on which the kernel gives each side the other's PID:
+ * 1. The tracer sends a greeting.
+ * 2. The process allows the tracer to attach (Yama), and returns the greeting.
+ * 3. The tracer attaches once as a test, and reports the result.
+ * 4. The process sends the filter's descriptor. */
 #include "proxy/clock/clock_tracer.h"
 
 #include <errno.h>
@@ -58,7 +57,7 @@ struct message {
     int fd;       /* or -1 */
 };
 
-static int tell(int channel, int code, int fd)
+static int send_message(int channel, int code, int fd)
 {
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = {0};
     struct iovec part = {&code, sizeof(code)};
@@ -75,7 +74,7 @@ static int tell(int channel, int code, int fd)
     return sendmsg(channel, &header, MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
-static struct message hear(int channel)
+static struct message receive_message(int channel)
 {
     _Alignas(
         struct cmsghdr) char control[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(sizeof(int))];
@@ -113,10 +112,10 @@ static void take_name(void)
 /* The filter's descriptor, or -1. */
 static int await_joiner(int channel)
 {
-    tell(channel, 0, -1);
-    struct message hello = hear(channel);
+    send_message(channel, 0, -1);
+    struct message hello = receive_message(channel);
     int code = hello.code ? hello.code : clock_worker_try(hello.sender);
-    return tell(channel, code, -1) || code ? -1 : hear(channel).fd;
+    return send_message(channel, code, -1) || code ? -1 : receive_message(channel).fd;
 }
 
 /* With the channel as its only descriptor, 0. */
@@ -172,7 +171,7 @@ int clock_tracer_start(const char *page)
     return ends[0];
 }
 
-/* Then there is a tracer already, and the environment tells the image which page is meant. */
+/* If so, a tracer already exists, and the image finds its page in the environment. */
 static bool has_image(void)
 {
     struct clock_maps maps;
@@ -191,14 +190,14 @@ int clock_tracer_join(int tracer, bool insist)
 {
     if (tracer < 0 || has_image())
         return tracer < 0 ? tracer : 0;
-    pid_t pid = hear(tracer).sender;
+    pid_t pid = receive_message(tracer).sender;
     if (pid > 0)
         prctl(PR_SET_PTRACER, (long)pid, 0L, 0L, 0L);
-    int code = tell(tracer, 0, -1);
-    if (code || (code = hear(tracer).code))
+    int code = send_message(tracer, 0, -1);
+    if (code || (code = receive_message(tracer).code))
         return code;
     int listener = install_filter(insist || clock_tracer_is_asked_for());
-    code = tell(tracer, 0, listener);
+    code = send_message(tracer, 0, listener);
     if (listener < 0)
         return listener;
     close(listener);

@@ -1,11 +1,11 @@
-/* Gives a program, and all that it ever starts, the replaced vDSO (vdso/image.c).
+/* Gives a program and all its descendants the replacement vDSO (vdso/image.c).
  *
  *     tracer = clock_tracer_start(page);     outside of the node
  *     ... fork, enter the node ...
  *     clock_tracer_join(tracer, insist);     before capabilities are dropped
  *     execve(...);
  *
- * Whatever fails, the program can be run: it then has the preload library alone. */
+ * If any step fails, the program can still run, with only the preload library. */
 #ifndef SEVER_CLOCK_TRACER_H
 #define SEVER_CLOCK_TRACER_H
 
@@ -26,9 +26,9 @@ bool clock_tracer_is_asked_for(void);
  * caller closes, or -errno. */
 int clock_tracer_start(const char *page);
 
-/* From its next exec on, the calling thread is the tracer's. Without CAP_SYS_ADMIN the kernel wants
- * no_new_privs for that, after which set-ID programs gain no rights: that is set only with
- * `insist`. Allocates nothing. 0 or -errno; a negative `tracer` is returned as it is. */
+/* Puts the calling thread under the tracer from its next exec on. Without CAP_SYS_ADMIN that needs
+ * no_new_privs, which disables set-ID programs and is set only with `insist`. Allocates nothing.
+ * Returns 0 or -errno, and returns a negative `tracer` unchanged. */
 int clock_tracer_join(int tracer, bool insist);
 
 /* Whether a join that insists can work here: 0, or -errno with the reason. */

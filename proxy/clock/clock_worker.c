@@ -1,16 +1,15 @@
-/* Theory of operation
+/* Theory of operation. A permanently traced process cannot be debugged, fails under LeakSanitizer,
+ * and pays for each signal. Most threads are therefore traced only during an exec. The filter
+ * suspends each execve until the worker has attached. At the exec stop, the worker injects the
+ * image (clock_inject.c) and detaches. It also interrupts the thread, so that there is a stop at
+ * which to detach if the exec fails. A thread that is already in a debugger simply continues.
  *
- * A process that is traced all its life can't be debugged, fails under LeakSanitizer, and pays for
- * each signal. So most threads are only visited, for the length of an exec: the filter holds each
- * execve until the worker has attached; at the exec stop the image is put in (clock_inject.c), and
- * the worker lets go. It also interrupts the thread, so that there is a stop to let go at if the
- * exec fails. Who can't be attached to, being in a debugger, just goes on.
- *
- * Until the worker has read of a call, a signal ends it, and after a handler without SA_RESTART it
- * fails with EINTR: no program expects that of execve. The library repeats the call, and Go has no
- * such handlers. Programs that are neither dynamic nor Go, and set-ID ones, are kept: they stay
- * attached up to their next exec, with their threads and forks. Each signal stops them before the
- * kernel has decided between EINTR and a restart, and the worker decides for it. */
+ * Until the worker has received a call's notification, a signal interrupts the call. After a
+ * handler without SA_RESTART it fails with EINTR, which no program expects from execve. The preload
+ * library retries, and Go has no such handlers. Set-ID programs, and those that are neither dynamic
+ * nor Go, are *kept*: they stay attached, with their threads and forks, until their next exec. Each
+ * signal stops them before the kernel chooses between EINTR and a restart, and the worker chooses
+ * for it. */
 #include "proxy/clock/clock_worker.h"
 
 #include <errno.h>
@@ -79,8 +78,8 @@ static void keep(pid_t pid, int status)
     ptrace(paused ? PTRACE_LISTEN : PTRACE_CONT, pid, 0L, (long)signal_of(status));
 }
 
-/* At the exec stop. Whether it is to be kept; then it stops once more, and tells of a SIGSTOP that
- * came meanwhile. */
+/* Handles the exec stop, and returns whether the thread is kept. A kept thread stops once more, and
+ * reports a SIGSTOP that arrived meanwhile. */
 static bool start_program(struct clock_worker *self, pid_t pid)
 {
     unsigned long former_id = 0; /* who execs takes the id of the first thread */

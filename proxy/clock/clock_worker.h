@@ -1,4 +1,4 @@
-/* The half of the tracer (clock_tracer.c) that attends to a node's threads. Allocates nothing. */
+/* The worker is the tracer process (clock_tracer.c) that handles threads. It allocates nothing. */
 #ifndef SEVER_CLOCK_WORKER_H
 #define SEVER_CLOCK_WORKER_H
 

@@ -1,7 +1,7 @@
-/* Theory of operation. Two sets of kinds of carriers (routes, and the lab), those that a fault may
- * meet where it is (its route's, or those that carry its link), and of these those on which its
- * type, its match and this machine let it act. What is missing is told with the reason, and what
- * acts otherwise than its name promises with a note. */
+/* Theory of operation. A carrier is a route or the lab. Two sets of carrier kinds are computed:
+ * those that carry the fault's route or link, and among them those on which its type, its match and
+ * this machine let it act. A missing kind is reported with the reason, and a fault that acts
+ * differently than its name suggests gets a note. */
 #include "proxy/daemon/applied.h"
 
 #include <stdio.h>

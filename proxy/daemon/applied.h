@@ -1,4 +1,4 @@
-/* What a fault really does where it is placed, in words for people. Pure. */
+/* Describes in words what a fault really does where it is placed. This code is pure. */
 #ifndef SEVER_DAEMON_APPLIED_H
 #define SEVER_DAEMON_APPLIED_H
 
@@ -20,7 +20,7 @@ struct applied_mechanisms {
     bool icmp_unreachable; /* it can answer a datagram with ICMP port unreachable */
 };
 
-/* Which nodes have their packets judged; NULL: there is no lab, and nothing is adopted. */
+/* Says which nodes' packets faults can reach. NULL means no lab and no adopted nodes. */
 enum applied_place { APPLIED_ELSEWHERE, APPLIED_IN_LAB, APPLIED_ADOPTED, APPLIED_BEYOND };
 struct applied_lab {
     enum applied_place (*place_of)(const void *context, const char *node);
@@ -29,10 +29,9 @@ struct applied_lab {
 
 enum { APPLIED_TEXT_MAX = 384 };
 
-/* "all routes", "the lab", "all routes and the lab", "the route", "udp routes only: ...", "nothing:
- * ...", each perhaps with a note behind a semicolon. A fault on a link is judged by the routes that
- * carry that link, and by whether both ends are in the lab. buffer: APPLIED_TEXT_MAX bytes. Returns
- * buffer. */
+/* Writes "all routes", "the lab", "all routes and the lab", "the route", "udp routes only: ..." or
+ * "nothing: ...", possibly with a note after a semicolon. For a link, the text depends on its
+ * routes and on whether both ends are in the lab. Returns `buffer` (APPLIED_TEXT_MAX bytes). */
 const char *applied_describe(const struct ruleset *ruleset, const struct ruleset_fault *fault,
                              const struct applied_mechanisms *mechanisms,
                              const struct applied_lab *lab, char *buffer);

@@ -1,11 +1,10 @@
-/* Theory of operation
+/* Theory of operation. A change is a new ruleset. Every step that can fail comes first, without
+ * affecting the active state: validation, compiling the plan, sockets and clock pages. The result
+ * is then published to the workers (worker.h), which cannot fail, and only then is the old one
+ * released. A rejected change therefore has no effect.
  *
- * A change is a new ruleset value. Everything that can fail is done first, on the side: the check,
- * the compiled plan, sockets, clock pages. Then it is published to the workers (worker.h), which
- * cannot fail, and only then is the old one let go. So a refused change has changed nothing.
- *
- * Counters are the workers' and only go up. What is shown for a node or a fault is the sum over
- * workers less a baseline, which is taken when the slot is given to a new name. */
+ * Counters belong to the workers and only increase. The value shown for a node or fault is the sum
+ * over all workers, minus a baseline that is taken when the slot gets a new name. */
 #include "proxy/daemon/backend.h"
 
 #include <assert.h>
@@ -27,7 +26,7 @@
 enum { SLOT_NONE = UINT16_MAX };
 #define CUT_CABLE "a cut cable: every packet is dropped"
 
-/* Everything that a new ruleset needs, before it is in force. */
+/* Holds everything that a new ruleset needs before it becomes active. */
 struct prepared {
     struct ruleset ruleset;
     struct fault_plan *plan;

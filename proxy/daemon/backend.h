@@ -1,5 +1,5 @@
-/* The daemon's side of the control API: the ruleset in force, changes to it, and what the workers
- * have counted. Control thread only. */
+/* The backend is the daemon's side of the control API. It holds the active ruleset, applies changes
+ * and reads the workers' counters. Only the control thread uses it. */
 #ifndef SEVER_DAEMON_BACKEND_H
 #define SEVER_DAEMON_BACKEND_H
 

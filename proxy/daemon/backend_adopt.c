@@ -1,5 +1,5 @@
-/* Adopted nodes in the ruleset, and the API's side of them. They come and go as a lab's do
- * (lab_ruleset.h), but without addresses, which change with each restart. */
+/* Keeps adopted nodes in the ruleset, and serves them to the API. They join and leave like a lab's
+ * nodes (lab_ruleset.h), but without addresses, which change with each restart. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* The API's side of captures: one begins or ends with a publication under the plan in force. */
+/* Serves captures to the API. Starting or ending one republishes the active plan. */
 #include <errno.h>
 
 #include "proxy/capture/capture.h"

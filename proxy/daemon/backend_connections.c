@@ -1,4 +1,4 @@
-/* The table of TCP connections: those of the lab's nodes, and of the adopted ones. */
+/* Lists the TCP connections of the lab's nodes and of adopted nodes. */
 #include <string.h>
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-/* What the files of the backend share. */
+/* Declares what the files of the backend share. */
 #ifndef SEVER_DAEMON_BACKEND_INTERNAL_H
 #define SEVER_DAEMON_BACKEND_INTERNAL_H
 
@@ -35,13 +35,13 @@ struct backend {
     struct lab_thread *lab_thread;
     struct api_lab_change lab_change; /* under way, or the last */
     bool lab_has_gateway;             /* when it was looked for */
-    const char *lab_ended_node;       /* that is told of */
+    const char *lab_ended_node;       /* This node's end is being reported. */
     enum api_lab_event lab_event;     /* of the last step */
     char lab_news[API_NEWS_MAX];
     struct adoption *adoption;
     struct ruleset brought;            /* the nodes that are there only because they are adopted */
     char adopted_by[RULESET_NAME_MAX]; /* who has asked last */
-    struct api *api;                   /* is told of what the adoption changes */
+    struct api *api;                   /* It is notified of the adoption's changes. */
     struct captures *captures;
     struct backend_publication *published; /* what the workers are on */
     struct api_link_state link_baseline[NODE_SLOTS][NODE_SLOTS];
@@ -57,7 +57,7 @@ struct backend {
 
 /* As api_backend's `change`. */
 int backend_change(void *context, const struct ruleset *next, const char *by, struct error *error);
-/* Publishes what is in force once more, with the ports and captures that there are now. */
+/* Republishes the active plan with the current ports and captures. */
 void backend_republish(struct backend *backend);
 /* Whether that node (NULL: any) is of the lab or adopted. */
 bool backend_has_packets(const struct backend *backend, const char *name);

@@ -1,9 +1,9 @@
-/* The API's side of the lab: each change is the lab's and the ruleset's at once (lab_state.h).
+/* Serves the lab to the API. Each change updates the lab and the ruleset together (lab_state.h).
  *
- * Theory of operation. A change is work of the lab's thread (lab_thread.h): functions named work_
- * run there, and what they ask for, named step_, on the control thread. Both use `backend->change`,
- * never at once. What happens to the lab unasked is work too, and so waits for a change that is
- * under way. */
+ * Theory of operation. A change runs on the lab's thread (lab_thread.h). Functions named work_ run
+ * there, and call functions named step_ on the control thread. Both use `backend->change`, but
+ * never at the same time. Unrequested events in the lab are handled on that thread too, so they
+ * wait for a change that is in progress. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -28,7 +28,7 @@ static bool has_node(void *context, const char *name)
 
 /* --- steps: on the control thread --- */
 
-/* Puts what joins or leaves in force, or takes it back. */
+/* Activates the nodes that join or leave, or rolls the change back. */
 static void step_change(void *context)
 {
     struct backend *backend = context;
@@ -153,7 +153,7 @@ static void work_watch(void *context)
     settle(backend);
 }
 
-/* Programs in nodes read their clocks there, whatever folders are their own. */
+/* Programs in nodes read their clocks there, so no private directory may hide it. */
 static void share_directory(struct wire_lab_wanted *wanted, const char *path)
 {
     size_t used = strlen(wanted->shared_directories),
@@ -271,7 +271,7 @@ static int check_start(const struct backend *backend, const struct wire_lab_want
     return result;
 }
 
-/* What can be told without asking the keeper. */
+/* Makes the checks that need no request to the supervisor. */
 static int check(const struct backend *backend, const struct api_lab_change *change,
                  struct error *error)
 {
@@ -284,7 +284,7 @@ static int check(const struct backend *backend, const struct api_lab_change *cha
         return lab_state_may_lead(backend->lab, &change->port, error);
     case API_LAB_REMOVE_PORT:
         return lab_state_may_close(backend->lab, change->port.listen, error);
-    default: /* is told by the first step */
+    default: /* The first step reports it. */
         return 0;
     }
 }

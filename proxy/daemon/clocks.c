@@ -1,5 +1,5 @@
-/* Theory of operation. The pages are a list in the order in which their nodes came, which is mostly
- * the ruleset's: the look-up of the next one begins behind the last one that was found. */
+/* Theory of operation. Pages are listed in the order in which their nodes appeared. That is usually
+ * the ruleset's order, so each lookup starts after the previous match. */
 #include "proxy/daemon/clocks.h"
 
 #include <fcntl.h>
@@ -17,12 +17,12 @@ struct page {
     struct page *next;
     struct clock_page_file *file;
     char node[RULESET_NAME_MAX];
-    char *path; /* its last part is the name beneath the folder */
+    char *path; /* Its last component is the name within the directory. */
 };
 
 struct clocks {
     const char *directory;
-    int folder; /* that directory, while there are pages; else -1 */
+    int directory_fd; /* that directory, while there are pages; else -1 */
     bool keep;
     struct page *pages;
 };
@@ -31,7 +31,7 @@ struct clocks *clocks_create(const char *directory, bool keep)
 {
     struct clocks *clocks = memory_allocate_zeroed(1, sizeof(*clocks));
     clocks->directory = directory;
-    clocks->folder = -1;
+    clocks->directory_fd = -1;
     clocks->keep = keep;
     return clocks;
 }
@@ -61,17 +61,17 @@ static const char *name_of(const struct page *page)
 static int add_page(struct clocks *clocks, struct page **link, const char *node,
                     struct error *error)
 {
-    if (clocks->folder < 0)
-        clocks->folder = safe_path_open_directory(AT_FDCWD, clocks->directory, error);
-    if (clocks->folder < 0)
-        return clocks->folder;
+    if (clocks->directory_fd < 0)
+        clocks->directory_fd = safe_path_open_directory(AT_FDCWD, clocks->directory, error);
+    if (clocks->directory_fd < 0)
+        return clocks->directory_fd;
     struct text path = {0};
     struct page *page = memory_allocate_zeroed(1, sizeof(*page));
     text_append(&path, "%s/%s.clock", clocks->directory, node);
     snprintf(page->node, sizeof(page->node), "%s", node);
     page->path = memory_copy_text(text_get(&path));
     text_free(&path);
-    int result = clock_page_create(clocks->folder, name_of(page), &page->file, error);
+    int result = clock_page_create(clocks->directory_fd, name_of(page), &page->file, error);
     if (result) {
         free(page->path);
         free(page);
@@ -83,10 +83,10 @@ static int add_page(struct clocks *clocks, struct page **link, const char *node,
 
 static void close_unused_directory(struct clocks *clocks)
 {
-    if (clocks->pages || clocks->folder < 0)
+    if (clocks->pages || clocks->directory_fd < 0)
         return;
-    close(clocks->folder);
-    clocks->folder = -1;
+    close(clocks->directory_fd);
+    clocks->directory_fd = -1;
 }
 
 /* Whether the ruleset has it; *hint: where to look first, moved behind it. */
@@ -111,7 +111,7 @@ static void drop_pages(struct clocks *clocks, const struct ruleset *ruleset)
             continue;
         }
         *link = page->next;
-        clock_page_destroy(page->file, clocks->folder,
+        clock_page_destroy(page->file, clocks->directory_fd,
                            !ruleset && clocks->keep ? NULL : name_of(page));
         free(page->path);
         free(page);
@@ -132,7 +132,7 @@ static void take_back(struct clocks *clocks, struct page **link)
     while (*link) {
         struct page *page = *link;
         *link = page->next;
-        clock_page_destroy(page->file, clocks->folder, name_of(page));
+        clock_page_destroy(page->file, clocks->directory_fd, name_of(page));
         free(page->path);
         free(page);
     }

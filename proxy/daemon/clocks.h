@@ -1,4 +1,4 @@
-/* One clock page for each node, in the run directory: DIR/NODE.clock. Control thread only. */
+/* Keeps one clock page per node, as DIR/NODE.clock in the run directory, on the control thread. */
 #ifndef SEVER_DAEMON_CLOCKS_H
 #define SEVER_DAEMON_CLOCKS_H
 
@@ -18,8 +18,8 @@ void clocks_destroy(struct clocks *clocks);
 /* Makes the pages that the ruleset's nodes need and that are not there yet. On failure those that
  * this call made are gone again. */
 int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct error *error);
-/* Puts the ruleset's clocks in force, and removes pages of nodes that it does not have. Also undoes
- * clocks_prepare when given the ruleset before. */
+/* Activates the ruleset's clocks, and removes the pages of nodes that it lacks. Calling it with the
+ * previous ruleset undoes clocks_prepare. */
 void clocks_commit(struct clocks *clocks, const struct ruleset *ruleset);
 
 /* The path of a node's page, "" when there is none. Valid until the page goes. */

@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * libmicrohttpd is nested in the control thread's loop: its descriptors are watched, and api_run is
- * called after each turn, which returns when one of them is ready or its deadline has come. Signals
- * arrive through a signalfd, so that nothing ever runs in a signal handler. */
+/* Theory of operation. libmicrohttpd is nested in the control thread's loop. A turn returns when
+ * one of its descriptors is ready or its deadline has come, and api_run is called after each turn.
+ * Signals arrive through a signalfd, so no code runs in a signal handler. */
 #include "proxy/daemon/control.h"
 
 #include <ctype.h>

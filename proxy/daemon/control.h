@@ -1,4 +1,4 @@
-/* The control thread's outside: listening sockets of the API, the run directory, signals. */
+/* Manages the control thread's listening API sockets, the run directory and signals. */
 #ifndef SEVER_DAEMON_CONTROL_H
 #define SEVER_DAEMON_CONTROL_H
 

@@ -1,8 +1,8 @@
-/* Theory of operation: the directory itself is locked (flock), so that no lock file is left and a
- * lock never outlives its process. A severd that is killed leaves its temporary one behind; the
- * next one of the same user removes what has the name, the mode and nobody's lock (a directory that
- * was given has another mode; its pages are to stay). What is younger than ORPHAN_AGE_S stays, for
- * another severd may be between making and locking it. */
+/* Theory of operation. The directory itself is locked with flock, so no lock file remains and no
+ * lock outlives its process. A killed severd leaves its temporary directory behind. The user's next
+ * severd removes unlocked directories that have the expected name and mode. (A directory that the
+ * user specified has another mode, because its pages must stay.) Directories younger than
+ * ORPHAN_AGE_S are kept, because another severd may be about to lock them. */
 #include "proxy/daemon/directory.h"
 
 #include <dirent.h>
@@ -108,13 +108,13 @@ static int make_given(struct directory *directory, const char *given, struct err
 {
     char own[64];
     struct error reason = {0};
-    int folder = safe_path_make_directory(given, &directory->made, &reason);
-    if (folder < 0)
-        return error_set_at(error, folder, "--run-dir", "%s: %s", given, reason.message);
-    snprintf(own, sizeof(own), "/proc/self/fd/%d/.", folder);
+    int directory_fd = safe_path_make_directory(given, &directory->made, &reason);
+    if (directory_fd < 0)
+        return error_set_at(error, directory_fd, "--run-dir", "%s: %s", given, reason.message);
+    snprintf(own, sizeof(own), "/proc/self/fd/%d/.", directory_fd);
     bool usable = realpath(own, directory->path) && access(directory->path, W_OK | X_OK) == 0;
     int result = usable ? 0 : fail(given, error);
-    close(folder);
+    close(directory_fd);
     return result;
 }
 

@@ -1,4 +1,4 @@
-/* The run directory, where the clock pages are. */
+/* Manages the run directory, which holds the clock pages. */
 #ifndef SEVER_DAEMON_DIRECTORY_H
 #define SEVER_DAEMON_DIRECTORY_H
 

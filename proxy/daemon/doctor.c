@@ -1,4 +1,4 @@
-/* The table of checks: what is tried, and what follows from either outcome. */
+/* Lists the doctor's checks, each with its probe and the consequences of either outcome. */
 #include "proxy/daemon/doctor.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* What this machine allows severd, tried and not guessed: severctl doctor. It is severd that tries,
- * because it is severd's privileges, limits and network namespace that count. */
+/* Tests what this machine allows severd to do, for `severctl doctor`. severd runs the tests itself,
+ * because its own privileges, limits and network namespace are the ones that matter. */
 #ifndef SEVER_DAEMON_DOCTOR_H
 #define SEVER_DAEMON_DOCTOR_H
 

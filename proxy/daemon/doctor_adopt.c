@@ -1,4 +1,4 @@
-/* What adopting needs. Engines are only looked for: to ask one may start it. */
+/* Probes what adoption needs. Container runtimes are only located, as a request may start one. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,11 +1,10 @@
-/* What a lab needs, tried where a lab would be: in a network namespace of its own.
+/* Probes what a lab needs, in a separate network namespace like that of a real lab.
  *
- * Theory of operation. A child is cloned straight into the namespaces (a process with threads can't
- * go there itself), tries, and ends; what it made goes with its namespace. It shares this process's
- * memory while this thread waits, as with vfork: a copy would make every page of the workers'
- * pools fault again. So it writes its outcome where the parent reads it, and does nothing but
- * system calls.
- */
+ * Theory of operation. A multithreaded process cannot enter the namespaces, so a child is cloned
+ * directly into them. It runs the probe and exits, and what it created disappears with its
+ * namespace. As with vfork, it shares this process's memory while this thread waits, because a copy
+ * would make every page of the workers' pools fault again. It therefore writes its result directly
+ * into the parent's memory, and makes only system calls. */
 #include <errno.h>
 #include <sched.h>
 #include <signal.h>
@@ -62,7 +61,7 @@ static int try_veth(void)
     return result;
 }
 
-/* With PACKET_VNET_HDR super-packets stay whole. */
+/* With PACKET_VNET_HDR, GSO packets stay whole. */
 static int try_packet(void)
 {
     int on = 1, fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);

@@ -1,4 +1,4 @@
-/* Limits, memory, time. */
+/* Probes the machine's resource limits, memory and clocks. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -173,11 +173,11 @@ static void read_word(const char *path, char *word, size_t size)
 
 bool doctor_vdso(const struct doctor *doctor, char *found)
 {
-    struct error run_error = {0};
+    struct error error = {0};
     char scope[8] = "";
     (void)doctor;
-    if (clock_tracer_try(&run_error))
-        return doctor_report(found, run_error.message, 0) && false;
+    if (clock_tracer_try(&error))
+        return doctor_report(found, error.message, 0) && false;
     read_word("/proc/sys/kernel/yama/ptrace_scope", scope, sizeof(scope));
     return doctor_report(found,
                          scope[0] == '1' && geteuid() != 0

@@ -1,7 +1,7 @@
-/* The probes of the doctor. Internal to proxy/daemon/doctor*.c.
+/* Declares the doctor's probes, for use in proxy/daemon/doctor*.c.
  *
- * A probe tries one thing, writes what it found (one short phrase, at most API_CHECK_FOUND_MAX),
- * and returns whether that is good. What follows from either is in doctor.c's table. */
+ * A probe tests one thing, writes a short phrase about what it found (at most API_CHECK_FOUND_MAX),
+ * and returns whether that is good. The table in doctor.c has the consequences. */
 #ifndef SEVER_DAEMON_DOCTOR_PROBES_H
 #define SEVER_DAEMON_DOCTOR_PROBES_H
 

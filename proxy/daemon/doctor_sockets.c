@@ -1,4 +1,4 @@
-/* What sockets may do here. */
+/* Probes which socket features this machine allows. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

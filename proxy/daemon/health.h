@@ -1,4 +1,4 @@
-/* The health check of a container that has no program but severd. */
+/* Implements the health check for a container whose only program is severd. */
 #ifndef SEVER_DAEMON_HEALTH_H
 #define SEVER_DAEMON_HEALTH_H
 

@@ -1,4 +1,4 @@
-/* How much memory the rings of a lab may take in all. */
+/* Computes the total memory that the rings of a lab may use. */
 #ifndef SEVER_DAEMON_LAB_MEMORY_H
 #define SEVER_DAEMON_LAB_MEMORY_H
 

@@ -1,4 +1,3 @@
-/* What is described in lab_ruleset.h. */
 #include "proxy/daemon/lab_ruleset.h"
 
 #include <errno.h>

@@ -1,12 +1,10 @@
-/* What the coming and going of the lab's nodes means for the ruleset, a node at a time.
+/* Updates the ruleset when one node joins or leaves the lab. These functions are pure.
  *
- * Theory of operation. A node of the lab is a node of the ruleset with the lab's addresses. One
- * that was in the ruleset before the lab came is taken over: its own addresses stay, and it stays
- * when the lab goes, without the lab's. One that the lab brought goes with it, and so does what
- * means nothing without it: faults on its links, its part of partitions, its clock. But not when a
- * route names it: then it is somebody else's, too.
- *
- * Pure: values in, values out. */
+ * Theory of operation. A lab node is a node of the ruleset that has the lab's addresses. A node
+ * that was in the ruleset before is taken over. It keeps its own addresses, and loses only the
+ * lab's when the lab ends. A node that the lab added is removed with the lab, together with the
+ * faults on its links, its part in partitions and its clock. It stays, however, if a route names
+ * it. */
 #ifndef SEVER_DAEMON_LAB_RULESET_H
 #define SEVER_DAEMON_LAB_RULESET_H
 
@@ -20,7 +18,7 @@
  * and has no room for them; *next is to be thrown away then. */
 int lab_ruleset_join(struct ruleset *next, const struct lab_node *made, enum ruleset_node_kind kind,
                      bool *found, struct error *error);
-/* found: as lab_ruleset_join has told. Fine when the ruleset has no such node. */
+/* `found` is the value from lab_ruleset_join. The ruleset need not have the node. */
 void lab_ruleset_leave(struct ruleset *next, const struct lab_node *gone, bool found);
 /* Has the ruleset this node, with its addresses? -EINVAL, place "nodes". */
 int lab_ruleset_check(const struct ruleset *ruleset, const struct lab_node *wanted,

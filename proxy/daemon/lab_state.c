@@ -1,4 +1,3 @@
-/* Theory of operation: lab_state.h. */
 #include "proxy/base/kernel.h"
 #include "proxy/daemon/lab_state_internal.h"
 
@@ -15,8 +14,8 @@
 #include "proxy/daemon/lab_ruleset.h"
 #include "proxy/lab/lab.h"
 
-_Static_assert((int)LAB_NODES_MAX <= (int)WIRE_LAB_NODES_MAX, "all nodes can be told");
-_Static_assert((int)LAB_PORTS_MAX <= (int)WIRE_LAB_PORTS_MAX, "all ports can be told");
+_Static_assert((int)LAB_NODES_MAX <= (int)WIRE_LAB_NODES_MAX, "all nodes can be reported");
+_Static_assert((int)LAB_PORTS_MAX <= (int)WIRE_LAB_PORTS_MAX, "all ports can be reported");
 _Static_assert((int)LAB_NODE_ADDRESSES <= (int)WIRE_LAB_ADDRESSES_MAX, "all addresses too");
 _Static_assert((int)LAB_MTU_MIN == (int)WIRE_LAB_MTU_MIN &&
                    (int)LAB_MTU_MIN_IPV6 == (int)WIRE_LAB_MTU_MIN_IPV6 &&

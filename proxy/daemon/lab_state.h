@@ -1,22 +1,21 @@
-/* The lab beside the ruleset: which nodes it has, with their ports, and which host ports lead
- * there.
+/* Tracks the lab's nodes, their ports, and the host ports that lead to them.
  *
- * Theory of operation. A node of the lab is a node of the ruleset with the lab's addresses. So
- * every change of its nodes has four steps, and only the first two can fail: the lab makes what is
- * new (nodes are *joining*) or notes what will go (*leaving*); lab_state_edit makes the ruleset
- * that this means; the backend puts it in force, with the ports as lab_state_fill has them; and
- * lab_state_commit takes what left out of the list, or lab_state_abandon, when any step has failed,
- * what was joining. What is out of the list is let go by lab_state_release. A node that a change of
- * the ruleset by others would take away or rob of its addresses is defended by lab_state_check.
+ * Theory of operation. A lab node is a node of the ruleset that has the lab's addresses. A change
+ * of nodes therefore has four steps, of which only the first two can fail:
+ * 1. The lab creates the new nodes (*joining*), or marks those to remove (*leaving*).
+ * 2. lab_state_edit builds the resulting ruleset, by the rules of lab_ruleset.h.
+ * 3. The backend activates it, with the ports from lab_state_fill.
+ * 4. lab_state_commit unlists the leaving nodes. After a failure, lab_state_abandon unlists the
+ *    joining ones instead. lab_state_release then frees the unlisted nodes.
  *
- * The lab itself is the lab's thread's (lab_thread.h): its keeper may be slow. What that thread has
- * made, and what it has to let go, is where nobody else looks; all other functions are the control
- * thread's, called while the lab's thread waits when they touch either.
+ * lab_state_check rejects other ruleset changes that would remove a lab node or its addresses.
  *
- * What a node's coming and going means for the ruleset is lab_ruleset.h's.
+ * The lab itself belongs to the lab's thread (lab_thread.h), because its supervisor may be slow. No
+ * other thread sees what that thread has created or must release. All other functions run on the
+ * control thread, and the lab's thread waits while they touch its data.
  *
- * A node whose holder has died is a node that does not *run*: it stays, without a port, until it is
- * removed or the lab ends. */
+ * A node whose init has died does not *run*. It stays, without a port, until it is removed or the
+ * lab ends. */
 #ifndef SEVER_DAEMON_LAB_STATE_H
 #define SEVER_DAEMON_LAB_STATE_H
 
@@ -45,8 +44,7 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
 /* Makes one more node; as lab_state_start. */
 int lab_state_make(struct lab_state *state, const struct wire_lab_member *member,
                    struct error *error);
-/* Lets go of what was made and is not in force, and of what is not any more; of the lab when it is
- * not up. */
+/* Frees the nodes that never became active or are no longer active, and the lab if it is not up. */
 void lab_state_release(struct lab_state *state);
 /* port->listen becomes the address really bound. The gateway must be there (LAB_GATEWAY). -EINVAL,
  * -EADDRINUSE, ... */
@@ -104,9 +102,9 @@ void lab_state_describe(const struct lab_state *state, struct wire_lab *lab);
 int lab_state_describe_node(const struct lab_state *state, const char *name,
                             struct wire_lab_node *node);
 
-/* The node that lab_state_check_nodes has told does not run, and ports that lead to it lead
- * nowhere; "" for all. text: what has happened. The next lab_state_fill leaves its port out;
- * lab_state_bury has it let go once the workers are on that. */
+/* Marks the node that lab_state_check_nodes reported ("" for all) as not running, and disconnects
+ * its host ports. `text` says what happened. The next lab_state_fill omits its port, and
+ * lab_state_bury releases it once the workers have that publication. */
 void lab_state_end_node(struct lab_state *state, const char *name, char *text, size_t size);
 void lab_state_bury(struct lab_state *state);
 

@@ -1,5 +1,5 @@
-/* What the files of the lab's state share: lab_state.c has its nodes, and is the only one that
- * changes them; lab_state_ports.c has the host ports, lab_state_view.c tells of both. */
+/* Declares what the files of the lab's state share. Only lab_state.c changes the nodes,
+ * lab_state_ports.c manages the host ports, and lab_state_view.c reports on both. */
 #ifndef SEVER_DAEMON_LAB_STATE_INTERNAL_H
 #define SEVER_DAEMON_LAB_STATE_INTERNAL_H
 
@@ -22,7 +22,7 @@ struct lab_state {
     /* The lab's thread's. */
     struct lab *lab; /* NULL: none */
     struct wire_lab_wanted options;
-    struct lab_entry *made[LAB_NODES_MAX]; /* not in force yet */
+    struct lab_entry *made[LAB_NODES_MAX]; /* These are not active yet. */
     size_t made_count;
     struct lab_entry *gone[LAB_NODES_MAX]; /* not any more: to be let go */
     size_t gone_count;
@@ -35,7 +35,7 @@ struct lab_state {
     size_t port_count;
     uint64_t serials;
     bool ending; /* all leave */
-    bool lost;   /* the keeper has ended */
+    bool lost;   /* The supervisor has ended. */
 };
 
 /* lab_state.c */

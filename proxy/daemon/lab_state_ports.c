@@ -1,6 +1,6 @@
-/* The lab's host ports (lab_state.h). The lab's thread opens and closes them, and the list is the
- * control thread's: a port is noted when it is open, and forgotten when it is closed, or what it
- * leads to has ended. */
+/* Manages the lab's host ports (lab_state.h). The lab's thread opens and closes them, and the
+ * control thread owns the list. A port is listed once it is open, and is removed when it is closed
+ * or its target has ended. */
 #include "proxy/daemon/lab_state_internal.h"
 
 #include <errno.h>

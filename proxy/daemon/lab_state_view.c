@@ -1,4 +1,4 @@
-/* What the lab's state tells (lab_state.h). Nothing here changes it. */
+/* Reports the lab's state (lab_state.h) without changing it. */
 #include "proxy/daemon/lab_state_internal.h"
 
 #include <errno.h>

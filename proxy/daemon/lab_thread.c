@@ -1,4 +1,5 @@
-/* Theory of operation: lab_thread.h. One lock for all; `call` is the mailbox, with room for one. */
+/* lab_thread.h explains the design. One lock protects all state, and `call` is a one-slot
+ * mailbox. */
 #include "proxy/daemon/lab_thread.h"
 
 #include <assert.h>

@@ -1,12 +1,12 @@
-/* The thread that speaks with the lab's keeper, so that the control thread never waits for it.
+/* This thread talks to the lab's supervisor, so that the control thread never waits for it.
  *
- * Theory of operation. Work is a function that this thread runs from beginning to end, which may
- * take seconds. What of it touches data of the control thread's it has done there: it asks for a
- * call, which the control thread runs when its loop comes to it (lab_thread_serve), and waits for
- * that. So the two never use the same data at once, and the work reads as if there was one thread.
- * Between works the thread watches one descriptor, which makes work of its own.
+ * Theory of operation. A work item is a function that this thread runs to completion, which may
+ * take seconds. To access the control thread's data, it requests a call and waits until that
+ * thread's loop has run it (lab_thread_serve). The two threads therefore never use the same data at
+ * once, and the work reads like single-threaded code. Between work items, the thread watches one
+ * descriptor, whose events start work of their own.
  *
- * The keeper's life hangs on this thread (lab/lab.h), so it stays until the end. */
+ * The supervisor dies with this thread (lab/lab.h), so the thread runs until severd exits. */
 #ifndef SEVER_DAEMON_LAB_THREAD_H
 #define SEVER_DAEMON_LAB_THREAD_H
 

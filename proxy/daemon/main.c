@@ -1,7 +1,7 @@
-/* severd: start-up in one direction, end in the other. (Or a lab's keeper, which is the same
- * program: lab_supervisor_main.) The order: options, limits, run directory,
- * ruleset, control sockets, workers, API. SIGINT, SIGTERM and SIGHUP are blocked before any thread
- * starts and read by the control thread. */
+/* Starts severd in this order, and stops it in reverse: options, limits, run directory, ruleset,
+ * control sockets, workers, API. SIGINT, SIGTERM and SIGHUP are blocked before any thread starts,
+ * and the control thread reads them. The same program also runs as a lab's supervisor
+ * (lab_supervisor_main). */
 #include <limits.h>
 #include <sched.h>
 #include <signal.h>
@@ -151,7 +151,7 @@ static struct api_options api_options_of(const struct daemon *daemon)
                                 .runtime_metrics = options->runtime_metrics};
 }
 
-static void say_ready(const struct daemon *daemon)
+static void log_ready(const struct daemon *daemon)
 {
     struct text line = {0};
     char address[ADDRESS_TEXT_MAX];
@@ -177,7 +177,7 @@ static int serve(struct daemon *daemon, struct error *error)
         control_create(&api, &options, daemon->fds, daemon->options.listen_count, &control, error);
     if (result)
         return result;
-    say_ready(daemon);
+    log_ready(daemon);
     result = control_serve(control, error);
     control_destroy(control);
     return result;

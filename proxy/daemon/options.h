@@ -1,4 +1,4 @@
-/* The command line of severd. */
+/* Parses the command line of severd. */
 #ifndef SEVER_DAEMON_OPTIONS_H
 #define SEVER_DAEMON_OPTIONS_H
 
@@ -43,8 +43,8 @@ struct options {
  * default of --workers. -EINVAL with the option as place. */
 int options_parse(int argc, char **argv, unsigned cores, struct options *options,
                   struct error *error);
-/* A level as toxiproxy-server's LOG_LEVEL has it ("panic" to "trace", "disabled"), in force unless
- * --log-level was given. text: NULL for none. False, without effect, when it is no such level. */
+/* Takes a level in the form of toxiproxy-server's LOG_LEVEL ("panic" to "trace", "disabled"),
+ * unless --log-level was given. `text` may be NULL. Returns false if it is not a valid level. */
 bool options_take_log_level(struct options *options, const char *text);
 void options_print_help(void); /* on standard output */
 void options_print_version(const struct options *options);

@@ -1,9 +1,9 @@
-/* Theory of operation. The kernel tells of the parent's end only who has asked for it before; who
- * asks later has init, or another one that takes in orphans, for a parent, and waits for ever. Who
- * it was can't be seen any more. But a parent is in the session of its child, unless the child has
- * begun one of its own; a stranger that has taken it in mostly isn't. Where it is (the first
- * process of a container, and what came from it), only one who is told whose child this was finds
- * out. A parent outside of this process's PID namespace reads 0, and nothing can be said of it. */
+/* Theory of operation. The kernel signals a parent's exit only if that was requested beforehand. A
+ * process that asks too late has been adopted by init or a subreaper and would wait forever. The
+ * original parent is unknown by then, but a parent shares its child's session unless the child
+ * started a new one, and an adopter usually does not. If it does (a container's first process and
+ * its descendants), only a parent PID from the caller reveals the adoption. A parent outside this
+ * process's PID namespace has PID 0 and cannot be checked. */
 #include "proxy/daemon/parent.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@ int parent_follow(pid_t starter, struct error *error)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGTERM))
         return error_set_at(error, -errno, "--die-with-parent", "prctl failed");
-    pid_t parent = getppid(); /* from here on its end is told */
+    pid_t parent = getppid(); /* Its exit is signalled from here on. */
     if (parent == 0 || (starter ? parent == starter : !is_stranger(parent)))
         return 0;
     return error_set_at(error, -ESRCH, "--die-with-parent",

@@ -1,4 +1,4 @@
-/* Ending with the process that has started this one. */
+/* Makes this process exit when the process that started it does. */
 #ifndef SEVER_DAEMON_PARENT_H
 #define SEVER_DAEMON_PARENT_H
 

@@ -1,4 +1,4 @@
-/* Who set what, and when. */
+/* Records who set each part of the ruleset, and when. */
 #ifndef SEVER_DAEMON_PROVENANCE_H
 #define SEVER_DAEMON_PROVENANCE_H
 

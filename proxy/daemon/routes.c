@@ -1,11 +1,9 @@
-/* Theory of operation
- *
- * Entries are indexed by the plan's route slot. What an entry listens on is a reference to a set of
- * sockets: one, or one a worker when the route is spread. An entry that is the same in name,
- * protocol and listening address as the current one in its slot shares its set; and its serial too,
- * when nothing else has changed, which is what lets connections live on. A route that is new but
- * listens where one listens that goes away (a rename) shares that one's set, for it could not be
- * bound a second time. The sockets are closed with the last entry that refers to them. */
+/* Theory of operation. Entries are indexed by the plan's route slot. Each refers to a set of
+ * listening sockets, which has one socket, or one per worker for a spread route. An entry shares
+ * the set of the current entry in its slot if their name, protocol and listening address match. If
+ * nothing else changed, it also keeps the serial, which keeps its connections alive. A new route on
+ * the address of a removed one (a rename) shares that route's set, because the address cannot be
+ * bound twice. The sockets close with the last entry that refers to them. */
 #include "proxy/daemon/routes.h"
 
 #include <assert.h>

@@ -1,10 +1,9 @@
-/* The control thread's side of routes: which sockets listen, and the tables that workers read.
+/* Manages the routes' listening sockets and the tables that workers read, on the control thread.
  *
- * A change is prepared (sockets are bound: all that can fail) and published; then the routes before
- * it are destroyed, or, when it is abandoned, the prepared ones, with nothing changed. Sockets that
- * both have stay open. A route lives on one worker, chosen by its slot, or on all when it is
- * spread.
- */
+ * A change is first prepared, which binds the sockets and is the only step that can fail. If it is
+ * published, the previous routes are destroyed. If it is abandoned, the prepared routes are
+ * destroyed and nothing changes. Sockets that both have stay open. A route runs on one worker,
+ * which its slot selects, or on all workers if it is spread. */
 #ifndef SEVER_DAEMON_ROUTES_H
 #define SEVER_DAEMON_ROUTES_H
 

@@ -1,4 +1,4 @@
-/* The token of the control API: who does not have it is not served over TCP. */
+/* Manages the control API's token, without which a client is not served over TCP. */
 #ifndef SEVER_DAEMON_TOKEN_H
 #define SEVER_DAEMON_TOKEN_H
 

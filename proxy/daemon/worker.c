@@ -1,4 +1,3 @@
-/* Theory of operation: worker.h. */
 #include "proxy/daemon/worker.h"
 
 #include <assert.h>

@@ -1,26 +1,24 @@
-/* Workers: threads that own a loop and the data planes, and how a new plan reaches all of them.
+/* A worker is a thread that owns an event loop and its data planes.
  *
- * Theory of operation. A publication is everything that a worker reads: the plan, its match
- * programs and its routes, the ports of the lab and the captures. It is immutable. workers_publish
- * offers it to every worker, wakes each, and waits. A worker takes it over between two callbacks of
- * its loop, and then waits until all others have done the same: while one is still on the old plan,
- * those on the new one stand still. So there is one moment before which everything that crossed did
- * so under the old plan and after which under the new: nobody can see half of a change, across
- * workers either. What takes system calls and may follow a moment later (socket filters) each
- * worker does after that, before it goes on: it settles.
+ * Theory of operation. A publication is immutable, and holds everything that a worker reads: the
+ * plan, its match programs and routes, the lab's ports and the captures. workers_publish offers it
+ * to every worker, wakes them and waits. A worker applies it between two callbacks, and then waits
+ * until all others have done so. No worker runs on the new plan while another is on the old one.
+ * All traffic before one instant therefore sees the old plan, all later traffic sees the new one,
+ * and no change is ever half visible. Before it continues, each worker then *settles*: it makes the
+ * system calls that may lag by a moment, such as attaching socket filters.
  *
- * Taking over is a visit of each listener and flow. Nothing is read in it but the datagrams that
- * wait in sockets of links which it heals, and what streams may write now is left to the loop; but
- * datagrams that a fault lets go with this change are sent at
- * once, and so is the kernel told who refuses, though other workers may still be on the old plan.
- * Before it, when the old plan has a timeout fault, clients that wait to be accepted are, with
- * all that a new connection takes: the fault has met them, too.
+ * To apply a publication, a worker visits each listener and flow. It reads only the datagrams that
+ * wait in the sockets of healed links, and leaves stream writes to the loop. Two effects are
+ * immediate, although other workers may still be on the old plan: datagrams that a fault releases
+ * are sent, and the kernel learns which listeners refuse connections. If the old plan has a timeout
+ * fault, waiting clients are first accepted and set up, because the fault applies to them too.
  *
- * So a worker is away from its loop for the longest callback and visit of all workers, and for its
- * own settling. Visits are memory only, but for what is said above. Settling is some system calls
- * for each socket whose cut or loss has changed, of which putting a filter on takes longest: about
- * 1 us where filters can be loaded, 12 to 40 us elsewhere (io/filter.h). With a few connections
- * that is well below a millisecond; a cut of thousands takes as long as so many calls do. */
+ * A change therefore stops a worker's loop for the longest callback and visit of any worker, plus
+ * its own settling. Apart from the cases above, visits touch only memory. Settling takes a few
+ * system calls for each socket whose cut or loss changed. Attaching a filter is the slowest, at
+ * about 1 us if filters can be loaded and 12 to 40 us otherwise (io/filter.h). With a few
+ * connections, that is well below a millisecond, and it grows in proportion to their number. */
 #ifndef SEVER_DAEMON_WORKER_H
 #define SEVER_DAEMON_WORKER_H
 

@@ -1,17 +1,14 @@
-/* Theory of operation
+/* Theory of operation. One system call receives or sends up to DATAGRAM_BATCH messages. A message
+ * may hold several datagrams of equal size, which the kernel merges on input (UDP_GRO) and splits
+ * on output (UDP_SEGMENT). That is far cheaper than passing each through the network stack.
+ * Consecutive datagrams of equal size are sent as one message even if they arrived separately, and
+ * the last may be shorter. Boundaries, sizes and order are preserved.
  *
- * One system call receives up to DATAGRAM_BATCH messages, and one sends as many. A message may be
- * several datagrams of equal size: the kernel puts together what it got as one (UDP_GRO), and takes
- * apart what it is given as one (UDP_SEGMENT), which is far cheaper than a way through it for each.
- * Datagrams of equal size that follow each other are sent as one message even when they came one by
- * one; the last of them may be shorter. Borders, sizes and order are the same as one by one.
+ * The send fails if the device or the size does not support segmentation. These datagrams, and all
+ * later ones of the flow, are then sent individually.
  *
- * A device or a size that can't have this makes the send fail: then these are sent one by one, and
- * all that follow on the same flow.
- *
- * A datagram socket never makes its sender wait: what the kernel does not take is dropped and
- * counted. A pending ICMP error is reported by the next send, which has then sent nothing, so that
- * one is tried once more. */
+ * A datagram socket never blocks its sender: what the kernel does not accept is dropped and
+ * counted. A send that reports a pending ICMP error has sent nothing, so it is retried once. */
 #include <errno.h>
 #include <netinet/udp.h>
 #include <string.h>

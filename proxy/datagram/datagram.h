@@ -1,20 +1,19 @@
-/* The datagram plane: UDP routes of one worker.
+/* The datagram plane serves the UDP routes of one worker.
  *
- * Threading as in the stream plane. Each client address that sends to a route has a session: a
- * connected upstream socket and a pipeline in each direction. A session ends when nothing has
- * arrived or left in it for idle_ns. A cut drops what arrives, and what a fault lets go, while it
- * is in force (counted as cut), however short it is. With the session table, the buffers or a
- * socket's send buffer full, or no descriptors left, datagrams are dropped and counted (as queue).
- * An upstream that refuses (ICMP) is counted and changes nothing else.
+ * Threading works as in the stream plane. Each client address that sends to a route has a session,
+ * with a connected upstream socket and a pipeline in each direction. A session ends after idle_ns
+ * without traffic. However short a cut is, it drops the datagrams that arrive or that a fault
+ * releases while it is active (counted as cut). Datagrams are also dropped (counted as queue) when
+ * the session table, the buffers or a socket's send buffer are full, or descriptors run out. An
+ * ICMP refusal from the upstream is counted and has no other effect.
  *
- * An upstream may answer from other ports of its host, as TFTP's servers do (place.c): the client
- * hears each from a port of its own, and what it sends there goes to that port of the upstream. A
- * session has four of these at most; the next one ends that which was used least lately.
+ * An upstream may reply from other ports of its host, as TFTP servers do (place.c). The client sees
+ * each as a separate port of severd, which forwards to that port of the upstream. A session has at
+ * most four of these, and a new one replaces the least recently used.
  *
- * A route whose upstream is a host name looks it up for each session that begins: the first few
- * datagrams wait for the answer, the others are dropped and counted (as queue); so are all when
- * there is no address, and the next datagram asks again. A session keeps the address that it got.
- */
+ * If a route's upstream is a host name, each new session resolves it. The first few datagrams wait
+ * for the result, and the others are dropped (counted as queue). If there is no address, all are
+ * dropped and the next datagram retries. A session keeps the address that it got. */
 #ifndef SEVER_DATAGRAM_DATAGRAM_H
 #define SEVER_DATAGRAM_DATAGRAM_H
 
@@ -51,15 +50,15 @@ int datagram_plane_create(const struct datagram_options *options, struct datagra
                           struct error *error);
 void datagram_plane_destroy(struct datagram_plane *plane); /* NULL is fine */
 
-/* Takes over a plan, its match programs (NULL: none) and the routes that this plane serves; all
- * borrowed until the next apply has returned: what waits in the sockets of links that it heals is
- * read first, and judged by the plan before. When it returns, no datagram crosses a link that the
- * plan cuts, and those that a fault has let go by this have been sent. */
+/* Applies a plan, its match programs (or NULL) and this plane's routes, and borrows them until the
+ * next apply returns. Datagrams that wait on a healed link are first processed under the previous
+ * plan. On return, no datagram crosses a link that the plan cuts, and the datagrams that faults
+ * released have been sent. */
 void datagram_plane_apply(struct datagram_plane *plane, const struct fault_plan *plan,
                           const struct match_set *matches, const struct route_table *table);
 
-/* Whether a reject fault tells the sender (ICMP port unreachable), in planes that are created with
- * the privileges that the process has now (CAP_NET_RAW); else it drops without a word. */
+/* Returns whether a plane that is created now can send ICMP port unreachable for a reject fault,
+ * which needs CAP_NET_RAW. Otherwise the fault drops datagrams silently. */
 bool datagram_can_refuse(void);
 
 /* Sessions in the table now, and ever. Any thread. */

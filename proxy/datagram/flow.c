@@ -1,13 +1,11 @@
-/* Theory of operation
+/* Theory of operation. A flow carries one direction of a session. Without faults, a batch is sent
+ * directly from the buffers that received it. With faults, each datagram is copied into a pool
+ * block and pushed into the pipeline, which delivers or drops it. Datagrams that the kernel merged
+ * are split first, so that loss and order are those of real datagrams. What the pipeline delivers
+ * during one callback is sent as a batch before the callback returns.
  *
- * A flow carries one direction of a session. Without faults a batch that was received is sent
- * straight from the buffers that it was received into. With faults each datagram is copied into a
- * pool block and pushed into the pipeline, which delivers or drops it; what the kernel has put
- * together is taken apart first, so that loss and order are those of real datagrams. What the
- * pipeline delivers during one callback is collected and sent as a batch before the callback ends.
- *
- * Each datagram that has arrived, and each copy that a fault asked for, is counted once: as
- * delivered, or as dropped by cause. */
+ * Each arriving datagram, and each duplicate that a fault makes, is counted once, as delivered or
+ * as dropped with a cause. */
 #include <assert.h>
 #include <string.h>
 
@@ -347,13 +345,13 @@ void datagram_flow_start(struct datagram_flow *flow)
                               .copy = sink_copy,
                               .matches = sink_matches,
                               .context = flow};
-    struct fault_flow told = {.medium = FAULT_DATAGRAM,
-                              .ordinal = session->ordinal,
-                              .begun_ns = session->begun_ns,
-                              .begun_version = session->begun_version,
-                              .states = session->plane->states,
-                              .opposite = other->pipeline};
-    fault_pipeline_init(flow->pipeline, &told, &sink);
+    struct fault_flow description = {.medium = FAULT_DATAGRAM,
+                                     .ordinal = session->ordinal,
+                                     .begun_ns = session->begun_ns,
+                                     .begun_version = session->begun_version,
+                                     .states = session->plane->states,
+                                     .opposite = other->pipeline};
+    fault_pipeline_init(flow->pipeline, &description, &sink);
     flow->pipeline_ready = true;
 }
 

@@ -1,4 +1,4 @@
-/* What the files of the datagram plane share. Nobody else includes this. */
+/* Declares what the files of the datagram plane share. No other module includes this header. */
 #ifndef SEVER_DATAGRAM_INTERNAL_H
 #define SEVER_DATAGRAM_INTERNAL_H
 
@@ -51,7 +51,7 @@ struct datagram_flow {
     struct fault_pipeline *pipeline; /* storage; in use while `piped` */
     struct loop_timer timer;
     uint64_t charge;    /* pool bytes of its units */
-    uint64_t told;      /* what it met when the log last said so */
+    uint64_t logged;    /* Identifies the faults last logged. */
     bool upstream;      /* direction */
     uint64_t healed_ns; /* what had arrived by then has met a cut; 0: there was none */
     bool pipeline_ready, piped, cut;
@@ -168,7 +168,7 @@ struct datagram_plane {
     unsigned leaving_count;
 };
 
-/* What is about to come in force. */
+/* Describes the change that is about to become active. */
 struct datagram_change {
     const struct fault_plan *plan;
     const struct route_table *table;
@@ -180,7 +180,7 @@ struct datagram_change {
 void datagram_count_received(struct datagram_plane *plane, uint16_t route_slot, int direction,
                              const struct datagram_view *views, unsigned count);
 
-/* Whether the plan and table that are about to come in force open a link that is cut now. */
+/* Returns whether the new plan and table heal a link that is currently cut. */
 bool datagram_plane_heals(const struct datagram_plane *plane, const struct datagram_change *change,
                           uint16_t from, uint16_t to);
 /* Reads what had arrived in a socket by now, and no more, by calls of `read`, which reads a batch
@@ -231,9 +231,7 @@ struct datagram_session *datagram_session_begin(struct datagram_listener *listen
                                                 const struct address *local);
 void datagram_session_end(struct datagram_session *session, const char *why); /* for the log */
 void datagram_session_apply(struct datagram_session *session);
-/* Before an apply: what has come by its own sockets over a link that this heals is judged by the
- * cut.
- */
+/* Before an apply, drops what reached the session's sockets over a link that is being healed. */
 void datagram_session_drain(struct datagram_session *session, const struct datagram_change *change);
 void datagram_session_touch(struct datagram_session *session); /* it is in use now */
 /* Handles an event of the upstream socket. */

@@ -1,13 +1,11 @@
-/* Theory of operation
+/* Theory of operation. A server may reply from a different port than the one that the client
+ * addressed, and continue from there, as TFTP does for each file (RFC 1350, section 4). The
+ * session's socket therefore accepts all ports of the upstream's host, but no other host. Each port
+ * that replies gets a *place*, which is an additional port of severd. The client receives that
+ * server port's datagrams from the place, and what it sends to the place goes to that server port.
  *
- * A server may answer from another port than the one that was asked, and go on from there: TFTP's
- * does so for each file (RFC 1350, 4). The session's socket hears all ports of the upstream's host,
- * and of no other. For each port there that has answered the client gets a place, a port of
- * severd's own beside the route's: what the server sends from the one comes to the client from the
- * other, and what the client sends to that one goes to the first.
- *
- * A session has few of them, and the one that was used least lately makes room for the next. They
- * end with the session. */
+ * A session has only a few places, and a new one replaces the least recently used. They end with
+ * the session. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/socket.h>

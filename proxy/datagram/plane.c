@@ -1,16 +1,14 @@
-/* Theory of operation
+/* Theory of operation. A listener's datagrams are read in batches, and consecutive ones from the
+ * same sender go to its session's upstream flow together. A new sender gets a session unless its
+ * link is cut. In that case the datagram is dropped, so that unreachable senders cannot fill the
+ * table.
  *
- * A listener's datagrams are read in batches; runs of the same sender are handed to its session's
- * upstream flow as one batch. A sender without a session gets one, unless its link is cut: then the
- * datagram is dropped and the table is not used up by the unreachable.
+ * A cut may end before the datagrams that arrived during it are read. Before a plan heals a link,
+ * the datagrams from that link that wait in sockets are therefore processed under the old plan.
+ * Only those that are already waiting are read, however fast the senders are. Datagrams that the
+ * kernel has received but not yet queued on a socket are recognized by their arrival time.
  *
- * A cut may be over before anybody has looked at what arrived during it. So before a plan that
- * heals a link comes in force, what has come over that link, and waits in a socket, is read and
- * judged by the plan before it; no more than is there by then, however fast its senders are. What
- * the kernel has received by then, but not brought to a socket yet, is known by its time of
- * arrival.
- *
- * One timer looks at the least recently used session. */
+ * One timer checks whether the least recently used session has expired. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -305,7 +303,7 @@ static bool heals_clients(const struct datagram_listener *listener,
     return false;
 }
 
-/* While the old plan is still in force: what has arrived over links that the new one heals. */
+/* Processes, under the old plan, what has arrived over the links that the new plan heals. */
 static void drain_healed(struct datagram_plane *plane, const struct datagram_change *change)
 {
     if (!plane->plan || !fault_plan_has_cuts(plane->plan))

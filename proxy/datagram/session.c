@@ -1,12 +1,10 @@
-/* Theory of operation
+/* Theory of operation. Sessions are in a fixed table, hashed by client address and route, and
+ * listed by last use. The oldest is checked when it may have expired. A session stays in use while
+ * it holds datagrams that will leave (under a delay longer than the expiry), but expires if they
+ * never will (under a rate of 0).
  *
- * Sessions are a fixed table with a hash by client address and route, and a list by last use: the
- * oldest is looked at when it may have expired. A session that still holds datagrams which will
- * leave (a delay longer than the expiry) is in use; one that holds what never leaves (a rate of
- * nothing) expires.
- *
- * A route takes no more sessions than are left for the others, and one: n crowded routes have
- * 1/(n+1) of the table each, so that a flood of senders on one of them leaves room on the rest. */
+ * A route may hold at most one session more than remain free. n crowded routes therefore get
+ * 1/(n+1) of the table each, and a flood of senders on one route leaves room for the others. */
 #include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -24,7 +22,7 @@ static void count_up(_Atomic uint64_t *counter, uint64_t amount)
     atomic_store_explicit(counter, value + amount, memory_order_relaxed);
 }
 
-/* The bytes of an address that tell peers apart, without padding: family, port, host. */
+/* Extracts the bytes that identify a peer, without padding: family, port and host. */
 static size_t peer_key(const struct address *peer, uint64_t key[4])
 {
     key[0] = (uint64_t)peer->storage.ss_family << 16 | address_port(peer);
@@ -127,7 +125,7 @@ static void report_flows(struct datagram_session *session)
     for (int i = 0; i < DATAGRAM_FLOWS; i++) {
         struct datagram_flow *flow = &session->flows[i];
         if (fault_pipeline_report(flow->pipeline_ready ? flow->pipeline : NULL, flow->cut,
-                                  &flow->told, meets))
+                                  &flow->logged, meets))
             log_report(session->number, "%s is affected by %s",
                        flow->upstream ? "client to server" : "server to client", meets);
     }

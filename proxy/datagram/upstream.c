@@ -1,7 +1,7 @@
-/* Choosing the address of a session's upstream.
+/* Chooses the address of a session's upstream.
  *
  * Theory of operation. If the upstream is a name, the session has no socket until the name is
- * resolved. After a failed lookup, the next datagram asks again.
+ * resolved. After a failed lookup, the next datagram retries.
  *
  * UDP has no handshake, and a server need not reply, so silence says nothing about an address. A
  * session therefore uses the first address that it has a route to, and leaves it only when it is

@@ -4,8 +4,8 @@
 #include "proxy/fault/reach.h"
 #include "proxy/fault/stage.h"
 
-/* Whether after_ns is over. Without it there is no question of time: a turn's timestamp may be from
- * before the fault was set. */
+/* Returns whether after_ns is over. Without after_ns the time is not compared, because a turn's
+ * timestamp may predate the fault. */
 static bool is_time(const struct fault_entry *entry, const struct fault_flow *flow, uint64_t now_ns)
 {
     if (entry->spec->after_ns == 0 || !flow->states)

@@ -1,7 +1,8 @@
-/* What faults do to a connection before it carries a byte: refuse it, or make it wait.
+/* Decides whether faults refuse or delay a connection before it carries any data.
  *
- * Pure, like the pipeline. Asked once, when a connection begins. For one that is there, the stream
- * plane asks again at each new plan, of the rejects alone that refuse everybody. */
+ * This code is pure, like the pipeline, and runs once when a connection starts. At each new plan,
+ * the stream plane checks open connections again, but only against rejects that refuse
+ * everybody. */
 #ifndef SEVER_FAULT_ADMISSION_H
 #define SEVER_FAULT_ADMISSION_H
 

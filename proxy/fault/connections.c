@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * A worker takes an entry by swapping its key for KEY_BUSY, fills it in, and then publishes the new
- * key. Every field is atomic, so a worker that still uses an entry while it is replaced misjudges
- * at most the one packet that it has in hand. */
+/* Theory of operation. A worker takes an entry by swapping its key for KEY_BUSY, fills it in, and
+ * then publishes the new key. Every field is atomic, so a worker that still uses an entry while it
+ * is replaced mishandles at most the one packet that it is processing. */
 #include "proxy/fault/connections.h"
 
 #include <stddef.h>

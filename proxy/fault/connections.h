@@ -1,4 +1,4 @@
-/* The connections on links that carry packets, for faults that act per connection.
+/* Tracks the connections on links that carry packets, for faults that act per connection.
  *
  * A route knows its connections, but a lab sees only packets. This table remembers when a
  * connection began and which number a fault gave it. It has one entry for each pair of a connection

@@ -1,7 +1,7 @@
-/* Counters of one worker, written by it alone and read by anyone: relaxed atomics, no lock.
+/* Each worker writes its own counters, and any thread may read them. They are relaxed atomics.
  *
- * The reader adds up over workers. A slot's history before it changed hands is the reader's to
- * subtract (plan.h: generation). Nothing here is ever reset by a writer. */
+ * The reader sums over the workers. Writers never reset a counter, so the reader subtracts what a
+ * slot counted before it was reassigned (see `generation` in plan.h). */
 #ifndef SEVER_FAULT_COUNTERS_H
 #define SEVER_FAULT_COUNTERS_H
 
@@ -25,8 +25,7 @@ struct fault_link_counters {
     fault_counter held_connections;      /* connections that were begun or open while it was cut */
     fault_counter connections;           /* opened from->to */
     fault_counter refused;               /* upstream dials that failed */
-    fault_counter untold[FAULT_ANSWERS]; /* rejected packets of a lab whose senders were not told,
-                                            for there were too many */
+    fault_counter untold[FAULT_ANSWERS]; /* Counts a lab's rate-limited reject replies. */
 };
 
 /* By direction: 0 upstream (client->server), 1 downstream. Received counts when bytes are read from
@@ -38,8 +37,7 @@ struct fault_route_counters {
     fault_counter dropped[2];  /* bytes; streams only */
     fault_counter connections; /* or sessions, ever */
     fault_counter ended;       /* of these */
-    fault_counter untold;      /* senders of rejected datagrams that were not told, for there were
-                                  too many */
+    fault_counter untold;      /* Counts the rate-limited replies to rejected datagrams. */
     fault_counter refusing;    /* now: 1 while the kernel refuses all connections to its listener,
                                   because of a reject fault that nobody else can count */
     fault_counter unfiltered;  /* now: TCP sockets whose filter the kernel refuses, so that a cut is

@@ -1,5 +1,5 @@
-/* Inverse transform sampling: the top ten bits of the draw pick an interval of the quantile table,
- * the next 32 a place in it. No floating point, so that every machine draws the same. */
+/* Uses inverse transform sampling. The top ten bits of a draw select an interval of the quantile
+ * table, and the next 32 a position in it. Integer arithmetic makes all machines agree. */
 #include "proxy/fault/distribution.h"
 
 #include <assert.h>

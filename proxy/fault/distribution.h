@@ -1,4 +1,4 @@
-/* Quantiles of netem's delay distributions in integers. Internal to proxy/fault. */
+/* Declares integer quantiles of netem's delay distributions, for use inside proxy/fault. */
 #ifndef SEVER_FAULT_DISTRIBUTION_H
 #define SEVER_FAULT_DISTRIBUTION_H
 

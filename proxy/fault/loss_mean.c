@@ -1,4 +1,4 @@
-/* What a loss model comes to in the long run, for a plane that can only lose at random. */
+/* Computes the long-run mean of a loss model, for planes that support only random loss. */
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline.h"
 

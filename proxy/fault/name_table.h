@@ -1,5 +1,5 @@
-/* A hash table from names to small numbers, filled once and then only read. Internal to
- * proxy/fault: ruleset_check and plan.c look up thousands of names at once. */
+/* Maps names to small numbers with a hash table that is filled once and then only read. It is
+ * internal to proxy/fault, where ruleset_check and plan.c look up thousands of names at once. */
 #ifndef SEVER_FAULT_NAME_TABLE_H
 #define SEVER_FAULT_NAME_TABLE_H
 

@@ -1,5 +1,5 @@
-/* For the rows of types (type.h): parameters that several have, a duration up to an hour, a
- * probability, and so on. */
+/* Defines the parameter rows that several fault types (type.h) share, such as a probability or a
+ * duration of up to an hour. */
 #ifndef SEVER_FAULT_PARAMETER_ROWS_H
 #define SEVER_FAULT_PARAMETER_ROWS_H
 

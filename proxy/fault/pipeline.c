@@ -1,17 +1,17 @@
-/* The pipeline runs the stages' queues; what becomes of a unit is each stage's own file (stage.h).
+/* Runs the queues of the stages. Each stage's own file decides what happens to a unit (stage.h).
  *
- * Theory of operation. A unit goes forward from stage to stage at its logical time `at_ns`. Before
- * a stage judges it, that stage releases what was due by then, so that every stage sees arrivals
- * and departures in the order of logical time, whatever the real time is: a queue limit means the
- * same on a late timer as on a punctual one. Release and forward call each other, but only ever
- * towards the end of the chain, which bounds the depth by FAULT_CHAIN_MAX.
+ * Theory of operation. A unit moves from stage to stage at its logical time `at_ns`. Before a stage
+ * processes it, that stage releases everything that was due by then. Each stage therefore sees
+ * arrivals and departures in logical order, and a queue limit works the same on a late timer as on
+ * a punctual one. Release and forward call each other, but only towards the end of the chain, so
+ * FAULT_CHAIN_MAX bounds the recursion.
  *
- * push first runs what is due, so a new unit never overtakes one that the loop was late for. Due
- * times in a queue's list never go down: its head is the next one due, and order is kept. Only what
- * is told to reorder is in the queue's heap (queue.h).
+ * push first runs what is due, so a new unit never overtakes one for which the loop was late. Due
+ * times in a queue's list never decrease, so its head is due next and order is preserved. Only
+ * units that may be reordered are in the queue's heap (queue.h).
  *
- * A stage may also have an alarm: a time at which it ends the connection, which comes whether there
- * are units or not. */
+ * A stage may also have an alarm, which ends the connection at a set time even if no unit
+ * arrives. */
 #include "proxy/fault/pipeline.h"
 
 #include <assert.h>
@@ -76,8 +76,8 @@ enum stage_verdict pipeline_push_stage(const struct fault_pipeline *pipeline,
 }
 
 /* A unit that the stage's fault does not apply to passes. */
-static enum stage_verdict judge(const struct fault_pipeline *pipeline, struct fault_stage *stage,
-                                struct fault_unit *unit, struct stage_outcome *outcome)
+static enum stage_verdict decide(const struct fault_pipeline *pipeline, struct fault_stage *stage,
+                                 struct fault_unit *unit, struct stage_outcome *outcome)
 {
     if (stage->per_connection)
         return pipeline_push_per_connection(pipeline, stage, unit, outcome);
@@ -106,7 +106,7 @@ static void forward_both(struct fault_pipeline *pipeline, size_t index, struct f
     release(pipeline, index, at_ns);
 }
 
-/* Does as the stage has judged. True: the unit goes on to the next stage. */
+/* Carries out the stage's verdict. Returns true if the unit goes on to the next stage. */
 static bool obey(struct fault_pipeline *pipeline, size_t index, struct fault_unit *unit,
                  enum stage_verdict verdict, const struct stage_outcome *outcome)
 {
@@ -146,7 +146,7 @@ static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_
         release(pipeline, i, unit->at_ns);
         if (!stage->acts || stage->idle || unit->at_ns < stage->from_ns)
             continue;
-        enum stage_verdict verdict = judge(pipeline, stage, unit, &outcome);
+        enum stage_verdict verdict = decide(pipeline, stage, unit, &outcome);
         if (verdict != STAGE_PASS)
             touch(pipeline, stage);
         if (!obey(pipeline, i, unit, verdict, &outcome))
@@ -281,7 +281,7 @@ bool fault_pipeline_is_full(const struct fault_pipeline *pipeline)
     return false;
 }
 
-bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *told,
+bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *reported,
                            char meets[FAULT_MEETS_MAX])
 {
     size_t length = (size_t)snprintf(meets, FAULT_MEETS_MAX, "%s", cut ? "a partition" : "");
@@ -291,9 +291,9 @@ bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint
             length += (size_t)snprintf(meets + length, FAULT_MEETS_MAX - length, "%s%s",
                                        length ? ", " : "", stage->spec->name);
     }
-    uint64_t before = *told;
-    *told = length ? random_key_fold_text(0, meets) : 0;
+    uint64_t before = *reported;
+    *reported = length ? random_key_fold_text(0, meets) : 0;
     if (!length)
         snprintf(meets, FAULT_MEETS_MAX, "nothing");
-    return *told != before;
+    return *reported != before;
 }

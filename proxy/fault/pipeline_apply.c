@@ -1,15 +1,14 @@
-/* Putting another chain in force under the units that are on their way.
+/* Replaces a pipeline's chain while units are in flight.
  *
  * Theory of operation. The entries of the new chain claim the stages of the old one from left to
- * right. A stage that was claimed takes the new parameters and keeps what it holds. One that nobody
- * claims, that was passed over before it was claimed, or that does not act here any more, lets its
- * units go, from the last stage to the first, so that the units in front leave first; those that
- * stay no longer are taken out once they are empty, so that the units behind pass them by. At the
- * end the claimed stages, those passed over (which come back empty) and new ones are put in the
- * order of the new chain.
+ * right. A claimed stage takes the new parameters and keeps its units. A stage releases its units
+ * if it is unclaimed, was skipped before it was claimed, or no longer acts on this flow. Stages
+ * release from last to first, so that the oldest units leave first. An obsolete stage is removed
+ * once it is empty, so that later units bypass it. Finally, the claimed stages, the skipped ones
+ * (now empty) and the new ones are arranged in the order of the new chain.
  *
- * A fault that has dropped bytes of a stream leaves a gap in it when it goes: it ends the
- * connection, since nothing else could be true to what was sent. */
+ * A fault that has dropped bytes of a stream leaves a gap in it. Removing that fault ends the
+ * connection, because the receiver would otherwise see a stream that was never sent. */
 #include "proxy/fault/pipeline.h"
 
 #include <assert.h>
@@ -44,7 +43,7 @@ static size_t find_stage(const struct fault_pipeline *pipeline, const struct fau
     return i;
 }
 
-/* Whether a unit that comes now would be judged. */
+/* Returns whether the stage would act on a unit that arrives now. */
 static bool is_acting(const struct fault_stage *stage, uint64_t now_ns)
 {
     return stage->acts && !stage->idle && stage->from_ns <= now_ns;

@@ -1,4 +1,4 @@
-/* What pipeline.c (units on their way) and pipeline_apply.c (changes of plan) share. */
+/* Declares what pipeline.c (units in flight) and pipeline_apply.c (plan changes) share. */
 #ifndef SEVER_FAULT_PIPELINE_INTERNAL_H
 #define SEVER_FAULT_PIPELINE_INTERNAL_H
 
@@ -13,17 +13,17 @@ void pipeline_end(struct fault_pipeline *pipeline, const struct fault_stage *sta
 /* Whether the unit passes the filter of the stage's fault, if that has one. */
 bool pipeline_matches(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
                       const struct fault_unit *unit);
-/* Has the stage judge a unit that its fault applies to. */
+/* Passes a unit to a stage whose fault applies to it. */
 enum stage_verdict pipeline_push_stage(const struct fault_pipeline *pipeline,
                                        struct fault_stage *stage, struct fault_unit *unit,
                                        struct stage_outcome *outcome);
 
 /* pipeline_packets.c */
 
-/* Whether the fault has to tell the connections of this flow apart. */
+/* Returns whether the fault must distinguish the connections of this flow. */
 bool pipeline_is_per_connection(const struct fault_pipeline *pipeline,
                                 const struct ruleset_fault *spec);
-/* Has the stage judge the unit if its fault applies to the unit's connection now. */
+/* Passes the unit to the stage if its fault currently applies to the unit's connection. */
 enum stage_verdict pipeline_push_per_connection(const struct fault_pipeline *pipeline,
                                                 struct fault_stage *stage, struct fault_unit *unit,
                                                 struct stage_outcome *outcome);

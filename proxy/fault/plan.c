@@ -1,21 +1,19 @@
-/* Plans: a ruleset compiled for the data path.
+/* Compiles a ruleset into a plan for the data path.
  *
- * Theory of operation. Compiling has four steps, each linear in the ruleset.
- *   1. Names. Nodes, routes and faults get slots; a name that the previous plan has keeps its own
- *      (slots.h), a fault only while its type and target are the same.
- *   2. Cuts. Partitions are or-ed into a bit matrix by node slot: 128 words pairs, one look per
- * unit.
- *   3. Chains. Each fault is put on a list by where it is: its route, or its pair of ends with "*"
- *      as an end of its own. A fault written n1<->n2 is on two lists. The faults of a unit on a->b
- *      over route r are then those on the five lists (a,b), (a,*), (*,b), (*,*) and r, which are
- *      merged in ruleset order. No fault is on two of them, since a and b differ.
- *   4. Lengths. When more than FAULT_CHAIN_MAX faults exist, every chain that a flow can meet is
- *      measured.
+ * Theory of operation. Compilation has four steps, each linear in the size of the ruleset.
+ * 1. Nodes, routes and faults get slots. A name from the previous plan keeps its slot (slots.h),
+ *    but a fault keeps it only if its type and target are unchanged.
+ * 2. Partitions are ORed into a bit matrix by node slot, so a unit needs one lookup.
+ * 3. Each fault joins the list of its route or of its pair of ends, where "*" counts as an end. A
+ *    fault on n1<->n2 joins two lists. The chain of a unit on a->b over route r is the merge, in
+ *    ruleset order, of the five lists (a,b), (a,*), (*,b), (*,*) and r. No fault is on two of
+ *    these, because a and b differ.
+ * 4. If there are more than FAULT_CHAIN_MAX faults, the length of every possible chain is checked.
  *
- * A fault's key folds in the seed, the names of the ends, the route, the direction and its own
- * name, but no slot and no position: what else is in the ruleset changes no decision. Ends and
- * route are all folded in, whatever the fault is on, so that flows of two links over one route, or
- * of two routes on one link, draw apart although their ordinals are the same. */
+ * A fault's key folds in the seed, the names of the ends, the route, the direction and the fault's
+ * name. It includes no slot or position, so the rest of the ruleset affects no decision. The ends
+ * and the route are always included, so that flows of two links over one route, or of two routes on
+ * one link, draw different values even if their ordinals are equal. */
 #include "proxy/fault/plan.h"
 
 #include <assert.h>
@@ -46,8 +44,8 @@ struct fault_lists {
     uint16_t *next;               /* by item */
 };
 
-/* A table. Its edition is that of the table of this name in the previous plan when the values are
- * the same: what goes through a trace tells by it whether to begin anew. */
+/* A table keeps the edition of its namesake in the previous plan if the values are the same. A
+ * trace stage restarts when the edition changes. */
 struct plan_table {
     struct ruleset_table table;
     uint64_t edition;

@@ -1,10 +1,10 @@
-/* A plan: one ruleset compiled for the data path. Immutable after fault_plan_create, so any number
- * of workers read it without a lock; the daemon frees it once every worker is on a newer one.
+/* A plan is a ruleset compiled for the data path. It is immutable after fault_plan_create, so
+ * workers read it without a lock. The daemon frees it once every worker has a newer one.
  *
- * Nodes, routes and faults get slots: small stable numbers that index counters. A name that was in
- * the previous plan keeps its slot (a fault keeps it while type and target are the same), so
- * counters go on across changes; a new name gets a slot that no live name has, and `generation`
- * tells the reader of counters that the slot changed hands. */
+ * Nodes, routes and faults get slots, which are small, stable numbers that index counters. A name
+ * from the previous plan keeps its slot (a fault only if its type and target are unchanged), so
+ * counters continue across changes. A new name gets a free slot, and `generation` shows readers of
+ * counters that the slot was reassigned. */
 #ifndef SEVER_FAULT_PLAN_H
 #define SEVER_FAULT_PLAN_H
 
@@ -80,14 +80,13 @@ const struct ruleset_table *fault_plan_table(const struct fault_plan *plan, cons
 /* table: of the entry of a trace. The most opportunities that it has within any second. */
 uint64_t fault_plan_best_second(const struct ruleset_table *table);
 
-/* The faults that a unit meets on link from->to and on route (FAULT_NO_ROUTE for none) in direction
- * (RULESET_UPSTREAM or RULESET_DOWNSTREAM; a lab says RULESET_BOTH), in ruleset order. from and to
- * are where the unit goes: for the downstream half of a connection that n1 opened to n2 they are n2
- * and n1. A link is between two different nodes: when either is FAULT_NO_NODE, or they are the
- * same, the unit meets only the route's faults. entries: room for FAULT_CHAIN_MAX. Returns how
- * many. No allocation; not per unit: a flow asks once per plan. Keys tell (from, to, route,
- * direction) apart, so a flow's ordinal need only be unique among flows that have all four in
- * common (pipeline.h). */
+/* Lists, in ruleset order, the faults for a unit on link from->to and on `route` (FAULT_NO_ROUTE
+ * for none) in `direction` (RULESET_UPSTREAM, RULESET_DOWNSTREAM, or RULESET_BOTH in a lab). `from`
+ * and `to` follow the unit, so they are n2 and n1 for the downstream half of a connection from n1
+ * to n2. If they are equal or either is FAULT_NO_NODE, only the route's faults apply. `entries` has
+ * room for FAULT_CHAIN_MAX, and the count is returned. This allocates nothing, and a flow calls it
+ * once per plan. Keys differ for each (from, to, route, direction), so a flow's ordinal need only
+ * be unique among flows that share all four (pipeline.h). */
 size_t fault_plan_chain(const struct fault_plan *plan, uint16_t from, uint16_t to, uint16_t route,
                         enum ruleset_direction direction, struct fault_entry *entries);
 

@@ -1,6 +1,6 @@
-/* The heap is a pairing heap (Fredman, Sedgewick, Sleator, Tarjan 1986): it is made of the units
- * themselves, and a unit that is due later than those before it, as most are, costs one comparison.
- * `child` is the first child, `next` the sibling behind. */
+/* The heap is a pairing heap (Fredman, Sedgewick, Sleator, Tarjan 1986) built from the units
+ * themselves. A unit that is due later than its predecessors, as most are, costs one comparison.
+ * `child` is the first child, and `next` is the next sibling. */
 #include "proxy/fault/queue.h"
 
 #include <assert.h>

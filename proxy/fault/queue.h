@@ -1,8 +1,8 @@
-/* What a stage holds. Internal to proxy/fault.
+/* A queue stores the units that a stage holds. This header is internal to proxy/fault.
  *
- * Two orders side by side: a list of units that leave in the order in which they came, and a heap
- * of those that leave when they are due, whoever came first. One pops whichever is due first; so a
- * fault that is told to reorder, or no more to, needs nothing done for what it holds already. */
+ * It has a list of units that leave in arrival order, and a heap of units that leave whenever they
+ * are due. A pop takes the unit that is due first from either, so switching reordering on or off
+ * does not affect the units that are already held. */
 #ifndef SEVER_FAULT_QUEUE_H
 #define SEVER_FAULT_QUEUE_H
 

@@ -1,9 +1,9 @@
-/* Which connections a fault acts on: its toxicity and its first_connections. Internal to
- * proxy/fault: pipelines ask for what a stage does, admission for what comes before.
+/* Decides from toxicity and first_connections whether a fault acts on a connection. This header is
+ * internal to proxy/fault, where pipelines and admission use it.
  *
- * Both are decided once, when connection and fault meet, and what was drawn and counted then is
- * compared with the parameters of the day. So no change elsewhere rolls anything again, and when a
- * toxicity is raised, the connections that had the fault keep it and some more get it. */
+ * The random draw and the connection's number are fixed when the fault first sees the connection,
+ * and are then compared with the current parameters. No other change causes a new draw. Raising the
+ * toxicity therefore keeps the fault on the affected connections and adds some more. */
 #ifndef SEVER_FAULT_REACH_H
 #define SEVER_FAULT_REACH_H
 

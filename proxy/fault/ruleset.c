@@ -1,9 +1,9 @@
-/* The ruleset as a value: build, copy, look up, remove.
+/* Builds and copies rulesets, and finds and removes their entries.
  *
- * Theory of operation. Six flat arrays; order matters in faults only, and removal keeps it. Each
- * has room for the next power of two of its count, copies too, so none carries a capacity. Look-up
- * is a linear scan: single look-ups belong to control calls; whoever needs thousands
- * (ruleset_check, fault_plan_create) hashes the names first. */
+ * Theory of operation. A ruleset has six flat arrays. Order matters only for faults, and removal
+ * preserves it. Each array, including a copy, has room for the next power of two of its count, so
+ * none stores a capacity. Lookups are linear scans, which suits single control calls. ruleset_check
+ * and fault_plan_create need thousands, so they hash the names first. */
 #include "proxy/fault/ruleset.h"
 
 #include <errno.h>

@@ -1,10 +1,9 @@
-/* ruleset_check: judges a whole ruleset before anybody acts on it.
+/* Validates a whole ruleset before it is used, in linear time.
  *
- * Theory of operation. Limits come first, so that everything after them is bounded. Then nodes and
- * routes are checked and hashed by name, and faults, partitions and clocks are checked against
- * them; a bit per link finds links that repeat in a partition, whose nodes are each looked up once.
- * The first thing that is wrong is reported, with the JSON path that the API's document has for it.
- * Linear in the size of the ruleset. */
+ * Theory of operation. Limits are checked first, so all later work is bounded. Nodes and routes are
+ * then checked and hashed by name, and faults, partitions and clocks are checked against them. A
+ * partition's nodes are each looked up once, and one bit per link detects repeated links. The first
+ * error is reported with its JSON path in the API's document. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* The text of the vocabulary: enumeration names and "n1->n2", both ways. */
+/* Parses and formats the names of enumerations, and links such as "n1->n2". */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* The parameters of faults as people write them, on a command line or in an experiment: named
- * without their unit, with values such as "5%", "80ms" and "64KiB". Pure. */
+/* Handles fault parameters as they are written on a command line or in an experiment, where names
+ * have no unit and values look like "5%", "80ms" or "64KiB". This code is pure. */
 #ifndef SEVER_FAULT_RULESET_PARAMETER_TEXT_H
 #define SEVER_FAULT_RULESET_PARAMETER_TEXT_H
 

@@ -1,7 +1,7 @@
-/* The parameters of each fault type, as one table: what a document calls them, their unit, their
- * range, and where they are in struct ruleset_fault. Check, codec, comparison and command line all
- * read it, so that a parameter is written down once. What every type has (target, toxicity, window,
- * match) is not in it. */
+/* One table describes the parameters of each fault type: their names, units, ranges and positions
+ * in struct ruleset_fault. Validation, the codec, comparison and the command line all read it, so
+ * each parameter is defined once. It omits the fields that all types have (target, toxicity, window
+ * and match). */
 #ifndef SEVER_FAULT_RULESET_PARAMETERS_H
 #define SEVER_FAULT_RULESET_PARAMETERS_H
 

@@ -1,8 +1,8 @@
-/* Partitions as values: their links, and the forms that make many of them.
+/* Builds the links of partitions, singly or from the forms that stand for many links.
  *
- * Theory of operation. Links are pairs of indexes into the partition's own list of node names, so
- * that it needs no ruleset to be read, and copying, checking and compiling one costs a name's
- * look-up for each node and next to nothing for each link. */
+ * Theory of operation. A link is a pair of indexes into the partition's own list of node names, so
+ * a partition can be read without a ruleset. Copying, checking or compiling it costs one name
+ * lookup per node and almost nothing per link. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

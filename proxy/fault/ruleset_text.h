@@ -1,4 +1,4 @@
-/* What names and other short texts for people may look like. */
+/* Validates names and other short texts that are shown to users. */
 #ifndef SEVER_FAULT_RULESET_TEXT_H
 #define SEVER_FAULT_RULESET_TEXT_H
 

@@ -1,6 +1,6 @@
-/* The numbers of a table: written once, then had in common by every ruleset and plan that has the
- * table, on whatever thread. A trace may have hundreds of thousands, and each change of anything
- * copies the ruleset. Internal to proxy/fault. */
+/* A table's values are written once, and then shared across threads by every ruleset and plan that
+ * has the table. A trace may have hundreds of thousands of values, and every change copies the
+ * ruleset. This header is internal to proxy/fault. */
 #ifndef SEVER_FAULT_SHARED_VALUES_H
 #define SEVER_FAULT_SHARED_VALUES_H
 

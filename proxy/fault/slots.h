@@ -1,4 +1,4 @@
-/* Slots: small numbers that stay with a name from one plan to the next. Internal to proxy/fault. */
+/* A slot is a small number that a name keeps across plans. This is internal to proxy/fault. */
 #ifndef SEVER_FAULT_SLOTS_H
 #define SEVER_FAULT_SLOTS_H
 

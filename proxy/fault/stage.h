@@ -1,7 +1,7 @@
-/* What a fault stage is made of: what a type (type.h) does to each unit. Internal to proxy/fault.
+/* A stage is what a fault type (type.h) does to each unit. This is internal to proxy/fault.
  *
- * The pipeline runs the queue and asks whether the fault means this flow and this unit at all: a
- * stage only says what becomes of each unit that it does mean. */
+ * The pipeline runs the queue, and decides whether the fault applies to a flow and a unit. A stage
+ * only decides what happens to the units to which it applies. */
 #ifndef SEVER_FAULT_STAGE_H
 #define SEVER_FAULT_STAGE_H
 
@@ -28,8 +28,8 @@ struct stage_outcome {
 /* What a stage takes no part in is NULL. */
 struct stage_operations {
     bool on_streams, on_datagrams; /* otherwise all units pass, and push is never called */
-    /* Judges the unit that arrives at unit->at_ns; everything due by then has left the queue.
-     * Called in order of arrival. The sequence number is stage->sequence. */
+    /* Processes the unit that arrives at unit->at_ns, whose sequence number is stage->sequence.
+     * Units come in arrival order, and everything due by then has left the queue. */
     enum stage_verdict (*push)(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                                struct fault_unit *unit, struct stage_outcome *outcome);
     /* The stage is new, with spec, table, key and met_ns. */
@@ -67,11 +67,11 @@ enum stage_draw {
  * This is the DAR(1) process of Jacobs and Lewis (1978): each draw is distributed as without
  * correlation, and two that are k apart have correlation^k. */
 uint64_t stage_draw_choice(struct fault_stage *stage, uint64_t sequence, uint32_t correlation_ppb);
-/* Whether the unit that is judged is chosen: a draw by its number. */
+/* Draws, by the current unit's sequence number, whether that unit is selected. */
 bool stage_draw_hits(struct fault_stage *stage, uint32_t probability_ppb, uint32_t correlation_ppb);
 
-/* A push: all data is dropped, and the end of the stream is held. It would tell the peer that the
- * data before it was all there was. */
+/* This push function drops all data and holds the end of the stream, which would otherwise suggest
+ * to the peer that the stream was complete. */
 enum stage_verdict stage_silence(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                                  struct fault_unit *unit, struct stage_outcome *outcome);
 

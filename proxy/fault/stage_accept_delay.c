@@ -1,4 +1,4 @@
-/* Accept_delay: severd dials only some time after it has accepted a connection (admission.c). */
+/* The accept_delay fault waits between accepting a connection and dialling (admission.c). */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/type.h"
 

@@ -1,8 +1,8 @@
-/* Corrupt: one bit of a chosen datagram is flipped, or one of a chosen block of a stream.
+/* The corrupt fault flips one bit in a selected datagram or a selected block of a stream.
  *
- * The blocks of a stream are cut by position in it, and so are choice and bit drawn: how the bytes
- * are chunked on their way, which is a matter of timing, changes nothing. A last block that ends
- * before its bit stays as it is. */
+ * A stream's blocks, their selection and the bit all depend on the position in the stream. The
+ * chunking, which depends on timing, therefore has no effect. A final block that ends before its
+ * bit is left unchanged. */
 #include "proxy/base/random.h"
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"

@@ -1,4 +1,4 @@
-/* Duplicate: a copy leaves right behind a chosen datagram. */
+/* The duplicate fault sends a copy directly after a selected datagram. */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 

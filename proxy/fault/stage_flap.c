@@ -1,13 +1,12 @@
-/* Flap: the link is up and down in turns. Datagrams that come while it is down are dropped, streams
- * are held until it is up.
+/* The flap fault takes a link up and down in turn. While it is down, datagrams are dropped and
+ * streams are held.
  *
- * Theory of operation. Edges are numbered from when the fault was set: 0, 2, 4, ... are those at
- * which the link goes up, and an odd one follows `up` after the one before it. With jitter each but
- * the first is earlier or later by a draw of its own, keyed by the seed, the fault's name and the
- * edge's number: no flow, direction or link is in the key. So the state is a function of the time
- * alone, everything that the fault is on goes up and down together, whichever worker has it and
- * whenever it looks, and the draws never add up. A jitter is at most half of the shorter of up and
- * down (check), so edges keep their order. */
+ * Theory of operation. Edges are numbered from the time the fault was set. The link goes up at even
+ * edges, and each odd edge follows `up` later. With jitter, each edge but the first is shifted by
+ * its own draw, keyed only by the seed, the fault's name and the edge's number. The state is
+ * therefore a function of time alone: all the fault's flows, directions and links flap together on
+ * every worker, and the shifts never accumulate. Validation limits the jitter to half the shorter
+ * of `up` and `down`, so edges keep their order. */
 #include "proxy/base/random.h"
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
@@ -68,7 +67,7 @@ static void change(struct fault_stage *stage, const struct fault_pipeline *pipel
         unit->due_ns = until_ns > now_ns ? until_ns : now_ns;
 }
 
-/* A cable that is down takes nothing: one chunk, and its sender is pushed back. */
+/* A link that is down holds one chunk, and then applies backpressure to the sender. */
 static uint64_t queue_limit(const struct fault_stage *stage)
 {
     (void)stage;

@@ -1,5 +1,5 @@
-/* Latency: each unit is due a delay after it arrived, and never before the unit in front of it,
- * unless the fault is told to reorder. */
+/* The latency fault delays each unit from its arrival. A unit never overtakes the previous one
+ * unless the fault is configured to reorder. */
 #include "proxy/base/random.h"
 #include "proxy/fault/distribution.h"
 #include "proxy/fault/parameter_rows.h"

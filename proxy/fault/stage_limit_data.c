@@ -1,6 +1,6 @@
-/* Limit_data: so many bytes pass, then the connection is closed behind the last of them. What the
- * source sends until that is done is dropped. When not one byte may pass there is none to close
- * behind, so the first one that comes ends the connection at once. */
+/* The limit_data fault passes a number of bytes and then closes the connection. Whatever the source
+ * sends until the close is dropped. If no byte may pass, the first byte that arrives ends the
+ * connection at once. */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 

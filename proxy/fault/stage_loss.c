@@ -1,8 +1,7 @@
-/* Loss: a super-packet is lost when any of its segments is.
+/* The loss fault drops packets. A GSO packet is lost if any of its segments is.
  *
- * Without correlation the segments of a unit are weighed together and drawn once. The models that
- * remember are stepped once for each segment, so that a unit of k segments moves them as far as k
- * units of one. */
+ * Without correlation, one draw decides for all segments of a unit. Stateful models take one step
+ * per segment, so a unit of k segments advances them as far as k single packets do. */
 #include "proxy/base/random.h"
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"

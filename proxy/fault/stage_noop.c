@@ -1,4 +1,4 @@
-/* Noop: does nothing, for programs that want a fault to be there. */
+/* The noop fault does nothing. It serves programs that need a fault to exist. */
 #include "proxy/fault/type.h"
 
 const struct fault_type fault_type_noop = {

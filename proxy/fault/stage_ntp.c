@@ -1,8 +1,8 @@
-/* NTP: a time server's answers say what they would if its clock were off (RFC 5905, 7.3).
+/* The ntp fault rewrites a time server's responses as if its clock were off (RFC 5905, 7.3).
  *
- * Reference, receive and transmit time are shifted. The origin time is the client's own, by which
- * it knows its answer, and stays. Timestamps are seconds in 32.32 bits, which wrap with their era.
- * Answers are known by what they hold, not by their port: routes listen on any. */
+ * It shifts the reference, receive and transmit timestamps, but not the origin timestamp, by which
+ * the client recognizes the response. Timestamps are 32.32-bit seconds that wrap with their era.
+ * Responses are recognized by their content, because a route may listen on any port. */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 

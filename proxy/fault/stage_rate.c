@@ -1,24 +1,23 @@
-/* Rate: a token bucket in front of a queue, as one virtual clock.
+/* The rate fault is a token bucket in front of a queue, implemented as one virtual clock.
  *
- * Theory of operation. `filled_ns` is the time at which the bucket will be full if nothing more
- * comes (the theoretical arrival time of the generic cell rate algorithm, ITU-T I.371). A unit of b
- * bytes moves it to max(filled, at) + b / rate and may leave once the bucket holds b tokens again,
- * which is the time to fill `burst_bytes` before that; with no burst this is just the time at which
- * its last byte has been sent. The division's remainder is kept, so n units take exactly the time
- * of their sum, and due times are rounded up: never faster than the rate.
+ * Theory of operation. `filled_ns` is the time at which the bucket will be full if nothing else
+ * arrives (the theoretical arrival time of the generic cell rate algorithm, ITU-T I.371). A unit of
+ * b bytes moves it to max(filled, at) + b / rate. The unit may leave once the bucket holds b tokens
+ * again, which is earlier by the time it takes to fill `burst_bytes`. Without a burst, it leaves
+ * when its last byte has been sent. The division's remainder is kept, so n units take exactly as
+ * long as their sum. Due times are rounded up, so the rate is never exceeded.
  *
- * When the rate changes, what is ahead of the clock is turned into bytes at the old rate and back
- * into time at the new one: the clock itself, and each unit that is held.
+ * When the rate changes, the backlog of the clock and of each held unit is converted to bytes at
+ * the old rate, and back to time at the new rate.
  *
- * At a rate of 0 nothing leaves, but the order and the amount of what waits must be known when the
- * rate is raised. So the clock is stopped: it stands at `stopped_ns` and goes on counting what is
- * ahead of it, a thousandth of a byte as a nanosecond (STOPPED_RATE). A unit that is held then is
- * never due; what would be its due time is in `order`.
+ * At a rate of 0 nothing leaves, but the order and size of the backlog must be known when the rate
+ * is raised. The clock therefore stops at `stopped_ns`, and counts each thousandth of a byte as a
+ * nanosecond (STOPPED_RATE). A unit held then is never due, and `order` stores its nominal due
+ * time.
  *
- * A shared rate has one clock for all its flows of a direction (states.h), and each flow a queue of
- * its own. The
- * first flow that learns of a change converts the clock, and each its own queue: stage->clock says
- * in which terms the queue is, the shared clock in which terms that is. */
+ * A shared rate has one clock for all flows of a direction (states.h), but each flow has its own
+ * queue. The first flow that sees a change converts the clock, and each flow converts its queue.
+ * stage->clock records the rate that the queue assumes, and the shared clock records its own. */
 #include <assert.h>
 
 #include "proxy/fault/parameter_rows.h"

@@ -1,5 +1,5 @@
-/* Reject: a chosen datagram is refused, and its sender told where that can be. Of streams it
- * refuses new connections, before they carry a byte (admission.c). */
+/* The reject fault refuses a selected datagram, and notifies its sender where possible. On streams
+ * it refuses new connections before they carry any data (admission.c). */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 

@@ -1,4 +1,4 @@
-/* Reorder: a chosen datagram waits while others pass. */
+/* The reorder fault holds a selected datagram while others pass. */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 

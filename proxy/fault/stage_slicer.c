@@ -1,9 +1,9 @@
-/* Slicer: the stream in small pieces, each written by itself, with a pause between two.
+/* The slicer fault writes a stream in small, separate pieces with a pause between them.
  *
- * Nothing is cut here: the plane asks for the size of the next piece before it reads
- * (fault_pipeline_next_chunk). Sizes are drawn by how many units have gone into the pipeline since
- * the slicer is there, not by how many have come to it, so that they differ although pieces may
- * wait in stages before it. */
+ * This stage splits nothing, because the plane asks for the size of the next piece before it reads
+ * (fault_pipeline_next_chunk). Sizes are drawn by the number of units that have entered the
+ * pipeline since the slicer was added, not the number that have reached it. They therefore vary
+ * even if pieces wait in earlier stages. */
 #include "proxy/base/random.h"
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"

@@ -1,5 +1,5 @@
-/* Slow_close: only the end of a stream is delayed. A reset stays behind a FIN, for both have the
- * same delay, also when that is changed while they wait. */
+/* The slow_close fault delays only the end of a stream. A reset stays behind a FIN, because both
+ * have the same delay, even if that delay changes while they wait. */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 

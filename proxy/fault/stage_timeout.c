@@ -1,5 +1,5 @@
-/* Timeout: data is dropped from when the fault met the connection, and some time later, whether any
- * came or not, the connection is closed.
+/* The timeout fault drops data from the moment it applies to a connection, and closes the
+ * connection some time later, even if no data arrived.
  *
  * With idle, which Toxiproxy's toxic sets, the timer restarts whenever data arrives or the timeout
  * changes, and the end of the stream closes the connection at once. The stage's since_ns is the

@@ -1,11 +1,11 @@
-/* Trace: what a link carries is a list of opportunities, each for 1500 bytes, as mahimahi replays
- * them (Netravali et al., USENIX ATC 2015).
+/* The trace fault replays a list of opportunities to send 1500 bytes each, as mahimahi does
+ * (Netravali et al., USENIX ATC 2015).
  *
- * Theory of operation. Opportunities are numbered from the beginning of the trace on, over as many
- * rounds of the table as there have been. `next` is the one that the queue has come to, `left` what
- * it still carries. A unit takes what is left, and as many further ones as it needs; it leaves with
- * the last of them. When nothing waits, opportunities pass unused: then the first one that is not
- * over is looked up. */
+ * Theory of operation. Opportunities are numbered from the start of the trace, across all
+ * repetitions of the table. `next` is the current one, and `left` is its remaining capacity. A unit
+ * uses that remainder and as many further opportunities as it needs, and leaves with the last.
+ * Opportunities expire while the queue is empty, so the next unit looks up the first one that has
+ * not passed. */
 
 #include "proxy/base/sorted.h"
 #include "proxy/fault/parameter_rows.h"

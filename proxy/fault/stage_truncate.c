@@ -1,4 +1,4 @@
-/* Truncate: a chosen datagram keeps only its first bytes. */
+/* The truncate fault keeps only the first bytes of a selected datagram. */
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 

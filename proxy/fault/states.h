@@ -1,9 +1,9 @@
-/* What faults remember across connections: one table by fault slot, shared by all workers.
+/* Stores what faults remember across connections, in one table by slot that all workers share.
  *
- * The control thread starts a slot anew when the plan gives it to another fault (fault_states_take,
- * before the plan is published); workers count connections in it (atomically: a spread route is on
- * several), and keep the clock of a shared rate there, which belongs to the one worker that has the
- * route. */
+ * The control thread resets a slot that is reassigned to another fault, before it publishes the
+ * plan (fault_states_take). Workers count connections in the slot atomically, because a spread
+ * route runs on several. The slot also holds the clock of a shared rate, which only the route's
+ * single worker uses. */
 #ifndef SEVER_FAULT_STATES_H
 #define SEVER_FAULT_STATES_H
 

@@ -122,7 +122,7 @@ static int read_number(struct reader *reader)
     return 0;
 }
 
-/* What only the whole tells. */
+/* Makes the checks that need the whole table. */
 static int check_whole(const struct reader *reader)
 {
     if (reader->kind == TABLE_TEXT_DISTRIBUTION && reader->count < 2)

@@ -1,9 +1,9 @@
-/* The text files that tables come from: netem's delay distributions and mahimahi's link traces.
+/* Parses the text files of tables: netem's delay distributions and mahimahi's link traces.
  *
- * A distribution (iproute2's .dist) is whole numbers with blanks or line ends between them, each
- * -32768 to 32767, two at least. A trace has one whole number of milliseconds a line, none smaller
- * than the one before it, the last above 0; empty lines are skipped. In both, '#' begins a comment
- * up to the end of its line. */
+ * A distribution (iproute2's .dist) has at least two integers from -32768 to 32767, separated by
+ * blanks or line ends. A trace has one whole number of milliseconds per line. These never decrease,
+ * the last is above 0, and empty lines are skipped. In both formats, '#' starts a comment that runs
+ * to the end of the line. */
 #ifndef SEVER_FAULT_TABLE_TEXT_H
 #define SEVER_FAULT_TABLE_TEXT_H
 

@@ -1,4 +1,4 @@
-/* When a packet came, from the time that the kernel has put on it. */
+/* Derives a packet's arrival time from the kernel's timestamp. */
 #ifndef SEVER_IO_ARRIVAL_H
 #define SEVER_IO_ARRIVAL_H
 

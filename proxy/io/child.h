@@ -1,4 +1,4 @@
-/* A call in a process of its own, for what a thread must not do: change namespaces. */
+/* Runs a function in a child process, for work that a thread must not do: changing namespaces. */
 #ifndef SEVER_IO_CHILD_H
 #define SEVER_IO_CHILD_H
 

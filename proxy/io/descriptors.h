@@ -1,6 +1,6 @@
-/* How many descriptors the data planes of a process have between them, for connections, sessions
- * and pipes. What they don't get is left for the control API and listeners, so that a crowd of
- * clients can't lock out those who would change something about it. Any thread; nobody waits. */
+/* Limits the descriptors that all data planes together use for connections, sessions and pipes. The
+ * rest is reserved for the control API and listeners, so that a crowd of clients cannot lock out
+ * the operator. Any thread may call these functions, and none blocks. */
 #ifndef SEVER_IO_DESCRIPTORS_H
 #define SEVER_IO_DESCRIPTORS_H
 

@@ -1,9 +1,9 @@
-/* How long before a deadline a thread has to wake, in order to be there when it is due. A sleep
- * ends late: by tens of microseconds, now and then by hundreds. So who has to be exact wakes early,
- * and spins (looks at the clock again and again) until it is time. How early is learned from
- * sleeps: so that about one in a hundred is later than that. Spinning has a budget, a share of the
- * thread's time, and where other threads want the core it is left out: there it would only take
- * time from them, and the thread would be late by their time slices. */
+/* Estimates how early a thread must wake to meet a deadline. A sleep ends tens of microseconds
+ * late, and sometimes hundreds, so a precise timer wakes early and spins until it is due. The
+ * margin is learned from past sleeps, so that about one in a hundred exceeds it. Spinning is
+ * limited to a share of the thread's time. It is skipped when other threads compete for the core,
+ * because it would only take their time, and their time slices would still make this thread
+ * late. */
 #ifndef SEVER_IO_EARLY_H
 #define SEVER_IO_EARLY_H
 

@@ -1,4 +1,4 @@
-/* IPv6's extension headers (RFC 8200, 4), and what is behind them. */
+/* Skips IPv6 extension headers (RFC 8200, section 4) to find what follows them. */
 #ifndef SEVER_IO_EXTENSIONS_H
 #define SEVER_IO_EXTENSIONS_H
 

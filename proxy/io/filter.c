@@ -1,27 +1,23 @@
-/* Theory of operation
+/* Theory of operation. Programs are written in classic BPF, which every kernel accepts with
+ * SO_ATTACH_FILTER, and filter_load.c translates the same code for bpf(2). A filter on a TCP socket
+ * sees the packet from the TCP header on, and SKF_NET_OFF reaches back to the IP header. It returns
+ * the number of bytes to keep: 0 drops the packet, PASS keeps it whole, and a value in between
+ * truncates the payload.
  *
- * Programs are written in classic BPF, which every kernel takes with SO_ATTACH_FILTER; the same
- * code, translated, is what filter_load.c loads. A filter on a TCP socket sees the packet from the
- * TCP header on; SKF_NET_OFF reaches back to the IP header. The value returned is how many bytes to
- * keep: 0 drops the packet, PASS keeps it whole, anything between cuts off its end (never the
- * header).
+ * One packet may stand for many segments, each of which is lost with probability p. The index of
+ * the first lost segment is therefore geometric, and one random word is compared with the
+ * distribution 1 - (1 - p)^j for j = 1, 2, ... The data before that segment is kept. The rest is
+ * lost with it, because a packet cannot have holes. A packet with FIN or RST is dropped whole,
+ * because the flag belongs to its last byte and would otherwise end the stream too early.
  *
- * Loss. One packet may stand for many segments. Each would have been lost on its own with
- * probability p, so the number of the first lost one is geometric: one random word is compared with
- * the distribution 1 - (1 - p)^j for j = 1, 2, ... The data before that segment is kept. What would
- * have come after it is lost with it: a packet has no holes. A FIN or RST belongs to the last
- * byte; with the end cut off it would stand in the wrong place and truncate the stream, so such a
- * packet goes as a whole.
- *
- * Sources. Hosts are sorted by loss and address, and looked for in chunks of one loss and family.
- * A chunk is a tree over the 32-bit words of the address, the first word first: hosts of a network
- * share it, so that each of them is one comparison, or two and a load. The words are read from the
- * packet once, for that is what costs: a socket's filters may take net.core.optmem_max bytes (20
- * KiB before Linux 6.9), and to read a word costs a hundred of them. Jumps reach 255 instructions,
- * hence the chunks; each ends in its own verdict, reached from every host of the chunk, and passed
- * by when none matches. In the worst case (512 IPv6 hosts that share no word, four to a chunk) that
- * is 31 instructions for four hosts, just below BPF_MAXINSNS.
- */
+ * Source hosts are sorted by loss and address, and are matched in chunks of one loss and family. A
+ * chunk is a tree over the 32-bit words of the address. It starts with the first word, which the
+ * hosts of a network share, so that each host costs one comparison, or two and a load. Each word is
+ * read from the packet only once, because a read costs about 100 of the net.core.optmem_max bytes
+ * that a socket's filters may use (20 KiB before Linux 6.9). Chunks exist because a jump reaches
+ * only 255 instructions. Each ends in its own verdict, to which all its hosts jump, and which is
+ * skipped if none matches. The worst case (512 IPv6 hosts that share no word, four per chunk) takes
+ * 31 instructions per chunk, which is just below BPF_MAXINSNS in total. */
 #include "proxy/io/filter.h"
 
 #include <assert.h>

@@ -1,21 +1,21 @@
-/* Socket filters: a real cut and real loss on a TCP socket.
+/* Socket filters inject real cuts and real packet loss on a TCP socket.
  *
- * The kernel runs a filter on each segment that comes in for a socket, before TCP sees it. What it
- * drops was never there: no ACK, the peer retransmits and backs off, a SYN stays unanswered. Only
- * what comes in is filtered; what this side sends, its own retransmissions included, is not.
+ * The kernel runs a filter on each incoming segment before TCP sees it. A dropped segment gets no
+ * ACK, so the peer retransmits and backs off, and a SYN stays unanswered. Outgoing segments,
+ * including retransmissions, are not filtered.
  *
- * A program is compiled once from a plain value, loaded once where the kernel allows it, and then
- * attached to any number of sockets. Any thread may do any of this, one at a time for a program.
- * Compiling and loading allocate: they are for the first socket that wants such a program (as a
- * worker settles a new plan, mostly), and whoever has several sockets keeps it. Attaching and
- * detaching are one system call without allocation in user space. Loaded, a program
- * is shared, and attaching takes about 1 us; otherwise the kernel compiles it for each socket,
- * about 12 us for a cut and 40 us for loss. Functions return 0 or -errno. -EPERM: the kernel
- * refuses (some want CAP_NET_ADMIN in the socket's network namespace). For TCP: on other sockets
- * the loss programs would read what is no TCP header, and streams of unix sockets are not filtered
- * at all.
+ * A program is compiled once from a plain value, loaded once if the kernel allows it, and attached
+ * to any number of sockets. Any thread may use a program, but only one at a time. Compiling and
+ * loading allocate, so do them for the first socket that needs the program (usually while a worker
+ * settles a new plan) and keep it for the others. Attaching and detaching are one system call each
+ * and allocate nothing in user space. A loaded program is shared and attaches in about 1 us.
+ * Otherwise the kernel compiles it for each socket, in about 12 us for a cut and 40 us for loss.
  *
- * tests/platform/test_filter.c proves what is said here of the kernel. */
+ * Functions return 0 or -errno. -EPERM means that the kernel refuses, as some do without
+ * CAP_NET_ADMIN in the socket's network namespace. Use only TCP sockets: the loss programs expect a
+ * TCP header, and Unix streams are not filtered at all.
+ *
+ * tests/platform/test_filter.c verifies these statements about the kernel. */
 #ifndef SEVER_IO_FILTER_H
 #define SEVER_IO_FILTER_H
 
@@ -62,11 +62,11 @@ struct filter_program {
  * once, of which then those before the first lost one are kept; what carries FIN or RST is kept or
  * lost as a whole. */
 void filter_compile(const struct filter_spec *spec, struct filter_program *program);
-/* For a listening socket whose clients are told apart by their address: hosts that are not listed
- * lose others_ppb. A host that is listed twice has the higher loss. One draw for each SYN, whatever
- * data it carries. Sockets that the listener accepts inherit the program: detach it from them, or
- * attach another. 512 hosts with up to 128 different losses fit, whatever their addresses; -E2BIG
- * for more than the kernel takes, -EINVAL for an address without a host. */
+/* Compiles a filter for a listener that identifies clients by address. Unlisted hosts lose
+ * others_ppb, and a host that is listed twice gets the higher loss. Each SYN gets one draw,
+ * whatever data it carries. Accepted sockets inherit the program, so detach or replace it there.
+ * Any 512 hosts with up to 128 different losses fit. Returns -E2BIG if the program exceeds the
+ * kernel's limit, and -EINVAL for an address without a host. */
 int filter_compile_sources(const struct filter_source *sources, size_t count, uint32_t others_ppb,
                            struct filter_program *program);
 /* Hands the program to the kernel once for all sockets, by bpf(2). Without it (-EPERM for an
@@ -76,9 +76,8 @@ int filter_load(struct filter_program *program);
 /* What is attached stays attached. */
 void filter_free(struct filter_program *program);
 
-/* In force when it returns, in place of what was attached before. On a listener it holds for new
- * clients (and survives shutdown and another listen), on a socket that is not connected yet for the
- * answer. */
+/* Replaces the socket's filter immediately. On a listener it applies to new clients, and survives
+ * shutdown and another listen. On an unconnected socket it applies to the SYN-ACK. */
 int filter_attach(int fd, const struct filter_program *program);
 int filter_detach(int fd); /* 0 also when there is none */
 /* Whether filters can be attached here, tried on a socket of its own: 0 or -errno. */

@@ -1,11 +1,9 @@
-/* The same program for bpf(2): classic BPF, translated.
+/* Translates a classic BPF program to eBPF and loads it with bpf(2).
  *
- * A socket filter that was loaded is shared by all sockets to which it is attached, and so the
- * kernel compiles it once. Registers: A and X are kept where no call touches them, the packet is in
- * R6, as the loads want it; M[i] is on the stack. Each classic instruction becomes one to five; a
- * first pass finds where each begins, so that jumps can be set in the second. Only what filter.c
- * emits is translated.
- */
+ * All sockets share a loaded filter, so the kernel compiles it only once. A and X are kept in
+ * registers that calls preserve, the packet is in R6 as the load instructions require, and M[i] is
+ * on the stack. Each classic instruction becomes one to five. A first pass finds where each starts,
+ * so that the second can resolve jumps. Only the instructions that filter.c emits are supported. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

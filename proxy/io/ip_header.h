@@ -1,5 +1,5 @@
-/* IP and UDP headers for a datagram that was received by a socket, so that what reads packets (a
- * filter expression, an ICMP error) can read it too. */
+/* Rebuilds the IP and UDP headers of a datagram that a socket received, for code that needs a whole
+ * packet, such as a match expression or an ICMP error. */
 #ifndef SEVER_IO_IP_HEADER_H
 #define SEVER_IO_IP_HEADER_H
 

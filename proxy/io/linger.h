@@ -1,7 +1,7 @@
-/* Whether it pays to look for an event a little longer, before a sleep from which a wake is dear.
- * Where somebody answers at once it does; where nobody does it only takes time from others. Nobody
- * can tell beforehand, so it is tried, some times in a row, and tries that failed are paid for by
- * tries that are left out. */
+/* Decides whether to poll for an event a little longer before sleeping, because waking up is
+ * expensive. Polling helps if the peer replies at once, and otherwise takes time from other
+ * threads. That cannot be predicted, so polling is tried several times in a row, and failed
+ * attempts cause later ones to be skipped. */
 #ifndef SEVER_IO_LINGER_H
 #define SEVER_IO_LINGER_H
 
@@ -29,7 +29,7 @@ struct linger_state {     /* zero-initialise */
     uint32_t left_out;
 };
 
-/* To be asked each time one might; true: try it, and tell linger_note how it went. */
+/* Call this at each opportunity. If it returns true, linger and pass the result to linger_note. */
 bool linger_is_due(struct linger_state *linger);
 /* found: an event, within LINGER_NS; gap_ns: for how long at most another had the core at one go. A
  * round in which a third of the tries or more fail is followed by a pause, longer each time, up to

@@ -1,30 +1,28 @@
-/* Theory of operation
+/* Theory of operation. A turn waits in epoll_pwait2 for an event, the earliest timer or a wake-up.
+ * It then takes the timestamp, calls the turn-start hook, dispatches events and runs the due
+ * timers. Timers run after events, with the same timestamp, so that an arriving byte is seen before
+ * the timeout that it would cancel.
  *
- * A turn: wait in epoll_pwait2 until an event, the earliest timer or a wake; take the timestamp;
- * call the turn-start hook; dispatch events; run the timers that are due. Timers run after events,
- * with the same timestamp, so that a byte that arrived is seen before a timeout that it would
- * cancel.
+ * The loop keeps the batch of events from epoll. Removing a watch during a turn clears its pointer
+ * in the rest of the batch, so it is not called again. The batch is short (EVENTS_MAX) and removal
+ * is rare, so a scan is cheaper than generation counters.
  *
- * Removal inside a turn: the batch of events that epoll gave is kept in the loop; removing a watch
- * clears its pointer in the rest of the batch, so that it cannot be called any more. The batch is
- * short (EVENTS_MAX) and removal is rare next to events, so a scan is cheaper than generations.
+ * If a callback expects another event at once, the loop lingers before it sleeps: it polls epoll
+ * without waiting. Waking up costs more than handling a packet, especially on an idle core. The
+ * loop yields occasionally, because the peer may be waiting for this core.
  *
- * Before it sleeps the loop may linger: it asks epoll again and again without a wait, where a
- * callback expects another event at once. To be woken costs more than what a packet takes, most of
- * all on an idle core. Now and then it yields: who is to answer may be waiting for this core.
+ * A sleep ends late however exact its timeout is, so the loop wakes shortly before a precise timer
+ * and polls until it is due. early.h decides whether and how early. Events and wake-ups end the
+ * polling as they end a sleep.
  *
- * Before a precise timer it sleeps only until shortly before the timer is due, and asks epoll
- * without a wait from then on: a sleep ends late, however exact its timeout is. How much sooner,
- * and whether at all, is for early.h to say. Events and wakes end that as they end a sleep.
+ * Kernels before 5.11, valgrind and some containers lack epoll_pwait2. After it is first refused, a
+ * timerfd in the epoll set provides the timeout.
  *
- * Kernels before 5.11, valgrind and some containers have no epoll_pwait2: a timerfd that epoll
- * watches stands in for its timeout, from the first refusal on.
- *
- * Timers are a binary heap of pointers; each timer knows its index, so cancel and re-arm cost
- * O(log n). While timers run, one that is armed for now or earlier is moved to a nanosecond from
- * now: it belongs to the next turn, and a timer that always re-arms itself cannot keep events
- * waiting. The thread's timer slack is set to 1 ns by the thread that runs the loop: with the
- * default of 50 us every deadline would be late by as much. */
+ * Timers are in a binary heap of pointers, and each knows its index, so cancelling and re-arming
+ * cost O(log n). While timers run, one that is armed for now or earlier is moved one nanosecond
+ * ahead, into the next turn, so that a timer that always re-arms itself cannot starve events. The
+ * loop's thread sets its timer slack to 1 ns, because the default would make every deadline 50 us
+ * late. */
 #include "proxy/io/loop.h"
 
 #include <assert.h>
@@ -287,7 +285,7 @@ static void drain_wake(struct loop *loop)
 }
 
 /* Between two callbacks: a wake need not wait for the rest of the turn. */
-static void respond_wake(struct loop *loop)
+static void handle_wake(struct loop *loop)
 {
     if (!atomic_load_explicit(&loop->wake_pending, memory_order_acquire))
         return;
@@ -305,7 +303,7 @@ static void run_timers(struct loop *loop)
             note_lateness(loop, loop->now_ns - timer->due_ns);
         loop_timer_cancel(timer);
         timer->fn(timer);
-        respond_wake(loop);
+        handle_wake(loop);
     }
     loop->running_timers = false;
 }
@@ -472,7 +470,7 @@ int loop_turn(struct loop *loop, uint64_t deadline_ns)
         struct loop_watch *watch = event->data.ptr;
         if (watch && event->events)
             watch->fn(watch, event->events);
-        respond_wake(loop);
+        handle_wake(loop);
     }
     loop->batch_count = 0;
     loop->batch_next = 0;

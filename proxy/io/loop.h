@@ -1,10 +1,10 @@
-/* The event loop: raw epoll with nanosecond timeouts (epoll_pwait2), timers in a heap, one loop per
- * thread. Watchers and timers are embedded in the caller's objects: nothing is allocated per event.
+/* The event loop uses epoll with nanosecond timeouts (epoll_pwait2) and a timer heap. Each thread
+ * has its own. Watchers and timers are embedded in the caller's objects, so no event allocates.
  *
- * One timestamp per turn: loop_now_ns is read once after the wait and stays for the whole turn.
- * Callbacks may add, change and remove any watcher or timer, their own and others' included: an
- * event of this turn for a watcher that was removed meanwhile is not delivered, even when the same
- * memory has been added again. Everything is for the loop's own thread, loop_wake apart. */
+ * loop_now_ns is read once after the wait, and is constant for the whole turn. Callbacks may add,
+ * change and remove any watcher or timer. A pending event for a watcher that was removed during the
+ * turn is not delivered, even if the same memory was added again. Only the loop's own thread may
+ * call these functions, except for loop_wake. */
 #ifndef SEVER_IO_LOOP_H
 #define SEVER_IO_LOOP_H
 

@@ -1,15 +1,12 @@
-/* Theory of operation
+/* Theory of operation. This is a bounded slab allocator after Bonwick (USENIX 1994). The reserved
+ * range is an array of 1 MiB slabs. A slab is idle or belongs to one size class, which lists its
+ * slabs that have a free block. A block's slab is (address - base) / 1 MiB. New blocks are carved
+ * from the unused end of a slab, so pages are not touched before they are needed. Released blocks
+ * are on the slab's free list, linked through their first word.
  *
- * A slab allocator in the manner of Bonwick (USENIX 1994), with a bound. The reserved range is an
- * array of slabs of 1 MiB. A slab is idle or belongs to one size class; the class's slabs that have
- * a block to give are on its list. A block is found back from its address: (address - base) / 1 MiB
- * is its slab. Blocks that were never taken are carved off the end of the slab, so that fresh pages
- * are not touched before they are needed; given blocks are on the slab's free list, linked through
- * their first word.
- *
- * A slab whose last block comes back is idle again and can serve any class: no class can hoard the
- * pool. The most recently emptied slabs keep their pages; above HOT_SLABS of them pages go back to
- * the kernel. */
+ * A slab becomes idle when its last block is released, and can then serve any class, so no class
+ * can hoard the pool. The HOT_SLABS most recently emptied slabs keep their pages, and the others
+ * return them to the kernel. */
 #include "proxy/io/pool.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
-/* A bounded pool of memory blocks for bytes in flight: one per worker, for its own thread alone.
+/* Each worker has a bounded pool of memory blocks for bytes in flight, for its own thread only.
  *
- * The whole range is reserved at creation (address space, not memory); blocks are carved from it
- * by size class, pages are touched when first used and given back to the kernel when a run of them
- * has been empty. Taking and giving cost a few loads; nothing is ever allocated afterwards. */
+ * The pool reserves its address space at creation, and carves blocks from it by size class. Pages
+ * are touched on first use, and are returned to the kernel when a run of them is empty. Taking or
+ * releasing a block costs a few loads, and never allocates. */
 #ifndef SEVER_IO_POOL_H
 #define SEVER_IO_POOL_H
 

@@ -301,7 +301,7 @@ static bool is_localhost(const char *name)
 }
 
 /* IPv4 comes first, because severd's own listeners take localhost to mean 127.0.0.1. */
-static void respond_localhost(struct resolver_waiter *waiter)
+static void resolve_localhost(struct resolver_waiter *waiter)
 {
     struct address addresses[2];
     address_parse_host("127.0.0.1", &addresses[0], NULL);
@@ -315,7 +315,7 @@ void resolver_wait(struct resolver *resolver, struct resolver_waiter *waiter, co
     assert(!waiter->lookup && strlen(name) < RESOLVER_NAME_MAX && name[0]);
     waiter->fn = fn;
     if (is_localhost(name)) {
-        respond_localhost(waiter);
+        resolve_localhost(waiter);
         return;
     }
     struct resolver_lookup *lookup = resolver ? lookup_for(resolver, name) : NULL;

@@ -1,5 +1,5 @@
-/* What a data plane must know of the routes that it serves: plain values, made by the control
- * thread, read by one worker. Slots and serials are the plan's and the daemon's. */
+/* Describes routes to a data plane, as plain values that the control thread creates and one worker
+ * reads. Slots come from the plan, and serials from the daemon. */
 #ifndef SEVER_IO_ROUTE_H
 #define SEVER_IO_ROUTE_H
 

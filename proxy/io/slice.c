@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * Of two threads the scheduler (EEVDF) runs the one whose slice would end first, so a short slice
- * means little delay and no more time in all. The kernel tells the slice of a thread and takes
- * another one as the attribute sched_runtime; kernels that don't have it tell 0. */
+/* Theory of operation. The EEVDF scheduler runs the thread whose slice would end first, so a short
+ * slice lowers latency without granting more CPU time. The attribute sched_runtime reads and sets a
+ * thread's slice. Kernels without this feature report 0. */
 #include "proxy/io/slice.h"
 
 #include <errno.h>

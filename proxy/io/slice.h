@@ -1,4 +1,4 @@
-/* The time slice of a thread that is woken often, does little and sleeps again. */
+/* Shortens the time slice of a thread that wakes often, does little and sleeps again. */
 #ifndef SEVER_IO_SLICE_H
 #define SEVER_IO_SLICE_H
 

@@ -104,31 +104,31 @@ int socket_listen_again(int listener)
 
 /* --- files of unix sockets --- */
 
-/* Where the file of a unix socket is. Its folder stays the same one while it is looked at and
- * removed, whoever may rename what is on the way there. */
+/* Locates a Unix socket's file. Its directory is held open, so it stays the same while the file is
+ * inspected and removed, even if part of the path is renamed. */
 struct place {
-    int folder; /* negative: there is none */
+    int directory; /* negative: there is none */
     const char *name;
     struct stat status;
 };
 
-/* False when there is no file; else the folder is the caller's to close. */
+/* Returns false if there is no file. Otherwise the caller must close the directory. */
 static bool find_file(const struct address *address, struct place *place)
 {
-    char folder[sizeof(struct sockaddr_un)];
+    char directory[sizeof(struct sockaddr_un)];
     const char *path = ((const struct sockaddr_un *)(const void *)&address->storage)->sun_path;
     if (address->storage.ss_family != AF_UNIX)
         return false;
     const char *slash = strrchr(path, '/');
     size_t length = slash ? (size_t)(slash - path) : 0;
-    snprintf(folder, sizeof(folder), "%.*s%s", (int)length, path, slash ? "/" : ".");
+    snprintf(directory, sizeof(directory), "%.*s%s", (int)length, path, slash ? "/" : ".");
     place->name = slash ? slash + 1 : path;
-    place->folder = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (place->folder < 0)
+    place->directory = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (place->directory < 0)
         return false;
-    if (fstatat(place->folder, place->name, &place->status, AT_SYMLINK_NOFOLLOW) == 0)
+    if (fstatat(place->directory, place->name, &place->status, AT_SYMLINK_NOFOLLOW) == 0)
         return true;
-    close(place->folder);
+    close(place->directory);
     return false;
 }
 
@@ -139,7 +139,7 @@ void socket_remember_file(const struct address *bound, struct socket_file *file)
     if (!find_file(bound, &place))
         return;
     *file = (struct socket_file){.device = place.status.st_dev, .inode = place.status.st_ino};
-    close(place.folder);
+    close(place.directory);
 }
 
 void socket_remove_file(const struct address *bound, const struct socket_file *file)
@@ -148,8 +148,8 @@ void socket_remove_file(const struct address *bound, const struct socket_file *f
     if (!find_file(bound, &place))
         return;
     if (place.status.st_dev == file->device && place.status.st_ino == file->inode)
-        unlinkat(place.folder, place.name, 0);
-    close(place.folder);
+        unlinkat(place.directory, place.name, 0);
+    close(place.directory);
 }
 
 /* Whether nobody listens on it. */
@@ -157,7 +157,7 @@ static bool is_dead(const struct place *place)
 {
     struct address address = {.storage.ss_family = AF_UNIX, .length = sizeof(struct sockaddr_un)};
     struct sockaddr_un *un = (struct sockaddr_un *)&address.storage;
-    if (snprintf(un->sun_path, sizeof(un->sun_path), "/proc/self/fd/%d/%s", place->folder,
+    if (snprintf(un->sun_path, sizeof(un->sun_path), "/proc/self/fd/%d/%s", place->directory,
                  place->name) >= (int)sizeof(un->sun_path))
         return false;
     int fd = socket_connect(&address, NULL, NULL);
@@ -173,8 +173,8 @@ void socket_remove_stale(const struct address *address)
         return;
     /* connect would be refused by any other kind of file, too */
     if (S_ISSOCK(place.status.st_mode) && place.status.st_uid == geteuid() && is_dead(&place))
-        unlinkat(place.folder, place.name, 0);
-    close(place.folder);
+        unlinkat(place.directory, place.name, 0);
+    close(place.directory);
 }
 
 int socket_bind_datagram(const struct address *address, bool share_port, struct address *bound,

@@ -1,4 +1,5 @@
-/* Non-blocking, close-on-exec sockets. Functions return a descriptor or -errno (with *error). */
+/* Opens non-blocking, close-on-exec sockets. Functions return a descriptor, or -errno and
+ * *error. */
 #ifndef SEVER_IO_SOCKET_H
 #define SEVER_IO_SOCKET_H
 
@@ -43,9 +44,8 @@ int socket_connect(const struct address *address, const struct address *source,
  * (0 or -errno; the socket stays the caller's). */
 int socket_open_stream(int family, struct error *error);
 int socket_start_connect(int fd, const struct address *address);
-/* Marks a TCP socket as one that a severd connects for whoever uses a route: an API that tells its
- * peers apart by the owners of their sockets (api/peer.h) must not take it for severd's own user.
- */
+/* Marks a TCP socket as an upstream connection of a route, so that an API that identifies peers by
+ * socket owner (api/access/peer.h) does not mistake it for severd's own user. */
 void socket_mark_relayed(int fd);
 /* What TCP announces as the most that a segment may carry, options included, for both ways: before
  * connect, or on a listener for the connections that begin from now on. 0: what the path allows,
@@ -68,7 +68,7 @@ void socket_set_nodelay(int fd); /* TCP_NODELAY; no effect on others */
 /* Asks for room of `bytes` for what waits to be received: above net.core.rmem_max where that is
  * allowed. The kernel makes it twice as much, and counts more than a packet's bytes. */
 void socket_set_receive_bytes(int fd, int bytes);
-int socket_receive_bytes(int fd); /* as the kernel counts; 0 when it doesn't tell */
+int socket_receive_bytes(int fd); /* Returns the kernel's figure, or 0 if it is unknown. */
 /* While on, TCP asks a silent peer every few seconds whether it is still there: one that has gone
  * answers with RST. One that does not answer at all counts as gone after a quarter of an hour, when
  * it was prepared once. */

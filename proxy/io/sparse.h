@@ -1,5 +1,5 @@
-/* Large tables of which most stays untouched: zeroed, and a page costs nothing until it is used.
- * calloc doesn't promise that, and the thread sanitizer's writes every byte. */
+/* Allocates large, mostly unused tables, which are zeroed and whose pages cost nothing until first
+ * use. calloc does not promise that, and ThreadSanitizer's calloc writes every byte. */
 #ifndef SEVER_IO_SPARSE_H
 #define SEVER_IO_SPARSE_H
 

@@ -1,10 +1,8 @@
-/* Theory of operation
+/* Theory of operation. The error carries the IP and UDP headers of the original datagram, by which
+ * the sender's kernel finds the socket. It is sent from the datagram's destination address
+ * (IP_PKTINFO). The kernel fills in the checksum of ICMPv6, but not that of ICMP.
  *
- * The error carries the IP and UDP headers of the datagram that it is about; by them the sender's
- * kernel finds the socket. It leaves from the address that the datagram was sent to (IP_PKTINFO).
- * The kernel fills in the checksum of ICMPv6, but not that of ICMP.
- *
- * A raw ICMP socket gets a copy of each ICMP message that arrives; a filter keeps them all out. */
+ * A raw ICMP socket receives a copy of every incoming ICMP message, so a filter drops them all. */
 #include "proxy/io/unreachable.h"
 
 #include <netinet/icmp6.h>

@@ -1,9 +1,9 @@
-/* ICMP "port unreachable" (RFC 792, RFC 4443): what a host answers to a datagram that nobody
- * listens for, so that a connected socket of the sender gets ECONNREFUSED.
+/* Sends ICMP "port unreachable" (RFC 792, RFC 4443), which is a host's reply to a datagram for a
+ * closed port. A sender with a connected socket then gets ECONNREFUSED.
  *
- * Raw sockets, which need CAP_NET_RAW; without it nothing is sent, and unreachable_works says so.
- * Nothing here ever blocks. The kernel bounds how many it tells, but not what goes through a raw
- * socket: whoever sends asks answer_limit_allow (answer_limit.h) first. */
+ * This needs raw sockets and so CAP_NET_RAW. Without it nothing is sent, as unreachable_works
+ * reports. No function blocks. The kernel's ICMP rate limit does not cover raw sockets, so the
+ * caller must check answer_limit_allow (answer_limit.h) first. */
 #ifndef SEVER_IO_UNREACHABLE_H
 #define SEVER_IO_UNREACHABLE_H
 
@@ -18,12 +18,12 @@ struct unreachable {
 
 void unreachable_open(struct unreachable *unreachable);
 void unreachable_close(struct unreachable *unreachable);
-/* Whether senders can be told. */
+/* Returns whether ICMP errors can be sent. */
 bool unreachable_works(const struct unreachable *unreachable);
 
-/* Tells `source` that its datagram of `length` bytes to `destination`, an address of this host,
- * found nobody. False when it could not be sent, and for a source that is not one host (multicast,
- * broadcast, none), which must not be told (RFC 1122 3.2.2). */
+/* Notifies `source` that its datagram of `length` bytes to the local address `destination` found no
+ * listener. Returns false if sending failed, or if the source is not a single host (multicast,
+ * broadcast or unspecified), which must not be notified (RFC 1122 3.2.2). */
 bool unreachable_send(const struct unreachable *unreachable, const struct address *source,
                       const struct address *destination, uint32_t length);
 

@@ -1,4 +1,4 @@
-/* What TCP and UDP routes share when they reach for their upstream. */
+/* Declares what TCP and UDP routes share for connecting to their upstream. */
 #ifndef SEVER_IO_UPSTREAM_H
 #define SEVER_IO_UPSTREAM_H
 

@@ -1,8 +1,7 @@
-/* Theory of operation
- *
- * There are two ways to create a lab: with the capabilities SYS_ADMIN, NET_ADMIN and NET_RAW, or in
- * a user namespace. Both need unshare and mount, which seccomp and AppArmor can block. The advice
- * lists every obstacle at once, so that the user does not discover them one restart at a time.
+/* Theory of operation. There are two ways to create a lab: with the capabilities SYS_ADMIN,
+ * NET_ADMIN and NET_RAW, or in a user namespace. Both need unshare and mount, which seccomp and
+ * AppArmor can block. The advice lists every obstacle at once, so that the user does not discover
+ * them one restart at a time.
  *
  * Containers cannot be detected reliably, and a service manager can impose the same restrictions.
  * The advice therefore names what was observed, and then the container options that remove it. */

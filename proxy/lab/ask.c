@@ -1,4 +1,4 @@
-/* What nodes and ports both need of their lab: its keeper's answers, its watch, its members. */
+/* Sends requests to a lab's supervisor, watches it, and finds members, for nodes and ports. */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -8,8 +8,8 @@
 #include "proxy/lab/internal.h"
 #include "proxy/lab/message.h"
 
-/* For one node; the keeper's own waits are shorter, but on a busy machine the kernel's are long.
- * One that is stopped is given up sooner. */
+/* This timeout is per node. The supervisor's own waits are shorter, but the kernel's are long on a
+ * busy machine. A stopped supervisor is given up sooner. */
 #define RESPONSE_NS (20 * NS_PER_S)
 #define STOPPED_NS (5 * NS_PER_S)
 

@@ -1,18 +1,15 @@
-/* Theory of operation
+/* Theory of operation. The veth pair is created from outside, with its inner end directly in the
+ * node's namespace. This process then enters that namespace to configure the device. If it cannot
+ * return, it exits, because it would no longer know which namespace it is in.
  *
- * The pair is made from outside, with the inner end put straight into the node's namespace; the
- * rest is done from inside, where this process goes for as long as it takes. It can't fail to come
- * back: if it did, it would not know where it is, and ends.
+ * A node has routes for its subnet, for multicast and for the limited broadcast address. It also
+ * has an IPv4 default route, which programs use to discover their own address. That route leads to
+ * a router that does not exist (PACKET_OUTSIDE_MAC), for which severd replies at once that the
+ * network is unreachable. Queries to an outside name server therefore fail instead of waiting. Any
+ * other default route takes precedence. IPv6 has no default route.
  *
- * A node has the route of its subnet, and routes for multicast and for the broadcast address of all
- * networks. For IPv4 it has a default route, too, by which programs find out which address is their
- * own; it leads to a router that there is not, in whose place severd says at once that the network
- * can't be reached (PACKET_OUTSIDE_MAC): name lookups at a server outside end, too, instead of
- * waiting for an answer that never comes. Another default route goes before it. IPv6 has none.
- *
- * IPv6 addresses are there without duplicate address detection, for numbers are unique. The
- * link-local address is made here for the same reason: the kernel would try its own for a second.
- */
+ * IPv6 addresses skip duplicate address detection, because node numbers are unique. The link-local
+ * address is also assigned here, because the kernel would test its own for a second. */
 #include "proxy/lab/devices.h"
 
 #include <errno.h>
@@ -50,7 +47,7 @@
 enum {
     OUTER_INDEX = 1000, /* and the node's number */
     ROUTER_METRIC = 65535,
-    NOTIFICATIONS_MAX = 64 /* that are read in one turn of the keeper */
+    NOTIFICATIONS_MAX = 64 /* The supervisor reads this many in one turn. */
 };
 
 /* libnl has error numbers of its own. */
@@ -114,8 +111,8 @@ static void set_mac(struct rtnl_link *link, const unsigned char mac[6], unsigned
     nl_addr_put(address);
 }
 
-/* Not that of the inner end: the kernel tells of the carrier of a device at once when the other end
- * has another index, else up to a second later, and so long it reads as down. */
+/* The index must differ from the inner end's. The kernel then reports the carrier at once.
+ * Otherwise it takes up to a second, during which the device appears down. */
 static int outer_index(const struct device_spec *spec)
 {
     return OUTER_INDEX + (int)spec->number;
@@ -174,8 +171,8 @@ static int set_up(struct nl_sock *socket, int index)
     return result;
 }
 
-/* The kernel tells of a carrier by a thread of its own; till then a device that is up drops what it
- * is to send. Newer kernels let nobody ask sooner, so there this doesn't wait. */
+/* A kernel thread reports the carrier, and until then a device drops its outgoing packets. Newer
+ * kernels finish that before they respond to a query, so this does not wait there. */
 static int await_carrier(struct nl_sock *socket, int index)
 {
     uint64_t end_ns = monotonic_now_ns() + CARRIER_NS;

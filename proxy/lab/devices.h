@@ -1,4 +1,4 @@
-/* A node's device, its other end, and what else the node's network namespace needs, by netlink. */
+/* Creates a node's veth pair and configures its network namespace, over netlink. */
 #ifndef SEVER_LAB_DEVICES_H
 #define SEVER_LAB_DEVICES_H
 

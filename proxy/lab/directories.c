@@ -1,7 +1,6 @@
-/* Theory of operation
- *
- * Each is a tmpfs: nothing is left over, and no two nodes can meet there. What is to be seen in it
- * all the same is opened before it is covered, and mounted again inside. */
+/* Theory of operation. Each directory is a tmpfs, so nothing is left behind or shared between
+ * nodes. Paths that must stay visible are opened before the tmpfs covers them, and are then mounted
+ * again inside it. */
 #include "proxy/lab/directories.h"
 
 #include <dirent.h>
@@ -30,10 +29,10 @@ static bool next_path(const char **list, char path[PATH_MAX])
     return true;
 }
 
-static bool is_in(const char *path, const char *folder)
+static bool is_in(const char *path, const char *directory)
 {
-    size_t length = strlen(folder);
-    return strncmp(path, folder, length) == 0 && (path[length] == '/' || path[length] == '\0');
+    size_t length = strlen(directory);
+    return strncmp(path, directory, length) == 0 && (path[length] == '/' || path[length] == '\0');
 }
 
 static int fail(const char *path, struct error *error)
@@ -85,7 +84,7 @@ static int make_like(int parent, const char *name, const struct stat *like)
     return fchmodat(parent, name, like->st_mode & 07777, 0);
 }
 
-/* The folders in one folder, empty. */
+/* Creates an empty copy of each subdirectory of one directory. */
 static int copy_directories(int from, int to)
 {
     int code = 0;
@@ -104,7 +103,7 @@ static int copy_directories(int from, int to)
     return code;
 }
 
-/* An empty folder over this one. `was`: this one, open. */
+/* Mounts an empty directory over this one. `was` is a descriptor of the original. */
 static int cover(const char *path, int was)
 {
     struct stat status;
@@ -121,7 +120,7 @@ static int cover(const char *path, int was)
     return code;
 }
 
-/* Mounts the open folder at its path, which is made as far as it is not there. */
+/* Mounts the open directory at its path, and creates any missing parts of that path. */
 static int show_again(int fd, char *path)
 {
     for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {

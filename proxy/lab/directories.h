@@ -1,4 +1,4 @@
-/* Folders that each node has for itself: new and empty, in memory, gone with the node. */
+/* Gives a node private directories, which start empty, live in memory and end with the node. */
 #ifndef SEVER_PROXY_LAB_DIRECTORIES_H
 #define SEVER_PROXY_LAB_DIRECTORIES_H
 
@@ -15,8 +15,8 @@ struct directories {
 
 /* -ENOENT, -ENOTDIR, -EINVAL for one without which a node can't be (place "private"). */
 int directories_check(const struct directories *directories, struct error *error);
-/* In a node's mount namespace. A folder has the mode and, for root, the owner that the machine's
- * has. In /run are the machine's folders, empty: services expect them there from the boot on. */
+/* Call this in a node's mount namespace. Each directory gets the host's mode and, for root, its
+ * owner. /run gets empty copies of the host's subdirectories, because services expect them. */
 int directories_make(const struct directories *directories, struct error *error);
 
 #endif

@@ -1,12 +1,9 @@
-/* Theory of operation
+/* Theory of operation. The gateway runs a stream plane (proxy/stream) with an empty ruleset. Faults
+ * reach its connections on the lab's links, as they reach any packet. The listening and accepted
+ * sockets belong to the host's network namespace, and the upstream sockets to the node's.
  *
- * A stream plane (proxy/stream) under a ruleset with nothing in it: what a connection meets, it
- * meets on the lab's links, as the gateway's packets. The listening sockets are of the host's
- * network namespace, and so is what they accept; what the plane dials with is the node's.
- *
- * It is a child of the node's first process, so that it ends with the node. To become one it is
- * forked twice: a process can't enter a pid namespace, its children can; and the one between ends.
- */
+ * The gateway is a child of the node init, so it ends with the node. That takes two forks, because
+ * only the children of a process can enter a PID namespace. The intermediate process exits. */
 #include "proxy/lab/gateway.h"
 
 #include <assert.h>
@@ -39,7 +36,7 @@ struct gateway {
     struct fault_plan *plan;
     struct stream_plane *plane;
     uint64_t serials;
-    struct route_table tables[2]; /* the one in force, and the next */
+    struct route_table tables[2]; /* These are the active table and the next. */
     struct route_spec specs[2][GATEWAY_SLOTS];
     unsigned current;
 };
@@ -138,7 +135,7 @@ _Noreturn void gateway_main(const char *name, int socket)
 {
     struct gateway *gateway = calloc(1, sizeof(*gateway));
     prctl(PR_SET_NAME, name);
-    /* Of what the keeper has open it keeps standard error and its socket. */
+    /* Of the supervisor's descriptors, only standard error and the socket stay open. */
     if (!gateway || dup2(socket, STDERR_FILENO + 1) < 0 || kernel_close_from(STDERR_FILENO + 2))
         _exit(EXIT_FAILURE);
     gateway->socket = STDERR_FILENO + 1;
@@ -154,7 +151,7 @@ _Noreturn void gateway_main(const char *name, int socket)
     _exit(EXIT_FAILURE);
 }
 
-/* The process between: its exit tells nothing, the gateway's first message does. */
+/* Runs the intermediate process. The gateway's first message reports the result, not this exit. */
 static _Noreturn void enter_and_clone(const struct node_init *node_init, int socket)
 {
     struct gateway_reply refused = {0};

@@ -1,6 +1,6 @@
-/* The gateway: a process in a node of the lab, which relays what comes to listening sockets of the
- * host to other nodes. The outlet is the same the other way round: it runs on the host, with
- * listening sockets of that node. */
+/* The gateway is a process in a lab node that relays connections from the host's listening sockets
+ * to other nodes. The outlet does the reverse: it runs on the host, and accepts on listening
+ * sockets of the gateway's node. */
 #ifndef SEVER_LAB_GATEWAY_H
 #define SEVER_LAB_GATEWAY_H
 
@@ -25,9 +25,9 @@ struct gateway_reply {
     struct error error;
 };
 
-/* Starts it in the namespaces of a holder, from a process with one thread that ignores SIGCHLD.
- * *socket: where it says first whether it is ready (gateway_reply), then takes requests, one at a
- * time, and answers; it ends when all other ends of that are closed. */
+/* Starts the gateway in a node init's namespaces. The caller must have one thread and ignore
+ * SIGCHLD. On *socket, the gateway first reports whether it is ready (gateway_reply), and then
+ * serves one request at a time. It exits when all other ends of that socket are closed. */
 int gateway_start(const struct node_init *node_init, int *socket, struct error *error);
 /* The calling process becomes one where it is, by that name, with the other end of such a
  * socket. */

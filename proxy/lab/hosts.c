@@ -1,13 +1,11 @@
-/* Theory of operation
+/* Theory of operation. A file can be bind-mounted only while its file system is mounted. A tmpfs is
+ * therefore mounted briefly over /proc, which every system has, and one of its files is mounted
+ * over /etc/hosts. That mount keeps the tmpfs alive. All nodes share the file. It is read-only for
+ * them, and the supervisor writes it through a descriptor that it opened earlier.
  *
- * A file can only be mounted somewhere when it is on a file system that is mounted somewhere. So a
- * tmpfs is mounted over /proc, which is there on every system, for as long as it takes to mount one
- * of its files over /etc/hosts; that mount keeps the tmpfs alive afterwards. All nodes have the
- * same file: it is read-only for them, and written through the descriptor from before.
- *
- * Where names are looked up elsewhere first (systemd's resolver runs on the host, and answers that
- * there is no such name) nobody would read the file: there a copy of /etc/nsswitch.conf that says
- * "files" first is mounted in the same way. */
+ * Some systems consult another source first, such as systemd's resolver, which runs on the host and
+ * denies that the name exists. On these, a copy of /etc/nsswitch.conf that lists "files" first is
+ * mounted in the same way. */
 #include "proxy/lab/hosts.h"
 
 #include <arpa/inet.h>

@@ -1,5 +1,5 @@
-/* The hosts file that all nodes of a lab see as /etc/hosts: one file in memory, mounted once by the
- * keeper, whose mount namespace the nodes' are copies of; it is rewritten in place. */
+/* All nodes of a lab see one in-memory file as /etc/hosts, which is rewritten in place. The
+ * supervisor mounts it once, and each node gets a copy of the supervisor's mount namespace. */
 #ifndef SEVER_LAB_HOSTS_H
 #define SEVER_LAB_HOSTS_H
 

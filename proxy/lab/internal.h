@@ -1,4 +1,4 @@
-/* severd's side of a lab: what lab.c, ask.c, ports.c and spawn.c share. */
+/* Declares severd's side of a lab, which lab.c, ask.c, ports.c and spawn.c share. */
 #ifndef SEVER_LAB_INTERNAL_H
 #define SEVER_LAB_INTERNAL_H
 
@@ -29,9 +29,9 @@ struct lab_supervisor {
 struct lab {
     struct lab_supervisor supervisor;
     bool user_namespace;
-    bool lost; /* the keeper has ended, or does not answer; said by lab_check */
-    bool said;
-    int poll;                     /* epoll of keeper.notes, gateway and outlet.control */
+    bool lost; /* The supervisor has ended or does not respond, as lab_check reports. */
+    bool loss_reported;
+    int poll;                     /* Watches supervisor.notes, gateway and outlet.control. */
     int gateway;                  /* socket to its process; -1: there is none */
     struct lab_supervisor outlet; /* gateway.h; from the first port that leads out */
     struct subnet subnets[LAB_NODE_ADDRESSES];
@@ -45,7 +45,7 @@ struct lab {
     char ended[LAB_NAME_MAX];                 /* what lab_check said last */
 };
 
-/* Starts the keeper's process; it waits for its first request. */
+/* Starts the supervisor, which then waits for its first request. */
 int lab_supervisor_spawn(struct lab_supervisor *supervisor, struct error *error);
 /* Whether somebody has stopped it: it does not even run. */
 bool lab_supervisor_is_stopped(const struct lab_supervisor *supervisor);
@@ -54,8 +54,8 @@ void lab_supervisor_end(struct lab_supervisor *supervisor);
 
 /* NULL when there is none. */
 struct lab_member *lab_find_member(struct lab *lab, const char *name);
-/* A request to the keeper and its answer. fds: room for fd_count. A keeper that does not answer is
- * killed: the lab is lost. */
+/* Sends a request to the supervisor and receives the response. `fds` has room for fd_count. A
+ * supervisor that does not respond is killed, and the lab is lost. */
 int lab_ask(struct lab *lab, const struct supervisor_request *request,
             struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error);
 /* The node has gone: so have the ports that lead to it, or all when it was the gateway. */

@@ -287,7 +287,7 @@ int lab_poll_fd(const struct lab *lab)
     return lab->poll;
 }
 
-static const char *say(struct lab *lab, const char *name)
+static const char *set_ended(struct lab *lab, const char *name)
 {
     snprintf(lab->ended, sizeof(lab->ended), "%s", name);
     return lab->ended;
@@ -300,7 +300,7 @@ static const char *check_gateway(struct lab *lab)
         return NULL;
     if (lab_remove_node(lab, LAB_GATEWAY, NULL))
         return NULL; /* the lab is lost */
-    return say(lab, LAB_GATEWAY);
+    return set_ended(lab, LAB_GATEWAY);
 }
 
 const char *lab_check(struct lab *lab)
@@ -313,7 +313,7 @@ const char *lab_check(struct lab *lab)
         if (!member || member->serial != note.serial)
             continue; /* removed meanwhile */
         forget_member(lab, member);
-        return say(lab, note.name);
+        return set_ended(lab, note.name);
     }
     if (!lab->lost && result == -ETIMEDOUT) {
         const char *gateway = check_gateway(lab);
@@ -321,8 +321,8 @@ const char *lab_check(struct lab *lab)
             return gateway;
     }
     lab->lost = true;
-    if (lab->said)
+    if (lab->loss_reported)
         return NULL;
-    lab->said = true;
-    return say(lab, "");
+    lab->loss_reported = true;
+    return set_ended(lab, "");
 }

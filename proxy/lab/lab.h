@@ -1,28 +1,29 @@
-/* A lab: each node in namespaces of its own, with one device whose other end severd holds.
+/* A lab gives each node its own namespaces and one network device, whose peer severd holds.
  *
- * Theory of operation. severd starts a *keeper*, a process of its own program, which goes into a
- * user namespace when severd is an ordinary user (as root it does not), and into a network
- * namespace for the devices' outer ends. For each node it starts a *holder*, the first process
- * (pid 1) of the node's own pid, network, mount, uts and ipc namespaces, which waits, reaps, and
- * does nothing else. A veth pair joins the two network namespaces; the sockets on its outer end
- * (packet/ring.h) are made by the keeper and handed over.
+ * Theory of operation. severd starts its own program again as the lab's *supervisor*. The
+ * supervisor enters a user namespace (unless severd is root) and a network namespace for the outer
+ * ends of the devices. For each node it starts a *node init*, which is PID 1 in the node's PID,
+ * network, mount, UTS and IPC namespaces, and only reaps processes. A veth pair joins the two
+ * network namespaces. The supervisor opens the sockets on its outer end (packet/ring.h) and passes
+ * them to severd.
  *
- * So everything hangs on processes, and nothing has a name outside: when severd ends, however it
- * does, the keeper sees the end of its socket (and gets a signal), its holders die with it, every
- * process in a node dies with its holder, and the kernel takes namespaces and devices back. There
- * is nothing to clean up, and nothing that a second lab could be in the way of.
+ * Only processes keep a lab alive, and no part of it has a name outside. However severd exits, the
+ * supervisor gets a signal and sees its socket close. The node inits die with it, each node's
+ * processes die with their init, and the kernel frees the namespaces and devices. Nothing needs
+ * cleaning up, and two labs cannot conflict.
  *
- * Inside, a node has lo, eth0 with its addresses, and a host name; /etc/hosts names all nodes, and
- * is asked first. Its default route tells programs which address is their own; what is for
- * elsewhere fails at once (ENETUNREACH), a lookup at a name server included. By itself a node sends
- * some reports of IPv6 multicast membership in its first second, and nothing else. Files are the
- * host's, and what a node must not change or ask is view.h's. Processes enter by the holder's pid
- * (wire/lab_entry.h, or nsenter(1)), and have there what a server needs: lab_entry_limit.
+ * A node has lo, eth0 with its addresses, and a host name. /etc/hosts names all nodes and is
+ * consulted first. The default route lets programs discover their own address, but traffic to the
+ * outside, including DNS, fails at once with ENETUNREACH. An idle node sends only a few IPv6
+ * multicast membership reports, in its first second. It sees the host's files, with the
+ * restrictions of view.h. A process enters a node by the PID of its init (wire/lab_entry.h or
+ * nsenter(1)), and lab_entry_limit leaves it the capabilities that a server needs.
  *
- * One thread only: the lab dies with the thread that has made it. Calls wait for the keeper, some
- * 30 ms for each node. (Most of it are the packet sockets, and closing them takes as long: the
- * kernel waits until no processor can be using them.) A keeper that does not answer for 20 s, or 5
- * s when it is stopped, is killed, and with it the lab: -ETIMEDOUT. */
+ * Use a lab from one thread only; it dies with the thread that created it. Calls wait for the
+ * supervisor, about 30 ms per node. Most of that goes to opening the packet sockets, and closing
+ * them takes as long, because the kernel waits until no CPU can be using them. A supervisor that
+ * does not respond for 20 s (5 s if it is stopped) is killed with its lab, and the call returns
+ * -ETIMEDOUT. */
 #ifndef SEVER_LAB_LAB_H
 #define SEVER_LAB_LAB_H
 
@@ -52,7 +53,7 @@ struct lab_options {
 struct lab_node {
     char name[LAB_NAME_MAX];
     unsigned number; /* 1, 2, ...: of its addresses; kept when others go */
-    pid_t pid;       /* its holder, as this process sees it */
+    pid_t pid;       /* This is the node init's PID in this process's namespace. */
     unsigned char mac[6];
     struct address addresses[LAB_NODE_ADDRESSES]; /* port 0 */
     size_t address_count;
@@ -63,14 +64,14 @@ struct lab_node {
 
 struct lab;
 
-/* Starts the keeper, some milliseconds. -EPERM, with what to do about it, where the kernel allows
- * no namespaces; -EINVAL for options, place "subnet" and so on. */
+/* Starts the supervisor, which takes some milliseconds. Returns -EPERM with advice if the kernel
+ * allows no namespaces, and -EINVAL with a place such as "subnet" for invalid options. */
 int lab_create(const struct lab_options *options, struct lab **lab, struct error *error);
 /* Ends all that runs in it; returns when it is gone. A process that was started from outside stays
  * a zombie until its parent has waited for it; that is not waited for longer than 5 s. NULL is
  * fine. */
 void lab_destroy(struct lab *lab);
-/* The keeper's pid, and whether its namespaces are a user namespace's. */
+/* These return the supervisor's PID, and whether it runs in a user namespace. */
 pid_t lab_supervisor(const struct lab *lab);
 bool lab_in_user_namespace(const struct lab *lab);
 /* Whether its nodes have IPv6 addresses, too. */
@@ -103,15 +104,14 @@ int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *servi
                      struct error *error);
 int lab_remove_port_out(struct lab *lab, uint16_t port, struct error *error);
 
-/* Readable when a node, or the keeper, has ended unasked: then lab_check says which, once, "" for
- * the keeper (the whole lab is gone: destroy it; the descriptor stays readable), NULL when there is
- * none (any more). The node is gone as if it had been removed. The text is valid until the next
- * call. The gateway ends with its process, and when that does not answer for 10 s. */
+/* This descriptor is readable when a node or the supervisor has ended unexpectedly. lab_check then
+ * returns each name once, valid until the next call, and NULL if none is left. The node is gone as
+ * if it had been removed. "" means the supervisor: the lab must be destroyed, and the descriptor
+ * stays readable. The gateway ends if its process exits or is silent for 10 s. */
 int lab_poll_fd(const struct lab *lab);
 const char *lab_check(struct lab *lab);
 
-/* What severd's main does, first of all: when this process was started as a keeper it does not
- * return. */
+/* severd's main calls this first. It does not return if the process was started as a supervisor. */
 void lab_supervisor_main(int argc, char **argv);
 
 #endif

@@ -1,5 +1,5 @@
-/* Messages between the processes of a lab: of fixed size, with descriptors, over a pair of
- * SOCK_SEQPACKET sockets. Both ends are the same program, so structs go as they are. */
+/* The processes of a lab exchange fixed-size messages and descriptors over a SOCK_SEQPACKET socket
+ * pair. Both ends are the same program, so structs are sent without encoding. */
 #ifndef SEVER_LAB_MESSAGE_H
 #define SEVER_LAB_MESSAGE_H
 

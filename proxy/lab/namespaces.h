@@ -1,4 +1,4 @@
-/* The keeper's own namespaces. */
+/* Creates the supervisor's own namespaces. */
 #ifndef SEVER_LAB_NAMESPACES_H
 #define SEVER_LAB_NAMESPACES_H
 

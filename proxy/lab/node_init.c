@@ -21,7 +21,7 @@
 #define READY_NS (10 * NS_PER_S)
 #define END_NS (2 * NS_PER_S)
 
-/* Nothing is left of what the keeper has open but `socket`, which becomes descriptor 3. */
+/* Closes all the supervisor's descriptors except `socket`, which becomes descriptor 3. */
 static int leave_descriptors(int socket)
 {
     int null = open("/dev/null", O_RDWR);
@@ -72,15 +72,15 @@ static _Noreturn void hold(const char *name, const struct directories *directori
 
 static int await_ready(const struct node_init *node_init, struct error *error)
 {
-    struct error told = {0};
-    int result = message_receive(node_init->socket, &told, sizeof(told), NULL, 0,
+    struct error reported = {0};
+    int result = message_receive(node_init->socket, &reported, sizeof(reported), NULL, 0,
                                  monotonic_now_ns() + READY_NS);
     if (result)
         return error_set(error, result, "the node's init process has exited or hangs: %s",
                          strerror(-result));
-    if (told.code)
-        *error = told;
-    return told.code;
+    if (reported.code)
+        *error = reported;
+    return reported.code;
 }
 
 int node_init_start(const char *name, const struct directories *directories, int network,

@@ -1,4 +1,4 @@
-/* A holder: pid 1 of a node's namespaces. It waits, and what ends in the node is reaped. */
+/* The node init is PID 1 of a node's namespaces. It only waits and reaps processes. */
 #ifndef SEVER_PROXY_LAB_NODE_INIT_H
 #define SEVER_PROXY_LAB_NODE_INIT_H
 
@@ -14,11 +14,10 @@ struct node_init {
     int socket; /* that it holds the other end of: it dies when this closes */
 };
 
-/* A child of the calling process, which has one thread and ignores SIGCHLD, in pid, network, mount,
- * uts and ipc namespaces of its own, with host name `name` and a /proc that shows the node's
- * processes; where the kernel refuses a new /proc (a container that hides parts of its own) the old
- * one stays. folders: those of its own. network:
- * of a network namespace to be in, -1: one of its own. It dies with the calling process. */
+/* Starts a child in new PID, network, mount, UTS and IPC namespaces, with the host name `name`, the
+ * given private directories and its own /proc. The old /proc stays if the kernel refuses a new one,
+ * as in a container that hides parts of it. `network` is a network namespace to join, or -1 for a
+ * new one. The caller must have one thread and ignore SIGCHLD, and the child dies with it. */
 int node_init_start(const char *name, const struct directories *directories, int network,
                     struct node_init *node_init, struct error *error);
 /* SIGKILL: every process of the node dies with it. */

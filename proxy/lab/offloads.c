@@ -1,12 +1,10 @@
-/* Theory of operation
+/* Theory of operation. A packet socket describes a GSO packet with a virtio-net header, which
+ * covers only TCP and UDP. The kernel drops or mislabels other kinds, so a node with a VXLAN
+ * tunnel, as in a container overlay network, would lose all its GSO packets. These offloads are
+ * therefore disabled on the device. They are selected by name, because the features differ between
+ * kernels.
  *
- * A packet socket tells of a super-packet by its virtio-net header, which knows TCP and UDP only.
- * What it can't tell the kernel drops there, or tells as what it is not: a node with a tunnel
- * (VXLAN), as overlay networks of containers have it, would lose each of its super-packets. So the
- * device is asked for no such thing, by the names of its features, which differ from kernel to
- * kernel.
- *
- * UDP's super-packets are among them on some kernels (probe.h). */
+ * On some kernels, UDP segmentation must be disabled as well (probe.h). */
 #include "proxy/lab/offloads.h"
 
 #include <errno.h>
@@ -29,7 +27,7 @@ enum { FEATURES_MAX = 256, WORD_BITS = 32, WORDS = FEATURES_MAX / WORD_BITS };
 
 /* Whether a feature of a device, by the name that `ethtool -k` has for it, makes packets that a
  * virtio-net header can't describe. */
-static bool is_beyond_header(const char *feature, bool tells_udp)
+static bool is_beyond_header(const char *feature, bool has_udp_gso)
 {
     static const char end[] = "-segmentation";
     static const char *const beyond[] = {"tx-gso-partial", "tx-gso-list", "tx-checksum-sctp"};
@@ -41,13 +39,13 @@ static bool is_beyond_header(const char *feature, bool tells_udp)
         strcmp(feature + length - tail, end) != 0)
         return false;
     if (strcmp(feature, "tx-udp-segmentation") == 0)
-        return !tells_udp;
+        return !has_udp_gso;
     return strncmp(feature, "tx-tcp", 6) != 0;
 }
 
-static int ask(int fd, const char *device, void *question)
+static int ask(int fd, const char *device, void *query)
 {
-    struct ifreq request = {.ifr_data = question};
+    struct ifreq request = {.ifr_data = query};
     snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", device);
     return ioctl(fd, SIOCETHTOOL, &request) < 0 ? -errno : 0; /* above 0: what was refused */
 }
@@ -91,11 +89,11 @@ static int limit_features(int fd, const char *device, uint32_t count)
     int result = read_names(fd, device, count, names);
     if (result)
         return result;
-    bool tells_udp = packet_probe_udp();
+    bool has_udp_gso = packet_probe_udp();
     off.head.cmd = ETHTOOL_SFEATURES;
     off.head.size = (count + WORD_BITS - 1) / WORD_BITS;
     for (uint32_t i = 0; i < count; i++)
-        if (is_beyond_header(names[i], tells_udp))
+        if (is_beyond_header(names[i], has_udp_gso))
             off.head.features[i / WORD_BITS].valid |= UINT32_C(1) << i % WORD_BITS;
     return ask(fd, device, &off);
 }

@@ -1,12 +1,12 @@
-/* What a node's device leaves for later, and what it must not. */
+/* Disables the offloads of a node's device that packet sockets cannot represent. */
 #ifndef SEVER_LAB_OFFLOADS_H
 #define SEVER_LAB_OFFLOADS_H
 
-/* Switches off what makes packets that a virtio-net header can't describe, for the device of that
- * name, in the network namespace that the process is in: super-packets that are neither TCP nor
- * UDP, those in a tunnel, SCTP checksums, and UDP's super-packets where the kernel's header does
- * not know them (before Linux 6.2). The kernel then does the work before the packet is sent. lo
- * must be up. Needs CAP_NET_ADMIN and CAP_NET_RAW there. -errno. */
+/* Disables the offloads that a virtio-net header cannot describe, for the named device in the
+ * caller's network namespace. These are GSO for tunnels and for protocols other than TCP and UDP,
+ * SCTP checksums, and before Linux 6.2 also UDP GSO. The kernel then does that work before it sends
+ * a packet. lo must be up, and the caller needs CAP_NET_ADMIN and CAP_NET_RAW. Returns 0 or
+ * -errno. */
 int offloads_limit(const char *device);
 
 #endif

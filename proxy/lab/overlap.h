@@ -1,5 +1,5 @@
-/* Whether a lab's networks may be the host's, too. Both functions mean the network namespace that
- * the process is in. */
+/* Checks whether a lab's subnets overlap the host's networks. Both functions examine the network
+ * namespace of the calling process. */
 #ifndef SEVER_LAB_OVERLAP_H
 #define SEVER_LAB_OVERLAP_H
 

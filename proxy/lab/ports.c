@@ -1,6 +1,6 @@
-/* Ports of the host that lead into a lab. They listen in this process's network namespace; the
- * gateway's process, which has sockets of the lab, accepts and relays. Ports that lead out listen
- * on each address of the gateway, and the outlet, which has sockets of the host, relays. */
+/* An inbound port listens in this process's network namespace, and the gateway accepts its
+ * connections and relays them into the lab. An outbound port listens on each address of the
+ * gateway, and the outlet relays its connections to the host. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -54,7 +54,7 @@ static void close_outlet(struct lab *lab)
     lab->outlet = (struct lab_supervisor){.pidfd = -1, .control = -1, .notes = -1};
 }
 
-/* Not the keeper's child: that of an ordinary user can't go back to the host's network. */
+/* The outlet is not the supervisor's child, which could not return to the host's network. */
 static int open_outlet(struct lab *lab, struct error *error)
 {
     struct supervisor_request request = {.verb = SUPERVISOR_OUTLET};

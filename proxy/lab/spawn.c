@@ -1,5 +1,5 @@
-/* The keeper's process, as its parent sees it. It is this program again, so that nothing else need
- * be installed, and executed, so that it has none of this process's memory or threads. */
+/* Starts and ends the supervisor. It is this same program, so nothing else has to be installed, and
+ * it is started with exec, so it inherits none of this process's memory or threads. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -19,7 +19,7 @@
 
 enum { END_MS = 10000, DESCRIPTORS_ABOVE = 10 };
 
-/* Descriptors that are above those that the keeper has them as. */
+/* Creates descriptors whose numbers are above those that they get in the supervisor. */
 static int pair_above(int pair[2])
 {
     int low[2];

@@ -1,4 +1,4 @@
-/* Which addresses the nodes of a lab have: the k-th node the k-th host address of each network. */
+/* Assigns addresses to a lab's nodes: node k gets the k-th host address of each subnet. */
 #ifndef SEVER_LAB_SUBNET_H
 #define SEVER_LAB_SUBNET_H
 

@@ -1,12 +1,9 @@
-/* Theory of operation
+/* Theory of operation. A single-threaded loop waits for a request, for a node init to exit, or for
+ * a node to bring its device up again. The supervisor runs while severd holds the other end of the
+ * control socket. PR_SET_PDEATHSIG ends it if severd dies while it is not watching that socket. It
+ * ignores the terminal's signals, because severd decides when a lab ends.
  *
- * One thread, one loop: it waits for a request, for a holder to end, or for a node to bring its
- * device up again. It lives as long as severd
- * holds the other end of its control socket, and not longer than severd (PR_SET_PDEATHSIG, for the
- * moments when it does not look at the socket). The terminal's signals are not for it: severd
- * decides when a lab ends.
- *
- * Nodes are in the order in which they came, so that the hosts file only grows at its end. */
+ * Nodes are kept in order of creation, so the hosts file grows only at its end. */
 #include "proxy/lab/supervisor.h"
 
 #include <errno.h>
@@ -87,7 +84,8 @@ static int start(struct supervisor *supervisor, const struct directories *direct
     return write_hosts(supervisor, error);
 }
 
-/* Device, sockets and settings of a node whose holder runs. fds: SUPERVISOR_NODE_FDS. */
+/* Creates the device, sockets and settings of a node whose init runs. `fds` gets
+ * SUPERVISOR_NODE_FDS. */
 static int equip(struct supervisor *supervisor, struct node *node, uint64_t ring_bytes, int *fds,
                  struct error *error)
 {
@@ -240,9 +238,9 @@ static bool take_request(struct supervisor *supervisor)
     return result == 0;
 }
 
-/* The node whose holder has ended. severd reads its notes when it likes; if it has not for hundreds
- * of them, the keeper gives up on it. */
-static bool print_end(struct supervisor *supervisor, struct node *node)
+/* Reports a node whose init has ended. severd may read these notes late, but the supervisor gives
+ * up if hundreds are unread. */
+static bool report_end(struct supervisor *supervisor, struct node *node)
 {
     struct supervisor_note note = {.serial = node->serial};
     snprintf(note.name, sizeof(note.name), "%s", node->name);
@@ -270,7 +268,7 @@ static bool turn(struct supervisor *supervisor)
                             &node->watch);
     }
     for (size_t i = count; i-- > 0;) /* from the end: drop moves those behind */
-        if (polled[i].revents && !print_end(supervisor, &supervisor->nodes[i]))
+        if (polled[i].revents && !report_end(supervisor, &supervisor->nodes[i]))
             return false;
     return polled[count].revents == 0 || take_request(supervisor);
 }

@@ -1,8 +1,8 @@
-/* The keeper, and what severd says to it.
+/* Defines the protocol between severd and the lab's supervisor.
  *
- * severd's side (lab.c) decides: names, numbers, addresses. The keeper does what it is told, one
- * request at a time, and answers each. Of a node that ends by itself it tells on the second socket,
- * so that an answer is always that of the last request. */
+ * severd (lab.c) chooses names, numbers and addresses. The supervisor executes one request at a
+ * time and responds to each. It reports a node that exits unexpectedly on a second socket, so that
+ * a response always belongs to the last request. */
 #ifndef SEVER_PROXY_LAB_SUPERVISOR_H
 #define SEVER_PROXY_LAB_SUPERVISOR_H
 
@@ -15,17 +15,17 @@
 #include "proxy/lab/directories.h"
 #include "proxy/lab/lab.h"
 
-/* How the keeper's process knows itself (argv[0]), and where its sockets are. */
+/* The supervisor recognizes itself by this argv[0], and finds its sockets at these descriptors. */
 #define SUPERVISOR_PROGRAM "severd-lab-keeper"
 enum { SUPERVISOR_CONTROL_FD = 3, SUPERVISOR_NOTES_FD = 4 };
 
 enum supervisor_verb {
-    SUPERVISOR_START, /* goes into its namespaces, for nodes with these folders; the first request */
-    SUPERVISOR_ADD,   /* a node: name, serial, device, ring_bytes */
+    SUPERVISOR_START,   /* This first request sets the directories and enters the namespaces. */
+    SUPERVISOR_ADD,     /* a node: name, serial, device, ring_bytes */
     SUPERVISOR_REMOVE,  /* a node: name; no effect when it is gone */
     SUPERVISOR_GATEWAY, /* starts the gateway's process in the node of that name */
     SUPERVISOR_LISTEN,  /* on an address of a node: name, listen */
-    SUPERVISOR_OUTLET, /* in place of START: it is no keeper, but a gateway's process where it is */
+    SUPERVISOR_OUTLET,  /* Replaces START, and makes the process a gateway where it is. */
 };
 
 struct supervisor_request {
@@ -46,7 +46,7 @@ enum { SUPERVISOR_NODE_FDS = PACKET_RINGS + 1, SUPERVISOR_GATEWAY_FDS = 1 };
 struct supervisor_reply {
     int result; /* 0 or -errno, with error */
     struct error error;
-    pid_t pid;           /* ADD: the holder */
+    pid_t pid;           /* For ADD, this is the node init. */
     bool user_namespace; /* START, and whether nodes can have IPv6 addresses */
     bool ipv6;
 };

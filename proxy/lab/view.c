@@ -77,8 +77,8 @@ int view_limit_proc(struct error *error)
     return 0;
 }
 
-/* A sysfs shows the network of who has mounted it. Two folders are taken from a new one, which lies
- * below the second of them, so that what is mounted elsewhere below /sys stays. */
+/* A sysfs shows the network of the process that mounted it. Two directories are taken from a new
+ * sysfs, which is mounted below the second, so that other mounts below /sys stay. */
 int view_show_devices(struct error *error)
 {
     static const char *const directories[] = {"/sys/devices/virtual/net", DEVICES_DIRECTORY};

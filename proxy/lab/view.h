@@ -1,13 +1,13 @@
-/* What a node sees of the machine besides its network. Files are the host's, and so is the kernel:
- * what would change it for everybody is read-only, and what would answer in the lab's place, or
- * lead out of it, is covered. */
+/* Restricts what a node sees of the machine. A node shares the host's files and kernel, so paths
+ * that would change the whole machine are read-only, and paths that would bypass the lab or lead
+ * out of it are hidden. */
 #ifndef SEVER_LAB_VIEW_H
 #define SEVER_LAB_VIEW_H
 
 #include "proxy/base/error.h"
 
-/* In the keeper's mount namespace, whose copies the nodes' are: /sys and all below it is read-only,
- * and nobody asks the host's nscd for names. */
+/* Call this in the supervisor's mount namespace, which the nodes copy. It makes everything in /sys
+ * read-only, and hides the host's nscd. */
 int view_limit(struct error *error);
 /* In a node's own, with its own /proc: what of it is the whole kernel's is read-only, /proc/sys but
  * for the settings of the node's namespaces among it. */

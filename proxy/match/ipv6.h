@@ -1,10 +1,9 @@
-/* What an expression means for IPv6 packets. Internal to proxy/match.
+/* Translates a match expression for IPv6 packets. This header is internal to proxy/match.
  *
- * libpcap reads tcp[...], udp[...] and the like in IPv4 packets only: there the headers in front of
- * the transport have a length that one instruction takes, behind IPv6's extension headers nothing
- * has a place that is known when the expression is compiled. So an expression has a program for
- * each transport over IPv6 that it looks into, in which tcp[13] is ip6[40 + 13], and a packet is
- * shown to it without its extension headers. */
+ * libpcap evaluates tcp[...], udp[...] and the like only in IPv4 packets, where one instruction
+ * finds the header length. After IPv6 extension headers, no offset is known at compile time. An
+ * expression therefore has one program for each transport over IPv6 that it inspects, in which
+ * tcp[13] is ip6[40 + 13]. That program sees the packet without its extension headers. */
 #ifndef SEVER_MATCH_IPV6_H
 #define SEVER_MATCH_IPV6_H
 

@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * An expression is compiled as it is written, for IPv4, and for each transport over IPv6 for which
- * it means something else there (ipv6.h). A packet meets one of these programs, by its version and
- * transport: so `not`, and whatever else an expression is made of, means for each what it says. */
+/* Theory of operation. An expression is compiled as written for IPv4, and again for each transport
+ * over IPv6 for which it must be translated (ipv6.h). A packet's IP version and transport select
+ * exactly one of these programs, so `not` and all other operators keep their meaning. */
 #include "proxy/match/match.h"
 
 #include <errno.h>

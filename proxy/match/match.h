@@ -1,12 +1,12 @@
-/* Match expressions: which units a fault means, in libpcap's filter language (pcap-filter(7)).
+/* A match expression selects a fault's packets in libpcap's filter language (pcap-filter(7)).
  *
- * They see IP packets. What a UDP route carries has lost its headers; they are written again, as
- * those of the packet that would have crossed had no severd been in between: the client's address
- * and the upstream's (ip_header.h says what is in them). So `dst port 53` means the server's port,
- * not the one that the route listens on, and the expression means the same in a lab.
+ * Expressions see IP packets. A datagram on a UDP route has lost its headers, so they are rebuilt
+ * with the client's and the upstream's addresses, as if severd were not in between (ip_header.h).
+ * `dst port 53` therefore means the server's port and not the route's listening port, and an
+ * expression means the same in a lab.
  *
- * Compiling is for the control thread and never waits: an expression with a name in it that would
- * have to be looked up is refused. A program is immutable: any thread may run it. */
+ * The control thread compiles expressions and never blocks, so it rejects an expression with a name
+ * that needs a lookup. A program is immutable, and any thread may run it. */
 #ifndef SEVER_MATCH_MATCH_H
 #define SEVER_MATCH_MATCH_H
 

@@ -1,9 +1,7 @@
-/* Theory of operation
- *
- * The words are cut as libpcap's scanner cuts them (letters, digits, '.', '-', '_', ':'). One that
- * is not known here, and is no number, range or address, would be an identifier to libpcap, which
- * it resolves. Better to refuse a word that libpcap knows than to let one pass that it does not:
- * only those of pcap-filter(7) that mean something for IP packets are in the list. */
+/* Theory of operation. Words are split as libpcap's scanner splits them (letters, digits, '.', '-',
+ * '_', ':'). libpcap would try to resolve any word that is not a keyword, number, range or address.
+ * Rejecting a valid keyword is safer than letting a name through, so the list has only the keywords
+ * of pcap-filter(7) that apply to IP packets. */
 #include "proxy/match/names.h"
 
 #include <arpa/inet.h>

@@ -1,4 +1,4 @@
-/* Words of a filter expression that libpcap would look up. Internal to proxy/match. */
+/* Finds the words of a filter that libpcap would look up. This is internal to proxy/match. */
 #ifndef SEVER_MATCH_NAMES_H
 #define SEVER_MATCH_NAMES_H
 

@@ -1,10 +1,9 @@
-/* Theory of operation
- *
- * The nodes' own IP addresses are known, and asked for here (neighbour.h). But an address may move:
- * to a macvlan or a bridge in its node, to another node that takes over, and back. Who takes it
- * says so, by each of his own questions, too; who gives it back says nothing. So from then on who
- * asks is answered by those who may have it, and here only when a cut is between: with what he
- * would know from having heard them all, but for those behind it. */
+/* Theory of operation. severd knows the nodes' own IP addresses and answers queries for them
+ * (neighbour.h). However, an address can move to a macvlan or bridge in its node, or to another
+ * node that takes over, and back. The new owner announces the move, also through each of its own
+ * queries, but nothing announces the return. After a move, the possible owners therefore answer for
+ * themselves. severd answers only across a cut, with what the querying node would have learned from
+ * all nodes except those behind the cut. */
 #include <assert.h>
 #include <string.h>
 
@@ -55,22 +54,22 @@ static void store(_Atomic uint64_t *value, uint64_t to)
 static void take_claim(struct packet_node *node, const struct packet_frame *frame)
 {
     const struct packet_port_spec *owner;
-    struct neighbour_claim said;
-    if (!neighbour_read_claim(frame->bytes, frame->length, &said))
+    struct neighbour_claim claim;
+    if (!neighbour_read_claim(frame->bytes, frame->length, &claim))
         return;
-    struct learned_claims *claims = find_claims(node->plane, said.address, said.size, &owner);
+    struct learned_claims *claims = find_claims(node->plane, claim.address, claim.size, &owner);
     if (!claims)
         return;
     uint64_t now_ns = loop_now_ns(node->plane->loop);
-    if (memcmp(said.mac, owner->mac, FRAME_MAC) == 0) {
+    if (memcmp(claim.mac, owner->mac, FRAME_MAC) == 0) {
         store(&claims->own_ns, now_ns);
     } else {
-        store(&claims->other, learned_number(said.mac));
+        store(&claims->other, learned_number(claim.mac));
         store(&claims->other_ns, now_ns);
     }
 }
 
-struct question {
+struct query {
     struct packet_node *node; /* who asks */
     unsigned char *mac;       /* room for the answer */
 };
@@ -93,27 +92,27 @@ static bool are_apart(const struct packet_plane *plane, uint16_t a, uint16_t b)
     return fault_plan_is_cut(plane->plan, a, b) || fault_plan_is_cut(plane->plan, b, a);
 }
 
-/* Nobody is told of what is behind his own port: who has it hears the question himself. */
+/* A node gets no reply about an address behind its own port, whose owner hears the query itself. */
 static const unsigned char *look_up(const void *context, const unsigned char *address,
                                     uint32_t size)
 {
-    const struct question *question = context;
-    struct packet_plane *plane = question->node->plane;
+    const struct query *query = context;
+    struct packet_plane *plane = query->node->plane;
     const struct packet_port_spec *owner;
     const struct learned_claims *claims = find_claims(plane, address, size, &owner);
     if (!claims)
         return NULL;
     uint64_t number = load(&claims->other);
     for (int i = 0; i < FRAME_MAC; i++)
-        question->mac[i] = (unsigned char)(number >> 8 * i);
+        query->mac[i] = (unsigned char)(number >> 8 * i);
     const struct packet_node *other =
-        number ? packet_node_find(plane, question->mac, question->node) : NULL;
-    if (other && !are_apart(plane, other->slot, question->node->slot) &&
-        !are_apart(plane, owner->node, question->node->slot))
+        number ? packet_node_find(plane, query->mac, query->node) : NULL;
+    if (other && !are_apart(plane, other->slot, query->node->slot) &&
+        !are_apart(plane, owner->node, query->node->slot))
         return NULL;
-    if (other && is_others(plane, claims, other, owner, question->node))
-        return other != question->node ? question->mac : NULL;
-    return owner->node != question->node->slot ? owner->mac : NULL;
+    if (other && is_others(plane, claims, other, owner, query->node))
+        return other != query->node ? query->mac : NULL;
+    return owner->node != query->node->slot ? owner->mac : NULL;
 }
 
 bool packet_respond_neighbour(struct packet_node *node, const struct packet_frame *frame)
@@ -127,9 +126,9 @@ bool packet_respond_neighbour(struct packet_node *node, const struct packet_fram
     if (!neighbour_is_concerned(frame->bytes, frame->length))
         return false;
     take_claim(node, frame);
-    struct question question = {node, mac};
+    struct query query = {node, mac};
     uint32_t length =
-        neighbour_response(frame->bytes, frame->length, look_up, &question, answer.bytes);
+        neighbour_response(frame->bytes, frame->length, look_up, &query, answer.bytes);
     if (!length)
         return false;
     const struct packet_node *other = packet_node_find(plane, frame_source(answer.bytes), node);
@@ -146,6 +145,6 @@ bool packet_respond_neighbour(struct packet_node *node, const struct packet_fram
     view.header = &answer.header;
     view.bytes = answer.bytes;
     view.length = length;
-    packet_say(plane, node->spec->port, fate.to, node->slot, &view, UINT16_MAX);
+    packet_send_reply(plane, node->spec->port, fate.to, node->slot, &view, UINT16_MAX);
     return true;
 }

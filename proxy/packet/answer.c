@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * An answer goes back the way that the packet came: Ethernet and IP addresses change places, VLAN
- * tags stay. It is written from the Ethernet header on, its transport last, and then all its
- * checksums are made right. */
+/* Theory of operation. A reply returns along the packet's path, so the Ethernet and IP addresses
+ * are swapped and VLAN tags are kept. The headers are written in order, from Ethernet to transport,
+ * and the checksums are computed last. */
 #include "proxy/packet/answer.h"
 
 #include <netinet/in.h>
@@ -45,7 +43,7 @@ static bool is_host_ipv6(const unsigned char *address)
            memcmp(address, loopback, 16) != 0;
 }
 
-/* ICMP messages that nobody is told of. */
+/* Returns whether this is an ICMP message that must get no reply. */
 static bool is_quiet_icmp(const struct frame *frame, uint8_t type)
 {
     enum { UNREACHABLE = 3, QUENCH = 4, REDIRECT = 5, TIME_EXCEEDED = 11, PARAMETER_PROBLEM = 12 };

@@ -1,13 +1,13 @@
-/* What a `reject` fault answers, in the place of the destination.
+/* Builds the reply that a `reject` fault sends on behalf of the destination.
  *
- * TCP gets a reset as from a host without that connection (RFC 9293 3.5.2, 3.10.7.1), all others a
- * "port unreachable" with as much of the packet as the standards allow: 576 bytes in all (RFC 1812
- * 4.3.2.3), 1,280 over IPv6 (RFC 4443 2.4).
+ * TCP gets a reset, as from a host without that connection (RFC 9293 3.5.2, 3.10.7.1). Other
+ * protocols get "port unreachable" with as much of the packet as the standards allow: 576 bytes in
+ * total (RFC 1812 4.3.2.3), or 1,280 over IPv6 (RFC 4443 2.4).
  *
- * Nobody is told of: resets; ICMP errors and redirects; neighbour discovery and multicast listener
- * reports; packets without a transport that frame_parse finds, as later fragments are; what was for
- * a group or everybody, by its Ethernet or its IP address; what came from no single host (RFC 1122
- * 3.2.2, RFC 4443 2.4 e). How many are told is bounded by who sends the answers. */
+ * There is no reply to resets, ICMP errors and redirects, neighbour discovery, multicast listener
+ * reports, packets in which frame_parse finds no transport (such as later fragments), Ethernet or
+ * IP multicast and broadcast, or packets whose source is not a single host (RFC 1122 3.2.2,
+ * RFC 4443 2.4 e). The caller limits the rate of replies. */
 #ifndef SEVER_PACKET_ANSWER_H
 #define SEVER_PACKET_ANSWER_H
 
@@ -24,8 +24,8 @@ uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
 /* Writes the RST that the receiver of this TCP segment gets in its place. */
 uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *frame,
                                 unsigned char answer[RESPONSE_BYTES_MAX]);
-/* What is for no address of the lab gets "network prohibited" over IPv4, of which connections and
- * datagram sockets end at once; the same are not told. IPv6 has no such answer. */
+/* An IPv4 packet for an address outside the lab gets "network prohibited", which fails connections
+ * and datagram sockets at once. The same exceptions apply. IPv6 gets no reply. */
 uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
                          unsigned char answer[RESPONSE_BYTES_MAX]);
 

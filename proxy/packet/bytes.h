@@ -1,4 +1,4 @@
-/* Numbers in network byte order, at any address. */
+/* Reads and writes numbers in network byte order, at any alignment. */
 #ifndef SEVER_PACKET_BYTES_H
 #define SEVER_PACKET_BYTES_H
 

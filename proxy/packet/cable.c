@@ -1,5 +1,5 @@
-/* Theory of operation: cable.h. What is held remembers the tap by which it has to leave, so a
- * node's links begin anew when one of its cables goes. */
+/* cable.h explains the design. A held packet remembers the tap through which it must leave, so a
+ * node's links are reset when one of its cables is removed. */
 #include <assert.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@
 
 enum { DRAIN_BATCHES = 256 }; /* more than a port holds */
 
-/* Frames of one tap that are not judged here. */
+/* Collects the frames of one tap that pass here without faults. */
 struct passing {
     struct packet_parts parts[PACKET_BATCH];
     unsigned count;
@@ -69,8 +69,8 @@ static struct far_end find_far_end(const struct packet_tap *tap, const struct pa
     return far;
 }
 
-/* False: it is to pass. */
-static bool judge(const struct packet_tap *tap, const struct packet_frame *frame)
+/* Returns false if the frame is to pass without faults. */
+static bool apply_faults(const struct packet_tap *tap, const struct packet_frame *frame)
 {
     struct packet_plane *plane = tap->reader.plane;
     bool out = tap->direction == PACKET_OUT;
@@ -117,13 +117,13 @@ static void take_frames(struct packet_reader *reader, unsigned count)
             continue;
         }
         const struct packet_frame *frame = packet_reader_frame(reader, i);
-        if (frame && !judge(tap, frame))
+        if (frame && !apply_faults(tap, frame))
             pass(&passing, frame);
     }
     send_on(reader, &passing);
 }
 
-/* Straight into an adopted sender: on the way back it would be judged, and rejected itself. */
+/* Replies go directly into an adopted sender, because the reverse link would reject them too. */
 const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsigned char *answer,
                                               uint32_t length)
 {

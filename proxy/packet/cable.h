@@ -1,12 +1,12 @@
-/* Cables of adopted nodes: devices that belong to somebody else's network. A frame is taken off its
- * way, and put back on it at the same place; the switching is the network's.
+/* A cable is a device of an adopted node, which belongs to an existing network. severd diverts each
+ * frame and reinjects it at the same place, and that network does the switching.
  *
- * Theory of operation. A packet is judged once: where it arrives, if that node is adopted, else
- * where it leaves. So each receiver of a broadcast has it on a link of its own, and each link is
- * one worker's. Who is at the far end is known by the Ethernet address, and behind a router by the
- * IP address; what has neither is one of the *peers* within the cable's subnets, and the *world*
- * outside. Questions for neighbours and their answers always pass, so that a cut is silence. So
- * does the kernels' own chatter (neighbour.h).
+ * Theory of operation. Faults apply to a packet once: at the receiver if that node is adopted, and
+ * otherwise at the sender. Each receiver of a broadcast therefore has its own link, and each link
+ * belongs to one worker. The far end is identified by its Ethernet address, or by its IP address
+ * behind a router. An unknown far end counts as *peers* inside the cable's subnets and as *world*
+ * outside them. Neighbour queries and replies always pass, so that a cut looks like silence. The
+ * kernels' own control traffic passes too (neighbour.h).
  *
  * If the host translates addresses, a packet does not show its far end, so that is looked up
  * (nat.h). A container runtime may instead relay a published port over a second connection. The two

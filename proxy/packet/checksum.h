@@ -1,13 +1,12 @@
-/* The checksums in a packet: those that the sender left to the device, and those that a change of
- * the packet made wrong.
+/* Completes checksums that the sender offloaded, and repairs those that a fault invalidated.
  *
- * In a lab no device ever adds a checksum that was left to it: a packet that goes to its receiver
- * with its virtio-net header is believed. Who changes a payload must therefore decide first:
+ * In a lab, no device ever fills in an offloaded checksum, because the receiver trusts a packet
+ * that arrives with its virtio-net header. The receiver would therefore miss a changed payload
+ * unless the caller does one of the following:
  *
- *   corrupt, not repaired: checksum_complete, then change the bytes
- *   corrupt, repaired:     change the bytes, then checksum_repair, and the header says none is left
- *
- * otherwise the receiver would never notice. */
+ *   To corrupt without repair, call checksum_complete and then change the bytes.
+ *   To corrupt with repair, change the bytes, call checksum_repair and clear the header's offload.
+ */
 #ifndef SEVER_PACKET_CHECKSUM_H
 #define SEVER_PACKET_CHECKSUM_H
 
@@ -18,11 +17,10 @@
 
 #include "proxy/packet/frame.h"
 
-/* Computes the checksum that is left to the device (VIRTIO_NET_HDR_F_NEEDS_CSUM: over everything
- * from csum_start to the frame's end, written at csum_start + csum_offset, where the sum of the
- * pseudo-header is). The header says then that none is left. True when none was left, too; false
- * when the place is not in the frame: the bytes are as they were. Not for super-packets, which have
- * no checksum of their own: cut them first (segment.h). */
+/* Computes an offloaded checksum (VIRTIO_NET_HDR_F_NEEDS_CSUM) from csum_start to the end of the
+ * frame, writes it over the pseudo-header's sum at csum_start + csum_offset, and clears the flag.
+ * Returns true, also if nothing was offloaded. Returns false and changes nothing if the position is
+ * outside the frame. A GSO packet has no checksum, so segment it first (segment.h). */
 bool checksum_complete(struct virtio_net_hdr *header, unsigned char *bytes, uint32_t length);
 
 /* Makes the checksums of the whole packet right: IPv4's header; TCP, UDP, ICMP, ICMPv6 and IGMP,

@@ -1,4 +1,4 @@
-/* Queries to the kernel's connection tracking table, over ctnetlink. */
+/* Queries the kernel's connection tracking table over ctnetlink. */
 #ifndef SEVER_PACKET_CONNTRACK_H
 #define SEVER_PACKET_CONNTRACK_H
 

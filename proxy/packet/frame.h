@@ -1,9 +1,9 @@
-/* What is in an Ethernet frame, and where.
+/* Parses an Ethernet frame and locates its headers.
  *
- * All positions are offsets from the frame's first byte, and what they say was held against the
- * frame's length: [network, network_end) and [transport, transport_end) lie within the frame, the
- * smallest header of TCP, UDP, ICMP and ICMPv6 within the packet. Whether lengths are right is
- * checked, checksums are not. Nothing behind `length` is read; the time is bounded. */
+ * All positions are offsets from the frame's first byte, and are validated against its length.
+ * [network, network_end) and [transport, transport_end) lie within the frame, and the minimal TCP,
+ * UDP, ICMP or ICMPv6 header lies within the packet. Lengths are verified, but checksums are not.
+ * The parser reads nothing beyond `length` and runs in bounded time. */
 #ifndef SEVER_PACKET_FRAME_H
 #define SEVER_PACKET_FRAME_H
 

@@ -1,4 +1,4 @@
-/* What the files of the packet plane share. Nobody else includes this. */
+/* Declares what the files of the packet plane share. No other module includes this header. */
 #ifndef SEVER_PACKET_INTERNAL_H
 #define SEVER_PACKET_INTERNAL_H
 
@@ -11,7 +11,7 @@
 
 enum {
     PACKET_BATCH = 64,
-    PACKET_HEADERS_MAX = 256, /* of a super-packet that is cut: Ethernet to transport */
+    PACKET_HEADERS_MAX = 256, /* Limits the headers of a GSO packet that is split. */
     PACKET_MAC_BUCKETS = 4 * RULESET_NODES_MAX, /* a power of two */
 };
 
@@ -33,7 +33,7 @@ struct packet_bytes {
     unsigned char frame[];
 };
 
-/* The bytes of a super-packet whose segments are held one by one: a pool block. */
+/* This pool block holds the bytes of a GSO packet whose segments are held separately. */
 struct packet_gso {
     struct segmenter segmenter; /* of these bytes */
     uint32_t references;        /* units */
@@ -42,8 +42,8 @@ struct packet_gso {
     struct packet_bytes bytes;
 };
 
-/* A held packet: a pool block. Its bytes are its own (behind it, or in another block), or a segment
- * of a super-packet's. */
+/* A held packet is a pool block. It has its own bytes (after it or in another block), or refers to
+ * a segment of a GSO packet. */
 struct packet_unit {
     struct fault_unit
         unit; /* first; its bytes are those from `network` on, 1 when there are none */
@@ -52,22 +52,22 @@ struct packet_unit {
     uint32_t wire_bytes;
     uint32_t network;
     uint32_t index;           /* of the segment */
-    struct packet_gso *super; /* NULL: the bytes are its own */
+    struct packet_gso *gso;   /* NULL: the bytes are its own */
     struct packet_bytes *own; /* NULL: it is a segment */
     bool searching;           /* as its view, like the next */
     const struct packet_tap *tap;
 };
 
-/* From one node to another; open in the worker that judges its packets. */
+/* A link leads from one node to another, and is open in the worker that applies its faults. */
 struct packet_link {
     struct packet_plane *plane; /* NULL: not open */
     struct fault_link_counters *counters;
     struct fault_pipeline *pipeline; /* storage; in use while `piped` */
     struct loop_timer timer;
-    struct answer_limit limits[FAULT_ANSWERS]; /* of those that it tells of a reject */
+    struct answer_limit limits[FAULT_ANSWERS]; /* These limit the replies to rejects. */
     uint64_t charge;                           /* pool bytes of its units */
     uint64_t number;                           /* in the log; 0 until that has something to say */
-    uint64_t told;                             /* what it met when the log last said so */
+    uint64_t logged;                           /* Identifies the faults last logged. */
     uint64_t healed_ns; /* what had arrived by then has met a cut; 0: there was none */
     uint16_t from, to;
     bool pipeline_ready, piped, cut;
@@ -102,7 +102,7 @@ struct packet_node {
     uint64_t serial;
     uint16_t slot;
     bool seen;
-    struct answer_limit outside; /* of what it is told of packets for no address of the lab */
+    struct answer_limit outside; /* Limits replies to packets for addresses outside the lab. */
     struct packet_reader reader; /* zero: another worker reads its port */
 };
 
@@ -118,8 +118,8 @@ struct packet_cable {
     struct packet_tap taps[PACKET_DIRECTIONS];
 };
 
-/* On its way to its receiver: a frame of the port, a unit, or several units that are segments side
- * by side of one super-packet. */
+/* This is on its way to the receiver: a frame from the port, a unit, or several units that are
+ * adjacent segments of one GSO packet. */
 struct packet_leaving {
     struct packet_link *link;
     struct packet_unit *first; /* NULL: it is a frame until the callback ends */
@@ -219,7 +219,8 @@ const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsi
 
 /* address.c */
 
-/* Answers in the place of the node that the frame asks for. False: it is no such question. */
+/* Replies on behalf of the node that the frame asks for. Returns false if it is not such a
+ * query. */
 bool packet_respond_neighbour(struct packet_node *node, const struct packet_frame *frame);
 
 /* link.c */
@@ -244,9 +245,10 @@ static inline struct packet_unit *packet_unit_of(const struct fault_unit *unit)
 }
 /* With a copy of the frame. NULL: the link has its share of the memory, or there is none. */
 struct packet_unit *packet_unit_hold(struct packet_link *link, const struct packet_view *view);
-/* A copy of a super-packet, and units for its segments; a super without units is to be released. */
+/* These copy a GSO packet and make units for its segments. A copy without units must be
+ * released. */
 struct packet_gso *packet_gso_hold(struct packet_link *link, const struct packet_view *view);
-struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_gso *super,
+struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_gso *gso,
                                              uint32_t index);
 struct packet_unit *packet_unit_copy(struct packet_link *link, const struct packet_unit *unit);
 /* What is left of the packet: stages cut it short by lowering unit.bytes. */
@@ -256,7 +258,7 @@ struct packet_view packet_unit_view(struct packet_plane *plane, const struct pac
 /* The unit has bytes of its own from now on, which may be changed. False: no memory. */
 bool packet_unit_own(struct packet_link *link, struct packet_unit *unit);
 void packet_unit_release(struct packet_link *link, struct packet_unit *unit);
-void packet_gso_release(struct packet_link *link, struct packet_gso *super);
+void packet_gso_release(struct packet_link *link, struct packet_gso *gso);
 
 /* leave.c */
 
@@ -268,9 +270,9 @@ void packet_leave_unit(struct packet_link *link, struct packet_unit *unit);
 void packet_leave_flush(struct packet_plane *plane);
 /* Sends what severd says itself, in the place of the node in slot `from`, to the one in slot `to`.
  * fault_slot: whose answer it is, or UINT16_MAX. */
-void packet_say(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
-                uint16_t to, const struct packet_view *view, uint16_t fault_slot);
-/* Counts the frame in hand as dropped, and tells the captures. */
+void packet_send_reply(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
+                       uint16_t to, const struct packet_view *view, uint16_t fault_slot);
+/* Counts the current frame as dropped, and notifies the captures. */
 void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
                  const struct packet_view *view, enum fault_cause cause);
 void packet_count_drop(struct packet_link *link, enum fault_cause cause, uint64_t packets);
@@ -278,7 +280,7 @@ static inline bool packet_is_noted(const struct packet_plane *plane)
 {
     return plane->captures || log_shows(LOG_LEVEL_DEBUG);
 }
-/* Tells the captures and the debug log, where there are any. */
+/* Notifies the captures and the debug log, if they are enabled. */
 void packet_note(struct packet_plane *plane, const struct packet_view *view,
                  const struct packet_fate *fate);
 

@@ -1,9 +1,8 @@
-/* The Ethernet addresses that a node has besides its device's own: of a macvlan, of a virtual
- * router (VRRP), of what is behind a bridge in it. Learned from what it sends, as a bridge learns.
+/* Learns a node's additional Ethernet addresses from the frames that it sends, as a bridge does.
+ * They belong to a macvlan, a virtual router (VRRP) or hosts behind a bridge in the node.
  *
- * Threading. Each port has a table; the one thread that reads the port writes it, and any may look.
- * An address that has moved is in the tables of two ports: where it was seen last is where it is.
- */
+ * Each port has a table. Only the thread that reads the port writes to it, but any thread may read
+ * it. An address that has moved is in the tables of two ports, and the newer entry wins. */
 #ifndef SEVER_PACKET_LEARNED_H
 #define SEVER_PACKET_LEARNED_H
 

@@ -1,9 +1,7 @@
-/* Theory of operation
- *
- * What leaves during one callback, be it from a port or from a pipeline, is collected and sent
- * before the callback ends: one system call for all packets of a link, in their order. A frame of
- * the port is sent from where the kernel has put it. Segments of one super-packet that leave side
- * by side are sent as one again, as a receiving device would put them together. */
+/* Theory of operation. Packets that leave a port or a pipeline during one callback are collected
+ * and sent before it returns, in order and with one system call per link. A port's frame is sent
+ * from where the kernel put it. Adjacent segments of one GSO packet are merged again, as a
+ * receiving device would merge them. */
 #include "proxy/base/monotonic.h"
 #include "proxy/packet/internal.h"
 
@@ -12,7 +10,7 @@ void packet_count_drop(struct packet_link *link, enum fault_cause cause, uint64_
     fault_counter_add(&link->counters->dropped[cause], packets);
 }
 
-static void tell(const struct fault_plan *plan, const struct capture_packet *packet)
+static void log_packet(const struct fault_plan *plan, const struct capture_packet *packet)
 {
     static const char *const fates[] = {[CAPTURE_DROPPED] = "dropped by ",
                                         [CAPTURE_DELIVERED] = "delivered",
@@ -51,7 +49,7 @@ void packet_note(struct packet_plane *plane, const struct packet_view *view,
     if (plane->captures)
         capture_note(plane->captures, plane->worker, &packet);
     if (log_shows(LOG_LEVEL_DEBUG))
-        tell(plane->plan, &packet);
+        log_packet(plane->plan, &packet);
 }
 
 void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
@@ -67,8 +65,8 @@ void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
     packet_note(plane, view, &fate);
 }
 
-void packet_say(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
-                uint16_t to, const struct packet_view *view, uint16_t fault_slot)
+void packet_send_reply(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
+                       uint16_t to, const struct packet_view *view, uint16_t fault_slot)
 {
     const struct packet_parts parts = {.header = view->header, .length = view->length};
     bool taken = packet_port_send(port, &parts, 1) == 1;
@@ -123,19 +121,19 @@ static void release_units(const struct packet_leaving *leaving)
     }
 }
 
-/* Segments side by side are a super-packet again: new headers, and a part of the old payload. */
+/* Merges adjacent segments into a GSO packet, with new headers and part of the old payload. */
 static struct packet_parts parts_of(struct packet_leaving *leaving)
 {
-    const struct packet_gso *super = leaving->first ? leaving->first->super : NULL;
-    if (!super)
+    const struct packet_gso *gso = leaving->first ? leaving->first->gso : NULL;
+    if (!gso)
         return (struct packet_parts){.header = leaving->view.header,
                                      .length = leaving->view.length};
     struct packet_parts parts = {.header = &leaving->headers.header,
-                                 .length = super->segmenter.frame.payload};
+                                 .length = gso->segmenter.frame.payload};
     uint32_t first = leaving->first->index;
-    segment_headers(&super->segmenter, first, leaving->count, &leaving->headers.header,
+    segment_headers(&gso->segmenter, first, leaving->count, &leaving->headers.header,
                     leaving->headers.frame);
-    parts.rest = segment_payload(&super->segmenter, first, leaving->count, &parts.rest_length);
+    parts.rest = segment_payload(&gso->segmenter, first, leaving->count, &parts.rest_length);
     return parts;
 }
 
@@ -203,10 +201,10 @@ void packet_leave(struct packet_link *link, const struct packet_view *view)
 static struct packet_leaving *find_run(struct packet_link *link, const struct packet_unit *unit)
 {
     struct packet_plane *plane = link->plane;
-    if (plane->leaving_count == 0 || !unit->super)
+    if (plane->leaving_count == 0 || !unit->gso)
         return NULL;
     struct packet_leaving *last = &plane->leaving[plane->leaving_count - 1];
-    bool follows = last->link == link && last->first && last->first->super == unit->super &&
+    bool follows = last->link == link && last->first && last->first->gso == unit->gso &&
                    last->first->index + last->count == unit->index;
     return follows ? last : NULL;
 }
@@ -221,7 +219,7 @@ void packet_leave_unit(struct packet_link *link, struct packet_unit *unit)
         *leaving->end = &unit->unit;
     } else {
         struct packet_view view = {.segments = 1, .wire_bytes = unit->wire_bytes};
-        if (!unit->super)
+        if (!unit->gso)
             view = packet_unit_view(link->plane, unit);
         view.tap = unit->tap;
         leaving = add(link, &view, unit->arrived_ns);

@@ -1,20 +1,19 @@
-/* Theory of operation
+/* Theory of operation. A link carries the packets that one node sends to another. Without faults, a
+ * frame is sent directly from the ring. With faults, it is copied into a pool block and pushed into
+ * the pipeline, which delivers or drops it. A GSO packet stays whole unless a fault on the link
+ * acts on individual packets. In that case it is segmented to wire size, so that loss, order and
+ * size are those of real packets.
  *
- * A link carries what one node sends to another. Without faults a frame is sent straight from the
- * ring. With faults it is copied into a pool block and pushed into the pipeline, which delivers or
- * drops it. A super-packet is held whole while no fault on the link means single packets, and cut
- * into packets of wire size otherwise, so that loss, order and size are those of real packets.
+ * Faults see the bytes after the Ethernet header: rate counts them, corrupt flips them and truncate
+ * cuts them. An offloaded checksum is completed before corruption or truncation, because the
+ * receiver would otherwise miss the damage. With `repair`, checksums and lengths are corrected when
+ * the packet leaves.
  *
- * What faults see as a packet's bytes begins behind the Ethernet header: rates count those, and
- * corrupt flips and truncate cuts among them. A checksum that is left to the device is completed
- * before either, for otherwise the receiver would never notice; with `repair` checksums and lengths
- * are made right when the packet leaves.
+ * A cut may end before the packets that arrived or were held during it are processed. A link
+ * therefore remembers when it was healed, and drops the packets that had arrived by then.
  *
- * A cut may be over before anybody has looked at what arrived during it, or was held: so a link
- * remembers when it was healed, and what had arrived by then is dropped as it would have been.
- *
- * Each packet that has arrived, and each copy that a fault asked for, is counted once: as
- * delivered, or as dropped by cause. A super-packet counts as the packets that it stands for. */
+ * Each arriving packet, and each duplicate that a fault makes, is counted once, as delivered or as
+ * dropped with a cause. A GSO packet counts as the number of its segments. */
 #include <assert.h>
 #include <netinet/in.h>
 
@@ -50,8 +49,8 @@ static void drop_unit(struct packet_link *link, struct packet_unit *unit, enum f
     packet_unit_release(link, unit);
 }
 
-/* Bytes that may be changed, with their checksum. False: no memory, or it is a super-packet that
- * can't be cut. */
+/* Makes the bytes writable and completes their checksum. Returns false if memory runs out, or for a
+ * GSO packet that cannot be segmented. */
 static bool unit_complete(struct packet_link *link, struct packet_unit *unit)
 {
     return packet_unit_own(link, unit) && unit->own->header.gso_type == VIRTIO_NET_HDR_GSO_NONE &&
@@ -68,12 +67,12 @@ static void report_sender(struct packet_link *link, const struct packet_port *po
         return;
     unsigned burst = kind == FAULT_ANSWER_RESET ? ANSWER_LIMIT_RESETS : ANSWER_LIMIT_BURST;
     if (answer_limit_allow(&link->limits[kind], burst, loop_now_ns(plane->loop)))
-        packet_say(plane, port, link->to, link->from, answer, fault_slot);
+        packet_send_reply(plane, port, link->to, link->from, answer, fault_slot);
     else
         fault_counter_add(&link->counters->untold[kind], 1);
 }
 
-/* Drops it, and tells the sender. */
+/* Drops the unit and notifies its sender. */
 static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum fault_cause cause,
                         uint16_t fault_slot)
 {
@@ -83,7 +82,7 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
     } answer = {.header = {0}};
     struct packet_view view = packet_unit_view(link->plane, unit);
     struct frame frame;
-    bool tells = !unit->searching;
+    bool notifies = !unit->searching;
     const struct packet_tap *tap = unit->tap;
     frame_parse(view.bytes, view.length, &frame);
     view = (struct packet_view){.header = &answer.header,
@@ -91,7 +90,7 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
                                 .length = respond_reject(view.bytes, &frame, answer.frame),
                                 .network = frame.network};
     drop_unit(link, unit, cause, fault_slot);
-    if (!view.length || !tells)
+    if (!view.length || !notifies)
         return;
     const struct packet_port *port = tap ? packet_tap_way_back(tap, answer.frame, view.length)
                                          : link->plane->nodes[link->from].spec->port;
@@ -117,8 +116,9 @@ static void reset_unit(struct packet_link *link, struct packet_unit *unit)
                                 .network = frame.network};
     packet_leave_flush(plane); /* the RST must not overtake the segments before it */
     if (view.length)
-        packet_say(plane, unit->tap ? unit->tap->reader.port : plane->nodes[link->to].spec->port,
-                   link->from, link->to, &view, unit->unit.reset_by);
+        packet_send_reply(plane,
+                          unit->tap ? unit->tap->reader.port : plane->nodes[link->to].spec->port,
+                          link->from, link->to, &view, unit->unit.reset_by);
     reject_unit(link, unit, FAULT_CAUSE_DISCARD, unit->unit.reset_by);
 }
 
@@ -211,15 +211,15 @@ static bool sink_matches(void *context, const struct fault_unit *fault_unit,
            match_packet(program, view.bytes + view.network, bytes, bytes);
 }
 
-/* A segment of a super-packet has the ports of the whole, so it need not be written out. */
+/* A segment has the same ports as its GSO packet, so it need not be written out. */
 static bool sink_identify(void *context, const struct fault_unit *fault_unit,
                           struct fault_packet *packet)
 {
     const struct packet_link *link = context;
     const struct packet_unit *unit = packet_unit_of(fault_unit);
     struct frame frame;
-    if (unit->super)
-        return identify_packet(unit->super->bytes.frame, &unit->super->segmenter.frame, link->from,
+    if (unit->gso)
+        return identify_packet(unit->gso->bytes.frame, &unit->gso->segmenter.frame, link->from,
                                link->to, packet);
     frame_parse(unit->own->frame, unit->length, &frame);
     return identify_packet(unit->own->frame, &frame, link->from, link->to, packet);
@@ -293,14 +293,14 @@ static void link_start_pipeline(struct packet_link *link)
                               .matches = sink_matches,
                               .identify = sink_identify,
                               .context = link};
-    struct fault_flow told = {.medium = FAULT_DATAGRAM,
-                              .states = link->plane->states,
-                              .connections = link->plane->connections};
-    fault_pipeline_init(link->pipeline, &told, &sink);
+    struct fault_flow description = {.medium = FAULT_DATAGRAM,
+                                     .states = link->plane->states,
+                                     .connections = link->plane->connections};
+    fault_pipeline_init(link->pipeline, &description, &sink);
     link->pipeline_ready = true;
 }
 
-/* Whether a super-packet may pass this fault as one. */
+/* Returns whether a GSO packet may pass this fault unsegmented. */
 static bool keeps_whole(const struct ruleset_fault *spec)
 {
     const struct fault_type *type = fault_type_of(spec->type);
@@ -334,8 +334,8 @@ static void link_apply(struct packet_link *link)
 static void link_report(struct packet_link *link)
 {
     char meets[FAULT_MEETS_MAX], place[FAULT_PLACE_MAX];
-    if (!fault_pipeline_report(link->pipeline_ready ? link->pipeline : NULL, link->cut, &link->told,
-                               meets))
+    if (!fault_pipeline_report(link->pipeline_ready ? link->pipeline : NULL, link->cut,
+                               &link->logged, meets))
         return;
     if (!link->number)
         link->number = log_number();
@@ -387,8 +387,8 @@ static void hold_whole(struct packet_link *link, const struct packet_view *view)
         drop_view(link, view, FAULT_CAUSE_QUEUE);
 }
 
-/* Those segments of a super-packet, from `first` on, that found no room. Captures see them as the
- * packets that they are on the wire, for so they see the others; when none found room it is one. */
+/* Drops the segments of a GSO packet, from `first` on, for which there was no room. Captures see
+ * them at wire size like the other segments, or as one packet if none found room. */
 static void drop_segments(struct packet_link *link, const struct packet_view *view, uint32_t first)
 {
     struct packet_plane *plane = link->plane;
@@ -410,23 +410,23 @@ static void drop_segments(struct packet_link *link, const struct packet_view *vi
         drop_view(link, &rest, FAULT_CAUSE_QUEUE);
 }
 
-/* Each packet that the super-packet stands for, by itself. All of them are held before the first is
- * pushed: what that makes of it must not take the bytes from under the others. */
+/* Pushes each segment of a GSO packet separately. All are held before the first is pushed, so that
+ * processing one cannot free the bytes of the others. */
 static void hold_segments(struct packet_link *link, const struct packet_view *view)
 {
     struct fault_unit *first = NULL, **end = &first;
-    struct packet_gso *super = packet_gso_hold(link, view);
+    struct packet_gso *gso = packet_gso_hold(link, view);
     uint32_t held = 0;
-    for (; super && held < view->segments; held++) {
-        struct packet_unit *unit = packet_unit_hold_segment(link, super, held);
+    for (; gso && held < view->segments; held++) {
+        struct packet_unit *unit = packet_unit_hold_segment(link, gso, held);
         if (!unit)
             break;
         *end = &unit->unit;
         end = &unit->unit.next;
     }
     *end = NULL;
-    if (super && !first)
-        packet_gso_release(link, super);
+    if (gso && !first)
+        packet_gso_release(link, gso);
     while (first) {
         struct fault_unit *next = first->next;
         unit_push(link, packet_unit_of(first));

@@ -1,10 +1,9 @@
-/* Who has this address? ARP requests (RFC 826) and neighbour solicitations (RFC 4861) are answered
- * in the node's place, so that a cut link is silence, as of a cable that was cut further on, and
- * not "no route to host".
+/* Answers ARP requests (RFC 826) and neighbour solicitations (RFC 4861) on behalf of nodes, so that
+ * a cut link causes silence, like a cable cut farther away, and not "no route to host".
  *
- * Left alone, as any other frame to a group: what announces an address (gratuitous ARP, unsolicited
- * advertisements), what asks whether an address is free (ARP probes, solicitations from ::), what a
- * node asks about itself, and addresses that nobody knows. */
+ * The following are forwarded like any other multicast frame: address announcements (gratuitous
+ * ARP, unsolicited advertisements), tests whether an address is free (ARP probes, solicitations
+ * from ::), a node's queries for its own address, and queries for unknown addresses. */
 #ifndef SEVER_PACKET_NEIGHBOUR_H
 #define SEVER_PACKET_NEIGHBOUR_H
 
@@ -28,8 +27,8 @@ bool neighbour_is_chatter(const unsigned char *bytes, uint32_t length);
 typedef const unsigned char *neighbour_lookup(const void *context, const unsigned char *address,
                                               uint32_t size);
 
-/* Writes the answer for the sender of the frame, complete with its checksum. Returns its length; 0:
- * the frame is not such a question, and goes its way. */
+/* Writes the reply for the frame's sender, including its checksum, and returns its length. Returns
+ * 0 if the frame is not such a query and should be forwarded. */
 uint32_t neighbour_response(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
                             const void *context, unsigned char answer[NEIGHBOUR_RESPONSE_MAX]);
 
@@ -44,8 +43,8 @@ struct neighbour_claim {
 bool neighbour_read_claim(const unsigned char *bytes, uint32_t length,
                           struct neighbour_claim *claim);
 
-/* The link-local IPv6 address that Linux makes of an Ethernet address when it isn't told otherwise
- * (RFC 4291, appendix A), for a lookup that knows those too. */
+/* Computes the link-local IPv6 address that Linux derives by default from an Ethernet address (RFC
+ * 4291, appendix A), for lookups that also cover these. */
 void neighbour_link_local(const unsigned char mac[FRAME_MAC], unsigned char address[16]);
 
 #endif

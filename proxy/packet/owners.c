@@ -1,4 +1,4 @@
-/* Who is at the far end of a cable: cable.h. */
+/* Identifies the far end of a cable (cable.h). */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,27 +1,26 @@
-/* The packet plane: the switch between the nodes of a lab, as one worker sees it. Adopted nodes
- * have the same links, but no switch of ours (cable.h).
+/* The packet plane is one worker's part of the switch between the nodes of a lab. Adopted nodes
+ * have the same links, but their own network does the switching (cable.h).
  *
- * Threading as in the other planes. Each node has a port (ring.h), which one worker reads; a packet
- * from node n1 to node n2 is on the link n1->n2 of the plan, and the worker that reads n1's port
- * has all links from n1: their order, queues, random sequences and counters are its alone. Any
- * worker sends through any port.
+ * Threading works as in the other planes. Each node has a port (ring.h), which one worker reads. A
+ * packet from n1 to n2 is on the plan's link n1->n2. The worker that reads n1's port owns all links
+ * from n1, with their order, queues, random sequences and counters. Any worker may send through any
+ * port.
  *
- * The destination is known by the Ethernet address: that of a node's device, or one that the node
- * has sent from (learned.h). Broadcast and multicast go to all other nodes, each copy on its own
- * link, and what is for an address that nobody has shown to have to those that have several. ARP
- * and neighbour solicitations for a node's address are answered here, whatever the state of the
- * link, so that a cut is silence and not "no route to host". On the node's link to no node is
- * counted what is for an Ethernet address that no node has (discard), the frames that its port had
- * no room for, or not for all of it (queue; a super-packet is one of them), and what was at its
- * port when the node went (queue).
+ * The Ethernet address selects the destination. It is the address of a node's device, or one that
+ * the node has sent from (learned.h). Broadcast and multicast go to all other nodes, each copy on
+ * its own link. A frame for an unknown address goes to the nodes that have several addresses. The
+ * plane answers ARP and neighbour solicitations for a node's address whatever the state of the
+ * link, so that a cut causes silence and not "no route to host". Each node also has a link to no
+ * node. It counts frames for an Ethernet address that no node has (as discard), frames that did not
+ * fit entirely into the port (as queue, one per GSO packet), and frames that were still at the port
+ * when the node was removed (as queue).
  *
- * A cut drops what arrives and what is still on its way, however short it is. Packets that cross
- * links without faults that mean single packets go as they came, super-packets too; on a link with
- * one they are cut into packets of wire size first, and faults and counters see those. What is left
- * of one super-packet and leaves side by side at one moment the receiver gets as one again, as from
- * a device that puts together what it receives (GRO). Which faults these are, and what it means for
- * their statistics, is in FAULT-MODEL.md. A packet's delay is counted from when the kernel had it
- * from the sender. */
+ * However short a cut is, it drops both arriving packets and those in flight. GSO packets cross a
+ * link unchanged unless it has a fault that acts on individual packets. They are then segmented to
+ * wire size first, and faults and counters see the segments. Adjacent segments that leave at the
+ * same moment are merged again for the receiver, as GRO would do. FAULT-MODEL.md lists these faults
+ * and the effect on their statistics. A packet's delay is measured from the time at which the
+ * kernel received it from the sender. */
 #ifndef SEVER_PACKET_PACKET_H
 #define SEVER_PACKET_PACKET_H
 
@@ -43,8 +42,8 @@
 
 enum { PACKET_ADDRESSES_MAX = 4 };
 
-/* Whoever sends to this Ethernet address, the router's that there is not, is told that the network
- * can't be reached; the packet is counted as one for an address that no node has. */
+/* This is the Ethernet address of the router that does not exist. A sender is told that the network
+ * is unreachable, and its packet counts as one for an address that no node has. */
 #define PACKET_OUTSIDE_MAC "\x02\x5e\0\0\0\0"
 
 /* One node's port. */

@@ -1,9 +1,7 @@
-/* Theory of operation
- *
- * A node of the table has a place by its slot, and the links from the nodes that this worker reads
- * to all others are open. A node whose serial is another has another device: what was on its way
- * from or to the old one is dropped (counted as queue), so is what it has sent and nobody has read
- * yet, and its links begin anew. */
+/* Theory of operation. Nodes are stored by slot, and the worker opens the links from the nodes that
+ * it reads to all others. A node with a new serial has a new device. Its links are reset, and
+ * packets in flight from or to the old device, including unread ones, are dropped and counted as
+ * queue. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>

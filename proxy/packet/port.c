@@ -1,12 +1,11 @@
-/* Theory of operation
+/* Theory of operation. When a port has frames, the worker takes a batch, passes each frame to its
+ * links, sends the output, and returns the frames to the kernel. A callback handles a bounded
+ * number of frames and bytes, because it blocks the loop. Another frame or a reply is likely to
+ * follow at once, so the loop lingers.
  *
- * When a port has frames, a batch of them is taken, each goes to the links that it is for, and when
- * all that leaves has been sent they are given back to the kernel. One callback takes so many
- * frames and bytes and no more, for nobody else runs meanwhile. Behind a frame another one or its
- * answer is likely to come at once, so the loop lingers.
- *
- * What a port had no room for was on no link yet: it is counted on the node's link to no node. The
- * kernel is asked a moment after frames have come, so not while nothing goes on. */
+ * Frames that overflowed a port were on no link yet, so they count on the node's link to no node.
+ * The kernel's drop counter is read shortly after frames arrive, and never while the port is
+ * idle. */
 #include <string.h>
 
 #include "proxy/base/log.h"

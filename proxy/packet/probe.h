@@ -1,13 +1,13 @@
-/* What packet sockets can tell on this kernel. */
+/* Probes which offloads packet sockets can represent on this kernel. */
 #ifndef SEVER_PACKET_PROBE_H
 #define SEVER_PACKET_PROBE_H
 
 #include <stdbool.h>
 
-/* Whether their virtio-net header knows UDP's super-packets (UDP_SEGMENT, as QUIC sends them):
- * since Linux 6.2, and in kernels that have it from there. Where it doesn't, a device must make
- * none: the kernel drops what it can't tell. It is tried in the network namespace that the thread
- * is in, whose lo is up. Needs CAP_NET_RAW there. */
+/* Returns whether the virtio-net header supports UDP GSO (UDP_SEGMENT, as QUIC uses), which it does
+ * since Linux 6.2 and in backports. Otherwise the kernel drops such packets, so devices must not
+ * produce them. The probe runs in the thread's network namespace, where lo must be up and the
+ * caller needs CAP_NET_RAW. */
 bool packet_probe_udp(void);
 
 #endif

@@ -1,5 +1,4 @@
-/* A packet that a fault with `repair` has changed or cut short, made one that its receiver takes.
- */
+/* Makes a packet acceptable to its receiver after a fault with `repair` changed or truncated it. */
 #ifndef SEVER_PACKET_REPAIR_H
 #define SEVER_PACKET_REPAIR_H
 

@@ -1,40 +1,35 @@
-/* Theory of operation
- *
- * The small ring. The kernel writes frames into slots of a fixed size, in turn, and gives each to
- * the reader by its status word; the reader gives it back the same way (TPACKET_V2). A slot is
+/* Theory of operation. The kernel writes small frames into a ring of fixed-size slots, in turn. A
+ * status word passes each slot to the reader and back (TPACKET_V2). A slot has this layout:
  *
  *     tpacket2_hdr, sockaddr_ll | room | virtio_net_hdr | Ethernet frame
  *
- * and RESERVE makes the room such that the IP header is at a multiple of 16, and that a VLAN tag,
- * which the kernel has taken out of the frame, can be put back by moving what is in front of it.
+ * RESERVE sizes the room so that the IP header is aligned to 16 bytes, and so that a VLAN tag that
+ * the kernel removed can be restored by moving the bytes in front of it.
  *
- * The large frames are not written into a ring, if that can be avoided: slots of 64 KiB, one after
- * the other, are never in a processor's cache when their turn comes. They wait in the socket's
- * queue, not copied yet, and are received into buffers that were just used: so few at a time that
- * these fit a cache (WARM_BYTES, by the length that frames had the last time). A TCP stream through
- * two ports is faster by a third. The queue must take PACKET_QUEUE_BYTES, though, or it loses
- * packets that a ring would not; before Linux 6.18 only root may ask for as much where the
- * administrator (net.core.rmem_max) has not. Where it can't be had there is a ring for them, too.
- * Its slots take any super-packet, so there are few of them; a block of them is a power of two, for
- * that is what the kernel allocates. Only a node that raises the size of its device's super-packets
- * above 64 KiB (gso_max_size) has longer ones: they are there in part, and the reader is told so.
+ * Large frames avoid a ring if possible, because successive slots of 64 KiB are never in the CPU's
+ * cache. They wait uncopied in the socket's queue, and are received into recently used buffers, in
+ * batches that fit the cache (WARM_BYTES, estimated from the previous frames' length). This makes a
+ * TCP stream through two ports a third faster. However, the queue must hold PACKET_QUEUE_BYTES, or
+ * it loses packets that a ring would keep. Before Linux 6.18, only root may ask for that much
+ * unless net.core.rmem_max was raised. Without such a queue, large frames get a ring too. Its slots
+ * fit any GSO packet, so there are few of them, and a block's size is a power of two, as the kernel
+ * allocates it. Frames are longer only if a node raises its device's gso_max_size above 64 KiB.
+ * These are truncated, and the reader is informed.
  *
- * Order. Of two frames that came one behind the other the kernel has completed the first before it
- * begins with the second, so whoever sees the second in one ring or queue and then looks at the
- * other finds the first there. A frame is therefore taken only when the other has been looked at
- * after it was seen; of two that are there, the one with the earlier time goes first. (Frames that
- * two processors bring in at once have no order, here or in the kernel.) The time is the wall
- * clock: while someone sets that back, two frames may change places. To look into the queue is a
- * system call, and takes frames out of it. So it is done once for all that are taken together: of
- * the small ones that have been there before, those go that are older than what it gave, and all if
- * it had no more.
+ * The kernel completes one frame before it starts the next. A reader that sees the second frame in
+ * one ring or queue and then checks the other therefore finds the first. So a frame is taken only
+ * after the other source has been checked since it was seen, and the earlier timestamp goes first.
+ * (Frames that two CPUs deliver at once have no order, here or in the kernel.) Timestamps use the
+ * wall clock, so setting it back can swap two frames. Checking the queue is a system call that
+ * removes frames, so it is done once per batch. The small frames that were already waiting are then
+ * taken if they are older than the frames received, or all of them if the queue is drained.
  *
- * The time is that of when the node has sent, not of when its frame came here, which on a busy
- * processor is later: a cut may be over by then. For that the kernel is asked to stamp what comes
- * in: on the whole host, some 25 ns a packet.
+ * A timestamp must record when the node sent the frame. On a busy CPU the frame arrives here later,
+ * when a cut may be over. The kernel is therefore asked to timestamp incoming packets, which
+ * affects the whole host and costs about 25 ns per packet.
  *
- * Sending copies. MSG_ZEROCOPY is for TCP and UDP, and a TX ring calls a frame free when the veth
- * device has taken the packet, while the receiver's socket still refers to it. */
+ * Sending copies the data. MSG_ZEROCOPY supports only TCP and UDP, and a TX ring frees a frame when
+ * the veth device takes the packet, while the receiver's socket still refers to it. */
 #include "proxy/packet/ring.h"
 
 #include <assert.h>
@@ -114,7 +109,7 @@ struct ring {
     uint32_t slot_bytes, slots_in_block, slots;
     uint32_t taken;        /* number of the next slot to take */
     uint32_t held;         /* how many before it are not released yet */
-    _Atomic uint64_t lost; /* that the kernel has told; it forgets what it has told */
+    _Atomic uint64_t lost; /* Sums the kernel's drop count, which each read resets. */
 };
 
 /* Frames received from the large socket, when it has no ring. */
@@ -398,13 +393,13 @@ static void ring_release(struct ring *ring)
     }
 }
 
-/* What the kernel tells with a frame. */
-union told {
+/* Holds the control messages that come with a frame. */
+union control {
     struct cmsghdr header; /* for its alignment */
     char bytes[CMSG_SPACE(sizeof(struct timespec)) + CMSG_SPACE(sizeof(struct tpacket_auxdata))];
 };
 
-static void read_reported(struct msghdr *message, struct packet_frame *frame)
+static void read_control(struct msghdr *message, struct packet_frame *frame)
 {
     struct vlan vlan = {0};
     for (struct cmsghdr *part = CMSG_FIRSTHDR(message); part; part = CMSG_NXTHDR(message, part)) {
@@ -429,8 +424,8 @@ static unsigned receive_count(const struct queue *queue, unsigned room)
     return count < room ? count : room;
 }
 
-/* An error is about what happened, to the device or to a frame that has no virtio-net header
- * (EINVAL: it is gone), not about what waits: it is told once. */
+/* An error is reported once, and concerns the device or a dropped frame without a virtio-net header
+ * (EINVAL). It does not concern the frames that are waiting. */
 static int receive(struct ring *large, struct mmsghdr *messages, unsigned count)
 {
     int got = -1;
@@ -452,7 +447,7 @@ static void read_frame(struct mmsghdr *message, struct packet_frame *frame)
                                    .length = message->msg_len - HEADER_BYTES,
                                    .is_partial = message->msg_hdr.msg_flags & MSG_TRUNC,
                                    .kind = PACKET_RING_LARGE};
-    read_reported(&message->msg_hdr, frame);
+    read_control(&message->msg_hdr, frame);
 }
 
 /* Whether there may be more. */
@@ -460,15 +455,15 @@ static bool queue_receive(struct queue *queue, struct ring *large, unsigned room
 {
     struct mmsghdr messages[RECEIVE_MAX];
     struct iovec vectors[RECEIVE_MAX];
-    union told told[RECEIVE_MAX];
+    union control controls[RECEIVE_MAX];
     unsigned count = receive_count(queue, room);
     for (unsigned i = 0; i < count; i++) {
         vectors[i] = (struct iovec){queue->buffers + (size_t)i * BUFFER_BYTES + ROOM,
                                     HEADER_BYTES + PACKET_BYTES_MAX};
         messages[i].msg_hdr = (struct msghdr){.msg_iov = &vectors[i],
                                               .msg_iovlen = 1,
-                                              .msg_control = &told[i],
-                                              .msg_controllen = sizeof(told[i])};
+                                              .msg_control = &controls[i],
+                                              .msg_controllen = sizeof(controls[i])};
     }
     int got = receive(large, messages, count);
     uint64_t bytes = 0;
@@ -553,10 +548,10 @@ uint64_t packet_port_lost(struct packet_port *port)
     uint64_t lost = 0;
     for (int kind = 0; kind < PACKET_RINGS; kind++) {
         struct ring *ring = &port->rings[kind];
-        struct tpacket_stats told; /* since the last time */
-        socklen_t size = sizeof(told);
-        if (getsockopt(ring->fd, SOL_PACKET, PACKET_STATISTICS, &told, &size) == 0)
-            atomic_fetch_add_explicit(&ring->lost, told.tp_drops, memory_order_relaxed);
+        struct tpacket_stats stats; /* since the last time */
+        socklen_t size = sizeof(stats);
+        if (getsockopt(ring->fd, SOL_PACKET, PACKET_STATISTICS, &stats, &size) == 0)
+            atomic_fetch_add_explicit(&ring->lost, stats.tp_drops, memory_order_relaxed);
         lost += atomic_load_explicit(&ring->lost, memory_order_relaxed);
     }
     return lost;
@@ -599,8 +594,7 @@ static int send_some(const struct packet_port *port, const struct packet_parts *
     return sent < 0 ? -errno : sent;
 }
 
-/* What it could not send the kernel tells once more, with the next call: which is about another
- * packet. */
+/* The kernel reports a failed send again at the next call, which is about another packet. */
 static void forget_error(int fd)
 {
     int code;

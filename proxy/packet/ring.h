@@ -1,17 +1,16 @@
-/* The other end of a node's device: two AF_PACKET sockets that the kernel gives what the node sends
- * to, and the way to send to it.
+/* A port is the outer end of a node's device. Two AF_PACKET sockets receive the node's frames, and
+ * the port also sends frames to the node.
  *
- * Theory of operation. A device carries super-packets of 64 KiB (offloads) and small ones, and a
- * ring has frames of one size. So there are two sockets on one device, with a filter each: frames
- * that fit PACKET_SMALL_BYTES are written into a ring by the kernel and need no call each; all
- * others wait in the large socket's queue, or, where that may not be made long enough, in a ring of
- * their own (ring.c says why). Each frame carries the time of its arrival, by which the reader puts
- * the two in order. Frames come with a virtio-net header right in front of the Ethernet header, and
- * are sent with one: so a packet that crosses untouched keeps its offloads, and is sent from the
- * very frame that it was received in.
+ * Theory of operation. A device carries both small packets and GSO packets of 64 KiB, but a ring
+ * has one frame size. The device therefore has two sockets with one filter each. The kernel writes
+ * frames of up to PACKET_SMALL_BYTES into a ring, so they need no system call each. Larger frames
+ * wait in the other socket's queue, or in a second ring if that queue cannot be made long enough
+ * (see ring.c). The reader merges the two sources by arrival time. Frames are received and sent
+ * with a virtio-net header directly before the Ethernet header, so an unchanged packet keeps its
+ * offloads and is sent from the buffer that received it.
  *
- * What the kernel found no room for is counted (packet_port_lost). What is sent is never seen
- * here. */
+ * packet_port_lost counts the frames for which the kernel had no room. A port never receives the
+ * frames that it sends. */
 #ifndef SEVER_PACKET_RING_H
 #define SEVER_PACKET_RING_H
 
@@ -26,9 +25,9 @@
 enum packet_ring_kind { PACKET_RING_SMALL, PACKET_RING_LARGE /* or a queue */, PACKET_RINGS };
 enum { PACKET_SMALL_BYTES = 1920, PACKET_BYTES_MAX = 65535 + 14 + 4 };
 #define PACKET_RING_BYTES (UINT64_C(12) << 20) /* the default of a port */
-/* Of a queue for large frames, by default; a longer one makes TCP's standing queue longer and the
- * caches colder, and a stream slower. As the kernel counts, where a full super-packet has some
- * 70 KiB. */
+/* This is the default size of the queue for large frames, in the kernel's accounting of about
+ * 70 KiB per full GSO packet. A longer queue adds standing delay, cools the caches and slows a
+ * stream. */
 enum { PACKET_QUEUE_BYTES = 2 << 20 };
 
 /* Makes and binds both sockets in the network namespace that the calling thread is in. ring_bytes:

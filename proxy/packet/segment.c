@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * The headers of a segment are those of the super-packet, with what differs written over. The
- * virtio-net header gives the size of a segment's payload (gso_size); how long the headers are is
- * taken from the packet, for hdr_len is a mere hint. */
+/* Theory of operation. A segment's headers are a copy of the GSO packet's, with the differing
+ * fields overwritten. The virtio-net header gives the payload size of a segment (gso_size). The
+ * length of the headers is parsed from the packet, because hdr_len is only a hint. */
 #include "proxy/packet/segment.h"
 
 #include <netinet/in.h>

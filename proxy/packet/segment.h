@@ -1,5 +1,5 @@
-/* Super-packets: one frame, with a virtio-net header that says how to cut it, which stands for many
- * packets of wire size.
+/* Splits a GSO packet, which is one frame that stands for many packets of wire size. Its virtio-net
+ * header says how to split it.
  *
  *     struct segmenter segmenter;
  *     if (segment_begin(&segmenter, header, bytes, length) > 1)
@@ -8,11 +8,11 @@
  *             segment_next(&segmenter, &its_header, room);
  *         }
  *
- * A segment is what the sender's kernel would have made without offloads: lengths, IPv4's
- * identification (counted on) and header checksum, TCP's sequence number; FIN and PSH are on the
- * last one only, CWR on the first only. The checksum of the transport is left to the device again,
- * with the sum of the pseudo-header of this segment, so no payload is summed here (checksum.h has
- * checksum_complete for who needs it). */
+ * Each segment is what the sender's kernel would have produced without offloads. It has the right
+ * lengths, an incremented IPv4 identification, the IPv4 header checksum and the TCP sequence
+ * number. Only the last segment has FIN and PSH, and only the first has CWR. The transport checksum
+ * stays offloaded and holds the sum of the segment's pseudo-header, so no payload is summed here.
+ * Callers that need the full checksum use checksum_complete (checksum.h). */
 #ifndef SEVER_PACKET_SEGMENT_H
 #define SEVER_PACKET_SEGMENT_H
 
@@ -29,7 +29,7 @@
 enum { SEGMENTS_MAX = 2048 }; /* more than 64 KiB in TCP's smallest segments */
 
 struct segmenter {
-    const unsigned char *bytes; /* the super-packet; borrowed, never written to */
+    const unsigned char *bytes; /* The GSO packet is borrowed and never modified. */
     struct frame frame;
     uint32_t size;  /* of the payload of each but the last */
     uint32_t index; /* of the next one */
@@ -38,11 +38,10 @@ struct segmenter {
     uint8_t type; /* as the virtio-net header says it */
 };
 
-/* How many wire packets a frame stands for: 1 when it is none of several, and then there is nothing
- * to cut. 0: its header says that it is a super-packet, but no segments can be made of it: its
- * headers are broken or not of the kind that gso_type says, or it is a kind that no kernel of ours
- * makes (UFO; more than SEGMENTS_MAX segments, with which one frame would keep everybody waiting).
- * Cheap for what is not a super-packet. */
+/* Returns the number of wire packets that a frame stands for, which is 1, at little cost, for an
+ * ordinary packet. Returns 0 for a GSO packet that cannot be segmented: its headers are broken or
+ * do not match gso_type, it uses UFO, which no supported kernel produces, or it has more than
+ * SEGMENTS_MAX segments and would stall the worker. */
 uint32_t segment_begin(struct segmenter *segmenter, const struct virtio_net_hdr *header,
                        const unsigned char *bytes, uint32_t length);
 
@@ -54,8 +53,8 @@ uint32_t segment_length(const struct segmenter *segmenter);
 uint32_t segment_next(struct segmenter *segmenter, struct virtio_net_hdr *header,
                       unsigned char *bytes);
 
-/* Any `count` segments, from `first` on, as one super-packet again (of one: as a packet): its
- * headers, frame.payload bytes, and its payload, which is a part of the whole one's. */
+/* These rebuild `count` segments, from `first` on, as one GSO packet (or an ordinary packet if
+ * count is 1). It has frame.payload bytes of headers, and a part of the original payload. */
 void segment_headers(const struct segmenter *segmenter, uint32_t first, uint32_t count,
                      struct virtio_net_hdr *header, unsigned char *bytes);
 const unsigned char *segment_payload(const struct segmenter *segmenter, uint32_t first,

@@ -1,4 +1,4 @@
-/* To which links a frame of a lab's node goes: packet.h. */
+/* Chooses the links that carry a frame from a lab's node (packet.h). */
 #include <string.h>
 
 #include "proxy/packet/answer.h"
@@ -18,7 +18,8 @@ static void refuse_outside(struct packet_node *node, const struct packet_frame *
                                .network = parsed.network};
     uint64_t now_ns = loop_now_ns(node->plane->loop);
     if (view.length && answer_limit_allow(&node->outside, ANSWER_LIMIT_RESETS, now_ns))
-        packet_say(node->plane, node->spec->port, FAULT_NO_NODE, node->slot, &view, UINT16_MAX);
+        packet_send_reply(node->plane, node->spec->port, FAULT_NO_NODE, node->slot, &view,
+                          UINT16_MAX);
 }
 
 static void flood(struct packet_node *node, const struct packet_view *view)

@@ -1,9 +1,7 @@
-/* Theory of operation
- *
- * A packet that is held is a unit in a pool block, with its bytes behind it. The segments of a
- * super-packet are held one by one, but their bytes stay together, in a block that all of them
- * refer to: cutting it copies nothing, and neither does putting together what leaves side by side
- * (leave.c). Only who looks at a segment or changes it has it written out. */
+/* Theory of operation. A held packet is a unit in a pool block, followed by its bytes. The segments
+ * of a GSO packet are held separately, but they all refer to one block with its bytes. Splitting
+ * therefore copies nothing, and neither does merging adjacent segments (leave.c). A segment is
+ * written out only when a fault inspects or changes it. */
 #include <assert.h>
 #include <string.h>
 
@@ -70,26 +68,26 @@ struct packet_unit *packet_unit_hold(struct packet_link *link, const struct pack
 
 struct packet_gso *packet_gso_hold(struct packet_link *link, const struct packet_view *view)
 {
-    struct packet_gso *super = block_take(link, sizeof(*super) + view->length);
-    if (!super)
+    struct packet_gso *gso = block_take(link, sizeof(*gso) + view->length);
+    if (!gso)
         return NULL;
-    super->references = 0;
-    super->searching = view->searching;
-    super->tap = view->tap;
-    memcpy(&super->bytes, view->header, sizeof(super->bytes) + view->length);
-    segment_begin(&super->segmenter, &super->bytes.header, super->bytes.frame, view->length);
-    return super;
+    gso->references = 0;
+    gso->searching = view->searching;
+    gso->tap = view->tap;
+    memcpy(&gso->bytes, view->header, sizeof(gso->bytes) + view->length);
+    segment_begin(&gso->segmenter, &gso->bytes.header, gso->bytes.frame, view->length);
+    return gso;
 }
 
-struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_gso *super,
+struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_gso *gso,
                                              uint32_t index)
 {
-    const struct frame *frame = &super->segmenter.frame;
+    const struct frame *frame = &gso->segmenter.frame;
     struct packet_unit *unit = block_take(link, sizeof(*unit));
     uint32_t payload;
     if (!unit)
         return NULL;
-    segment_payload(&super->segmenter, index, 1, &payload);
+    segment_payload(&gso->segmenter, index, 1, &payload);
     uint32_t length = frame->payload + payload, bytes = length - frame->network;
     *unit = (struct packet_unit){.unit = {.bytes = bytes, .segments = 1},
                                  .arrived_ns = link->plane->arrived_ns,
@@ -97,23 +95,23 @@ struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct pa
                                  .wire_bytes = bytes,
                                  .network = frame->network,
                                  .index = index,
-                                 .super = super,
-                                 .searching = super->searching,
-                                 .tap = super->tap};
-    super->references++;
+                                 .gso = gso,
+                                 .searching = gso->searching,
+                                 .tap = gso->tap};
+    gso->references++;
     return unit;
 }
 
 struct packet_unit *packet_unit_copy(struct packet_link *link, const struct packet_unit *unit)
 {
     struct packet_unit *copy =
-        unit->super ? block_take(link, sizeof(*copy)) : unit_take(link, unit->length);
+        unit->gso ? block_take(link, sizeof(*copy)) : unit_take(link, unit->length);
     if (!copy)
         return NULL;
     *copy = *unit;
     copy->unit.next = NULL;
-    if (unit->super) {
-        unit->super->references++;
+    if (unit->gso) {
+        unit->gso->references++;
     } else {
         copy->own = behind(copy);
         memcpy(copy->own, unit->own, sizeof(*copy->own) + unit->length);
@@ -130,7 +128,7 @@ uint32_t packet_unit_bytes(const struct packet_unit *unit)
 static void write_segment(const struct packet_unit *unit, struct virtio_net_hdr *header,
                           unsigned char *frame)
 {
-    const struct segmenter *segmenter = &unit->super->segmenter;
+    const struct segmenter *segmenter = &unit->gso->segmenter;
     uint32_t payload;
     const unsigned char *from = segment_payload(segmenter, unit->index, 1, &payload);
     segment_headers(segmenter, unit->index, 1, header, frame);
@@ -145,7 +143,7 @@ struct packet_view packet_unit_view(struct packet_plane *plane, const struct pac
                                .network = unit->network,
                                .segments = unit->unit.segments,
                                .wire_bytes = is_whole ? unit->wire_bytes : bytes};
-    if (unit->super) {
+    if (unit->gso) {
         write_segment(unit, &plane->scratch.header, plane->scratch.frame);
         view.header = &plane->scratch.header;
         view.bytes = plane->scratch.frame;
@@ -158,31 +156,31 @@ struct packet_view packet_unit_view(struct packet_plane *plane, const struct pac
 
 bool packet_unit_own(struct packet_link *link, struct packet_unit *unit)
 {
-    if (!unit->super)
+    if (!unit->gso)
         return true;
     struct packet_bytes *own = block_take(link, sizeof(*own) + unit->length);
     if (!own)
         return false;
     write_segment(unit, &own->header, own->frame);
-    packet_gso_release(link, unit->super);
-    unit->super = NULL;
+    packet_gso_release(link, unit->gso);
+    unit->gso = NULL;
     unit->own = own;
     return true;
 }
 
 void packet_unit_release(struct packet_link *link, struct packet_unit *unit)
 {
-    if (unit->super)
-        packet_gso_release(link, unit->super);
+    if (unit->gso)
+        packet_gso_release(link, unit->gso);
     else if (unit->own != behind(unit))
         block_give(link, unit->own);
     block_give(link, unit);
 }
 
-void packet_gso_release(struct packet_link *link, struct packet_gso *super)
+void packet_gso_release(struct packet_link *link, struct packet_gso *gso)
 {
-    if (super->references > 1)
-        super->references--;
+    if (gso->references > 1)
+        gso->references--;
     else
-        block_give(link, super);
+        block_give(link, gso);
 }

@@ -1,13 +1,13 @@
-/* Faults that meet a connection as a whole: reject and accept_delay.
+/* Applies the faults that act on a whole connection: reject and accept_delay.
  *
- * A new connection is judged once, just before its dial. One that is there already is judged by the
- * reject faults that refuse everybody, each time a plan comes into force: the draw of its toxicity
- * is the same every time. Of the windows only the fault that has none counts for it: it did not
- * begin after the fault, and a window that opens later is for those that begin then. */
+ * A new connection is checked once, just before it is dialled. An open connection is checked at
+ * each new plan against the reject faults that refuse everybody, and its toxicity draw is the same
+ * every time. Only faults without a window apply to it, because a window affects the connections
+ * that start while it is open. */
 #include "proxy/fault/admission.h"
 #include "proxy/stream/internal.h"
 
-struct fault_flow stream_connection_reported(const struct stream_connection *connection)
+struct fault_flow stream_connection_describe(const struct stream_connection *connection)
 {
     return (struct fault_flow){.medium = FAULT_STREAM,
                                .ordinal = connection->flow_key,
@@ -28,13 +28,13 @@ bool stream_fault_refuses_all(const struct ruleset_fault *fault)
     return is_unbounded_reject(fault) && fault->spared_ppb == 0;
 }
 
-/* Asks the engine; counts what it says. */
-static void judge(const struct stream_connection *connection, const struct fault_flow *told,
-                  const struct fault_entry *entries, size_t count,
-                  struct fault_admission *admission)
+/* Asks the fault engine whether to admit the connection, and counts the result. */
+static void check_admission(const struct stream_connection *connection,
+                            const struct fault_flow *description, const struct fault_entry *entries,
+                            size_t count, struct fault_admission *admission)
 {
     struct stream_plane *plane = connection->plane;
-    fault_admit(entries, count, told, loop_now_ns(plane->loop), admission);
+    fault_admit(entries, count, description, loop_now_ns(plane->loop), admission);
     for (size_t i = 0; i < admission->touched_count; i++)
         if (admission->touched[i] < RULESET_FAULTS_MAX)
             fault_counter_add(&plane->counters->touched[admission->touched[i]], 1);
@@ -46,14 +46,14 @@ bool stream_connection_admit(struct stream_connection *connection)
 {
     const struct stream_flow *up = &connection->flows[STREAM_UP];
     struct fault_entry entries[FAULT_CHAIN_MAX];
-    struct fault_flow told = stream_connection_reported(connection);
+    struct fault_flow description = stream_connection_describe(connection);
     struct fault_admission admission = {0};
     connection->admitted = true;
     size_t count = fault_plan_chain(connection->plane->plan, up->from, up->to,
                                     connection->listener->spec->slot, RULESET_UPSTREAM, entries);
     if (count == 0)
         return true;
-    judge(connection, &told, entries, count, &admission);
+    check_admission(connection, &description, entries, count, &admission);
     connection->dial_ns = connection->begun_ns + admission.delay_ns;
     if (admission.delay_ns > 0)
         stream_report(connection, "is held for %.3f s by accept_delay",
@@ -66,7 +66,7 @@ void stream_connection_review(struct stream_connection *connection,
 {
     struct loop *loop = connection->plane->loop;
     struct fault_entry rejects[FAULT_CHAIN_MAX];
-    struct fault_flow told = stream_connection_reported(connection);
+    struct fault_flow description = stream_connection_describe(connection);
     struct fault_admission admission = {0};
     size_t reject_count = 0;
     uint64_t delay_ns = 0;
@@ -78,9 +78,9 @@ void stream_connection_review(struct stream_connection *connection,
         if (is_unbounded_reject(entries[i].spec))
             rejects[reject_count++] = entries[i];
     }
-    told.states = NULL; /* it has been counted, if it is to be */
+    description.states = NULL; /* it has been counted, if it is to be */
     if (reject_count > 0)
-        judge(connection, &told, rejects, reject_count, &admission);
+        check_admission(connection, &description, rejects, reject_count, &admission);
     if (admission.refused)
         connection->ending = STREAM_TO_RESET;
     if (connection->dial_ns > connection->begun_ns + delay_ns)

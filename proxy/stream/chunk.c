@@ -1,11 +1,10 @@
-/* Chunks, what they count for, and the queue of those that are ready to be written.
+/* Manages chunks, their accounting, and the queue of chunks that are ready to be written.
  *
- * A chunk is charged to its flow by the size of its pool block from take to release. Its bytes
- * count as queued from fill until they are sent or dropped, so that for each flow
+ * A flow is charged the size of a chunk's pool block from take to release. The chunk's bytes count
+ * as queued from fill until they are sent or dropped. Between any two callbacks, each flow
+ * therefore satisfies this equation:
  *
- *     received = sent + dropped + queued
- *
- * holds between any two callbacks. */
+ *     received = sent + dropped + queued */
 #include <assert.h>
 #include <string.h>
 

@@ -1,15 +1,14 @@
-/* How a fault ends a connection.
+/* Ends a connection on behalf of a fault.
  *
- * Theory of operation. What is in the pipelines is dropped (and counted as discarded); then each
- * direction finishes by itself, so that one whose link is cut waits for its heal.
+ * Theory of operation. The pipelines' contents are dropped and counted as discarded. Each direction
+ * then finishes separately, so that a direction whose link is cut waits until it heals.
  *
- * RESET: what is ready is dropped too, each socket is closed with RST.
+ * RESET also drops the ready chunks, and closes each socket with RST.
  *
- * CLOSE: what is ready is written, FIN follows it. A socket that is closed while bytes wait in it
- * sends RST, and so does one that bytes reach after its close; a peer that has sent more than was
- * wanted would see ECONNRESET instead of the end of the stream. So each socket is read, and what
- * comes is thrown away, until its peer's FIN is there. Peers that keep theirs, or never read, are
- * left after STREAM_LINGER_NS. */
+ * CLOSE writes the ready chunks and then sends FIN. A socket sends RST if it is closed with unread
+ * bytes, or if bytes arrive after the close. A peer that has sent too much would then see
+ * ECONNRESET instead of the end of the stream. Each socket is therefore drained until its peer's
+ * FIN arrives. A peer that sends no FIN, or never reads, is abandoned after STREAM_LINGER_NS. */
 #include <assert.h>
 #include <errno.h>
 #include <sys/socket.h>

@@ -1,10 +1,10 @@
-/* A connection's two sockets (state.c has its life).
+/* Manages the two sockets of a connection. state.c has its life cycle.
  *
- * Theory of operation. A socket is watched level-triggered for what the flows want. One that is not
- * read for now is watched edge-triggered, because errors and hang-ups are always reported and would
- * spin; where a fault or a cut holds back what comes, with EPOLLIN too, to count it and to keep a
- * copy (keep.c). A socket that is read is left to recv to tell of a reset, so that the bytes before
- * it are relayed first. */
+ * Theory of operation. A socket is watched level-triggered for the events that its flows need.
+ * While it is not being read, it is watched edge-triggered, because epoll always reports errors and
+ * hang-ups and the loop would spin. If a fault or cut holds back its input, that watch includes
+ * EPOLLIN, so that the input is counted and copied (keep.c). On a socket that is being read, recv
+ * reports a reset, so that the bytes before it are relayed first. */
 #include <assert.h>
 #include <errno.h>
 #include <unistd.h>
@@ -250,7 +250,7 @@ void stream_connection_begin(struct stream_listener *listener, int fd, const str
         return;
     }
     for (int i = 0; i < STREAM_FLOWS; i++)
-        if (connection->flows[i].untold)
+        if (connection->flows[i].log_pending)
             stream_flow_report(&connection->flows[i]);
     stream_connection_dial(connection);
     if (connection->state == STREAM_HELD)

@@ -1,4 +1,4 @@
-/* Dialling the upstream of a connection.
+/* Dials the upstream of a connection.
  *
  * Theory of operation. A connection is HELD while its link is cut or its accept delay is not over.
  * It is then DIALLING. If the upstream is a name, it is resolved for each connection.
@@ -18,7 +18,7 @@
  * a retransmitted SYN, another attempt or the news of a failure would cross the cut. The connection
  * is HELD again, and it is dialled afresh when the link heals.
  *
- * A socket has its filter before its SYN goes out, so that the answer is lost like all else. */
+ * A socket gets its filter before its SYN is sent, so that loss also applies to the SYN-ACK. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>

@@ -1,31 +1,30 @@
-/* Cuts and losses in the kernel: what a plane's sockets let in.
+/* Applies cuts and packet loss in the kernel, with filters on the plane's sockets.
  *
- * Theory of operation. A socket's filter acts on what comes in: for the client's socket that is
- * link client->server, for the upstream one server->client. So each direction of a connection has
- * one socket whose filter cuts it or loses a part of it. A cut is also a stall (flow.c), which is
- * what makes it exact: the filter keeps the kernel from answering, so that peers see silence. New
- * clients are met by the listener's filter: a SYN is lost while the link is cut either way, and
- * with the loss of the upstream direction. Where clients are told apart by address, so are SYNs;
- * those of a client that is no node meet the losses of the route alone.
+ * Theory of operation. A filter acts on a socket's input, which is the link client->server for the
+ * client's socket, and server->client for the upstream's. Each direction therefore has one socket
+ * whose filter drops all or some of it. A cut is also a stall (flow.c), which makes it exact, while
+ * the filter keeps the kernel from replying, so that peers see silence. The listener's filter
+ * handles new clients. It drops a SYN while the link is cut in either direction, and applies the
+ * upstream direction's loss. If clients are identified by address, so are their SYNs, and a client
+ * that is not a node suffers only the route's loss.
  *
- * What a segment is, and what is done so that a lossy link has ordinary ones: segments.c.
+ * segments.c gives lossy links segments of an ordinary size.
  *
- * A plan is taken over without a system call; the filters follow in stream_plane_settle, once every
- * worker is on the plan and before the control call returns. A connection that begins later gets
- * its own as it is accepted or has been dialled.
+ * Applying a plan makes no system call. The filters follow in stream_plane_settle, once every
+ * worker has the plan and before the control call returns. A later connection gets its filters when
+ * it is accepted or dialled.
  *
- * Programs are kept by what they do: a split of many nodes needs a handful, and each is attached to
- * many sockets. One that is thrown out of the cache lives on in the sockets that have it.
+ * Programs are cached by their effect, because a partition of many nodes needs only a few, each
+ * attached to many sockets. An evicted program stays attached to its sockets.
  *
- * A socket that is closed may still have bytes to deliver, and nobody could take its filter off any
- * more, at heal or ever: the ACKs of what it sends would be lost, and the stream would end short.
- * So it goes without.
+ * A socket loses its filter before it is closed. It may still have bytes to deliver, and nobody
+ * could remove the filter afterwards, so its ACKs would be lost and the stream would end short.
  *
- * A peer that goes away says so once, with RST, and a cut that is a filter loses that. So after the
- * heal TCP asks whether it is still there; in the next cut the timer tells it to stop.
+ * A peer that goes away sends one RST, which a filter may drop. After a heal, TCP therefore probes
+ * whether the peer still exists. During the next cut, a timer stops the probes.
  *
- * What a filter drops is counted by the kernel, per socket: the count is read when a filter comes
- * and goes, and every COUNT_NS in between. */
+ * The kernel counts a filter's drops per socket. The count is read when a filter is attached or
+ * removed, and every COUNT_NS in between. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -159,7 +158,7 @@ static int set_filter(struct stream_filters *filters, int fd, struct program_key
     return result;
 }
 
-/* What is told of a route whose sockets do not all have the filter that they should. */
+/* Reports a route whose sockets do not all have the filter that they should. */
 static void note_refused(struct stream_listener *listener, bool *refused, bool now)
 {
     struct fault_counters *counters = listener->plane->counters;
@@ -188,7 +187,7 @@ static void start_probing(struct stream_end *end)
     end->probing_prepared = end->probing = true;
 }
 
-/* In a cut nobody could answer. It is in time long before the first question. */
+/* No peer could reply during a cut. This runs long before the first probe is due. */
 static void stop_probing(struct stream_end *end)
 {
     if (end->probing)
@@ -219,7 +218,7 @@ void stream_end_count_dropped(struct stream_end *end)
                    end->in->loss_slot);
 }
 
-/* Who it was that a SYN of a listener with several sources came from can't be told. */
+/* If a listener has several sources, the sender of a dropped SYN is unknown. */
 static void listener_count_dropped(struct stream_listener *listener)
 {
     struct stream_plane *plane = listener->plane;

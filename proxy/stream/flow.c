@@ -1,25 +1,22 @@
-/* Theory of operation
+/* A flow carries one direction of a connection: source socket -> [pipeline] -> ready queue -> sink.
  *
- * A flow carries one direction of a connection: source socket -> [pipeline] -> ready queue -> sink.
+ * Theory of operation. Without faults (not piped), data is read into the plane's scratch buffer and
+ * written at once. Only what the sink did not accept becomes chunks on the ready queue, and reading
+ * stops until they are written. With faults, data is read into chunks that pass through the
+ * pipeline, which moves them to the ready queue when they are due. Reading continues while memory
+ * allows (read.c). A chain whose faults all spare this flow is bypassed.
  *
- * Without faults (not piped) a read goes into the plane's scratch buffer and is written at once;
- * only what the sink did not take becomes chunks on the ready queue, and reading stops until they
- * are written. With faults bytes are read into chunks that go through the pipeline, which hands
- * them to the ready queue when they are due; reading goes on while memory allows (read.c). A chain
- * in which every fault spares this flow is passed by.
+ * A fault that drops data eventually ends the connection. Until then, no data that follows the gap
+ * may be delivered, so chunks are numbered. (When several faults are removed at once, a later stage
+ * may be gone before an earlier one releases its chunks.)
  *
- * A fault that drops data ends the connection sooner or later, and until then no data goes on that
- * was behind what it has dropped: chunks are numbered. (When several faults go at once, a later
- * stage may be gone before an earlier one lets go what it held.)
+ * FIN and RST are chunks too, so that they stay behind the bytes in the pipeline. A reset that is
+ * due follows the bytes that the sink accepts immediately, and does not wait for a blocked sink.
+ * Like all other chunks, it waits while the link is cut.
  *
- * Ends: FIN and RST are chunks too, so that they keep their place behind the bytes in the pipeline.
- * A reset that is due comes behind the bytes that the sink takes at once, and does not wait for one
- * that takes none; but like all else it waits
- * while the link is cut.
- *
- * A pipeline may say, from any call into it, that the connection is to end. That is only noted
- * (connection->ending); each such call is followed by stream_flow_pump, which does it. In
- * stream_flow_apply it is the timer's. */
+ * Any call into a pipeline may ask to end the connection. That only sets connection->ending. The
+ * stream_flow_pump that follows each such call ends it, or the timer does after
+ * stream_flow_apply. */
 #include <assert.h>
 
 #include "proxy/io/socket.h"
@@ -94,7 +91,7 @@ static void sink_end(void *context, enum fault_end how, uint16_t fault_slot)
         connection->ending = STREAM_TO_CLOSE;
 }
 
-/* Of both directions: each pipeline is told of the other one. */
+/* Initialises the pipelines of both directions, and links each to the other. */
 static void flow_init_pipelines(struct stream_connection *connection)
 {
     for (int i = 0; i < STREAM_FLOWS; i++) {
@@ -105,9 +102,9 @@ static void flow_init_pipelines(struct stream_connection *connection)
                                   .flip = sink_flip,
                                   .end = sink_end,
                                   .context = flow};
-        struct fault_flow told = stream_connection_reported(connection);
-        told.opposite = connection->flows[!i].pipeline;
-        fault_pipeline_init(flow->pipeline, &told, &sink);
+        struct fault_flow description = stream_connection_describe(connection);
+        description.opposite = connection->flows[!i].pipeline;
+        fault_pipeline_init(flow->pipeline, &description, &sink);
     }
     connection->pipelines_ready = true;
 }
@@ -128,7 +125,7 @@ static void flow_on_timer(struct loop_timer *timer)
 {
     struct stream_flow *flow = loop_container(timer, struct stream_flow, timer);
     struct stream_connection *connection = flow->connection;
-    if (flow->untold)
+    if (flow->log_pending)
         stream_flow_report(flow);
     stream_flow_count_held(flow);
     stream_flow_check_slow(flow);
@@ -219,7 +216,8 @@ void stream_flow_apply(struct stream_flow *flow, uint16_t from, uint16_t to)
     bool up = flow->way == STREAM_UP;
     flow->from = from;
     flow->to = to;
-    flow->untold = log_shows(LOG_LEVEL_DEBUG); /* by its timer: a change doesn't wait for the log */
+    flow->log_pending =
+        log_shows(LOG_LEVEL_DEBUG); /* by its timer: a change doesn't wait for the log */
     flow->counters = fault_counters_link(plane->counters, from, to);
     flow_set_cut(flow, fault_plan_is_cut(plane->plan, from, to));
     if (connection->state == STREAM_CLOSING)

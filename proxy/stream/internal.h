@@ -1,4 +1,4 @@
-/* What the files of the stream plane share. Nobody else includes this. */
+/* Declares what the files of the stream plane share. No other module includes this header. */
 #ifndef SEVER_STREAM_INTERNAL_H
 #define SEVER_STREAM_INTERNAL_H
 
@@ -77,12 +77,12 @@ struct stream_flow {
     uint64_t gap;            /* number of the first chunk that a fault has dropped; 0: none */
     unsigned pending_seen;   /* while cut: bytes known to wait in the source's receive buffer */
     uint16_t from, to;       /* link */
-    uint64_t told;           /* what it met when the log last said so */
+    uint64_t logged;         /* Identifies the faults last logged. */
     uint64_t loss_change_ns; /* when loss_ppb will be another one */
     uint32_t loss_ppb;       /* of what comes in from the source, by its socket's filter */
     uint16_t loss_slot;      /* of the fault that this counts for */
     uint8_t way;             /* STREAM_UP or STREAM_DOWN */
-    bool slow_judged;        /* slow_ns has been put off for what waits */
+    bool slow_checked;       /* slow_ns has been put off for what waits */
     bool chained;            /* the pipeline has stages */
     bool piped;              /* and units must cross them */
     bool cut;
@@ -93,7 +93,7 @@ struct stream_flow {
     bool reset_due;
     bool fin_due; /* FIN is in the ready queue, or sent */
     bool fin_sent;
-    bool untold; /* the log has yet to say what it meets */
+    bool log_pending; /* Its current faults are not logged yet. */
 };
 
 enum stream_state {
@@ -183,7 +183,7 @@ struct stream_plane {
     uint32_t listeners_end;            /* above the highest slot ever in use */
     bool accept_paused;
     struct loop_timer accept_timer; /* tries again when descriptors had run out */
-    uint64_t accept_said_ns;        /* when that was last in the log */
+    uint64_t accept_logged_ns;      /* when that was last in the log */
     struct stream_flow *starved;
     struct loop_timer starved_timer;
     uint64_t kept_charge;           /* pool bytes of all flows' copies */
@@ -198,7 +198,7 @@ struct stream_plane {
 /* state.c */
 
 void stream_connection_enter(struct stream_connection *connection, enum stream_state state);
-/* A line of its story. */
+/* Logs a debug line about the connection. */
 #define stream_report(connection, ...) log_report((connection)->number, __VA_ARGS__)
 /* What the flow meets, if that is something else than before. */
 void stream_flow_report(struct stream_flow *flow);
@@ -240,8 +240,8 @@ void stream_connection_stop_dialling(struct stream_connection *connection);
 
 /* admission.c */
 
-/* What a pipeline and the admission are told of the flow. */
-struct fault_flow stream_connection_reported(const struct stream_connection *connection);
+/* Describes the flow for its pipeline and for admission. */
+struct fault_flow stream_connection_describe(const struct stream_connection *connection);
 /* Once, before dialling: false when it is refused, which is counted. Sets dial_ns. */
 bool stream_connection_admit(struct stream_connection *connection);
 /* A new plan's chain of the upstream direction: what does it do to a connection that is there? */
@@ -336,7 +336,7 @@ void stream_ready_pop(struct stream_flow *flow);
 
 /* listener.c */
 
-/* Before another plan is taken: what has to happen under the one in force. */
+/* Finishes the work that must happen under the active plan before another replaces it. */
 void stream_listeners_leave_plan(struct stream_plane *plane);
 /* Listeners of the table's routes, and whether they refuse. */
 void stream_listeners_apply(struct stream_plane *plane);

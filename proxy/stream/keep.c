@@ -1,19 +1,18 @@
-/* What was sent, though it is not read yet.
+/* Keeps a copy of bytes that have been sent but not read yet.
  *
- * Theory of operation. Bytes that a fault, a cut or a slow sink holds back wait in the source's
- * socket for the most part, for that is what pushes the sender back. Over loopback, and from a unix
- * socket, they may wait there as references to the pages of a file (sendfile, splice), and its
- * sender may write to these once TCP has acknowledged them. So when a flow does not read what
- * comes, it peeks at it: the copy is kept, and takes the place of the same bytes when they are read
- * in the end. Nothing else changes by that: what waits in the socket still does, and counts against
- * its buffer.
+ * Theory of operation. Most bytes that a fault, a cut or a slow sink holds back stay in the
+ * source's socket, because that applies backpressure to the sender. Over loopback or a Unix socket,
+ * they may be references to a file's pages (sendfile, splice), which the sender may overwrite once
+ * TCP has acknowledged them. A flow that is not reading therefore peeks at its input, and the copy
+ * replaces the same bytes when they are finally read. The bytes still wait in the socket and count
+ * against its buffer.
  *
- * A peek begins behind what is kept already. Where the kernel can't (TCP's before Linux 6.10) that
- * comes again, and goes to the plane's scratch buffer. It ends at the mark of urgent data, where a
- * read would.
+ * A peek starts after the bytes that are already kept. If the kernel cannot do that (TCP before
+ * Linux 6.10), those bytes are peeked again into the plane's scratch buffer. Like a read, a peek
+ * stops at the urgent-data mark.
  *
- * Copies may have as much of the pool as they leave free, and are the first to go: they count as
- * free for what flows may take, and all of them are given back when there is no block for it. */
+ * Copies may use as much of the pool as they leave free, and are released first. They count as free
+ * memory for flows, and all of them are released when a flow cannot get a block. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -119,11 +118,11 @@ static size_t peek_into(struct stream_flow *flow, struct stream_kept *first)
 void stream_flow_check_slow(struct stream_flow *flow)
 {
     uint64_t now_ns = loop_now_ns(flow->connection->plane->loop);
-    if (flow->slow_ns == 0 || now_ns < flow->slow_ns || flow->slow_judged || flow->source->fd < 0)
+    if (flow->slow_ns == 0 || now_ns < flow->slow_ns || flow->slow_checked || flow->source->fd < 0)
         return;
     uint64_t shares = socket_pending_bytes(flow->source->fd) / STREAM_SLOW_BYTES;
     flow->slow_ns = now_ns + shares * STREAM_SLOW_NS;
-    flow->slow_judged = true;
+    flow->slow_checked = true;
 }
 
 static bool is_slow(const struct stream_flow *flow)

@@ -1,12 +1,12 @@
-/* Listening sockets of a plane's routes.
+/* Manages the listening sockets of a plane's routes.
  *
- * Accepting stops (on all listeners) when the table is full or descriptors run out, and goes on
- * when a connection ends; the kernel's backlog pushes back meanwhile. Some descriptors are left to
- * others, above all to the control API: the number of an accepted one, which is the lowest that was
- * free, tells how many there are.
+ * All listeners stop accepting when the table is full or descriptors run out, and resume when a
+ * connection ends. The kernel's backlog applies backpressure meanwhile. Some descriptors are
+ * reserved for others, mainly the control API. An accepted descriptor has the lowest free number,
+ * which shows how many are in use.
  *
- * A listener whose route refuses every connection is shut down: the kernel answers for it, and the
- * port stays its own until it listens again. */
+ * A listener whose route refuses every connection is shut down. The kernel then refuses for it, and
+ * the port stays reserved until it listens again. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -18,7 +18,7 @@
 #include "proxy/stream/internal.h"
 
 #define ACCEPT_RETRY_NS (100 * NS_PER_MS)
-#define ACCEPT_SAY_NS (10 * NS_PER_S)
+#define ACCEPT_LOG_NS (10 * NS_PER_S)
 
 static void listener_watch(struct stream_listener *listener);
 
@@ -67,9 +67,9 @@ void stream_plane_on_accept_timer(struct loop_timer *timer)
 static void pause_accepting(struct stream_plane *plane, const char *why)
 {
     uint64_t now_ns = loop_now_ns(plane->loop);
-    if (plane->accept_said_ns == 0 || now_ns - plane->accept_said_ns >= ACCEPT_SAY_NS) {
+    if (plane->accept_logged_ns == 0 || now_ns - plane->accept_logged_ns >= ACCEPT_LOG_NS) {
         log_warn("accept: %s; trying again when a connection ends", why);
-        plane->accept_said_ns = now_ns;
+        plane->accept_logged_ns = now_ns;
     }
     set_accepting(plane, false);
     loop_timer_set(plane->loop, &plane->accept_timer, now_ns + ACCEPT_RETRY_NS);
@@ -182,7 +182,7 @@ static bool listener_must_refuse(const struct stream_listener *listener)
     return false;
 }
 
-/* What the plan in force does to the listening socket. */
+/* Applies the active plan to the listening socket. */
 static void listener_apply(struct stream_listener *listener)
 {
     bool refuse = listener_must_refuse(listener);
@@ -225,8 +225,8 @@ static void apply_table(struct stream_plane *plane, const struct route_table *ta
             listener_open(plane, &table->routes[i]);
 }
 
-/* A client that has connected waits in the kernel until it is accepted. To itself it is on the
- * proxy, under the plan in force: when a timeout goes, that is one more to close. */
+/* A client that waits to be accepted believes that it is connected under the active plan. When a
+ * timeout fault is removed, its connection must therefore be closed too. */
 static void accept_waiting(struct stream_plane *plane)
 {
     for (uint32_t i = 0; i < plane->listeners_end && !plane->accept_paused; i++)

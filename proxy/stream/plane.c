@@ -1,15 +1,12 @@
-/* Theory of operation
+/* Theory of operation. The plane allocates its memory at creation: the connection table, two
+ * pipelines per connection (untouched until a fault applies), and a listener per route slot. Bytes
+ * in flight are in the worker's pool.
  *
- * The plane's memory is fixed at creation: the table of connections, two pipelines for each (pages
- * untouched until a fault is met), a listener for every route slot. Bytes in flight live in the
- * worker's pool.
+ * Applying a plan visits each live connection once, to look up its links and set its cuts and
+ * faults. The flows' timers later send whatever that releases. A visit may end its own connection,
+ * but no other, and removes it from the live list, so the walk saves the next pointer first.
  *
- * Taking over a plan visits every live connection once: its links are looked up again, its cuts and
- * faults set; what may go then is left to the flows' timers. A connection that the visit ends is
- * taken off the live list, so the walk keeps the next one in hand; no visit ends another connection
- * than its own.
- *
- * Flows that wait for memory are on a list, which is tried again when a block comes back. */
+ * Flows that wait for memory are on a list, which is retried when a block is released. */
 #include <errno.h>
 #include <stdlib.h>
 

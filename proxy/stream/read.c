@@ -1,23 +1,21 @@
-/* From the source into the flow.
+/* Reads from a flow's source.
  *
- * Plain: a read goes into the plane's scratch buffer and is written at once; only what the sink did
- * not take becomes chunks. A read is never larger than the room that its bytes may need, so no byte
- * that was read is ever without a place. When there is no room at all, the flow relays without
- * holding: it peeks, writes, and then consumes only what the sink took.
+ * Without faults, data is read into the plane's scratch buffer and written at once, and only what
+ * the sink did not accept becomes chunks. A read never exceeds the memory that is available to
+ * store it. If there is none, the flow peeks, writes, and consumes only what the sink accepted.
  *
- * Piped: bytes are read straight into the chunks that go through the pipeline. The pipeline says
- * how large the next one is (64 KiB, or less for a low rate or a slicer), and each is pushed before
- * the next is asked for. Few bytes in a large block move to a smaller one.
+ * With faults, data is read directly into the chunks that pass through the pipeline. The pipeline
+ * chooses each chunk's size (64 KiB, or less for a low rate or a slicer), and each chunk is pushed
+ * before the next size is requested. A few bytes in a large block are moved to a smaller one.
  *
- * Bytes are always copied, never spliced. What a sender has given to sendfile, splice or
- * MSG_ZEROCOPY comes over loopback as references to its pages, which it may write to again once TCP
- * has acknowledged them: a pipe would hand on what is there by then, not what was sent.
+ * Bytes are always copied, never spliced. Data sent with sendfile, splice or MSG_ZEROCOPY crosses
+ * loopback as references to the sender's pages, which it may overwrite once TCP has acknowledged
+ * them. A pipe would then forward the new contents instead of what was sent.
  *
- * Memory: stream.h says how much. A flow may hold flow_bytes_max, and no more than what is left of
- * the pool (the dynamic threshold of Choudhury and Hahne, IEEE/ACM ToN 1998, with alpha 1): one
- * stuck flow takes half of the pool, n flows 1/(n+1) of it each, and as much is left for the next
- * one. Small pieces cost far more than they carry, a block of 256 bytes for each byte at worst, and
- * nobody needs many of them: for these the bound is PIECES_CHARGE_MAX. */
+ * A flow may hold flow_bytes_max (stream.h), but no more than the pool has left. This is the
+ * dynamic threshold of Choudhury and Hahne (IEEE/ACM ToN 1998) with alpha 1. One stuck flow takes
+ * half of the pool, and n flows take 1/(n+1) each, which leaves as much for the next. Small pieces
+ * cost up to a 256-byte block per byte and few are needed, so PIECES_CHARGE_MAX limits them. */
 #include <assert.h>
 #include <errno.h>
 #include <sys/socket.h>
@@ -83,7 +81,7 @@ static bool flow_read_plain(struct stream_flow *flow, size_t room)
     bool alive;
     assert(!flow->cut && !flow->ready_head); /* what is read overtakes nothing */
     flow->slow_ns = 0;
-    flow->slow_judged = false;
+    flow->slow_checked = false;
     if (room > STREAM_SCRATCH_BYTES)
         room = STREAM_SCRATCH_BYTES;
     size_t length =

@@ -1,17 +1,16 @@
-/* How large the segments are that a loss takes.
+/* Controls the size of the segments that a loss fault drops.
  *
- * Theory of operation. TCP takes the size of its segments from what both ends announce in their
- * SYNs, and keeps it. On loopback that is 64 KiB, so that a bulk stream has only a handful of
- * segments under way, which is no lossy network. A connection that may meet a loss is to have
- * Ethernet's segments; they take some 30 % of what loopback carries, so no other one has them. The
- * listener of a route that a loss may meet, of whichever client and in either direction, announces
- * them, and so do the upstream sockets dialled for it. How much data they then have is read from
- * the connection: timestamps take 12 bytes of each, where they are on, and a path may allow less.
+ * Theory of operation. TCP fixes its segment size from what both ends announce in their SYNs. On
+ * loopback that is 64 KiB, so a bulk stream has only a few segments in flight, unlike on a real
+ * lossy network. A connection that may suffer loss therefore uses Ethernet's segment size. Other
+ * connections do not, because these segments cost about 30 % of loopback's throughput. If loss may
+ * affect any client of a route in either direction, its listener and its upstream sockets announce
+ * the smaller size. The actual payload size is read from the connection, because timestamps take 12
+ * bytes if they are enabled, and a path may allow less.
  *
- * A connection that was there before the loss has the segments that it has. Loopback's come as one
- * packet each, and are drawn for as that: if 64 KiB were drawn for as 45 segments of Ethernet, at
- * 5 % hardly one would come through whole, TCP would wait for one timeout after the other, and the
- * stream would stand. */
+ * A connection that predates the loss keeps its segment size. Each loopback segment arrives as one
+ * packet and gets one draw. If 64 KiB counted as 45 Ethernet segments, hardly any would survive a
+ * loss of 5 %, and the stream would stall in one retransmission timeout after another. */
 #include "proxy/io/filter.h"
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
@@ -66,7 +65,7 @@ void stream_listener_unannounce(struct stream_listener *listener)
     announce(listener, false);
 }
 
-/* A loss that the plan in force has brought may be here before the listener's turn. */
+/* A loss from the active plan may apply here before the listener has been updated. */
 void stream_end_announce(struct stream_end *end)
 {
     struct stream_connection *connection = end->connection;

@@ -1,16 +1,16 @@
-/* The states of a connection, and the story that the log tells of it at --log-level debug: lines
- * with its number, from its arrival to its end.
+/* Tracks the states of a connection, and logs its events by its number at --log-level debug.
  *
  *   FREE -> HELD -> DIALLING -> OPEN -> FREE
  *             \________\_________\-> CLOSING -> FREE
  *
- * HELD is passed at once unless the link is cut or an accept_delay fault says so; at its end reject
- * faults judge (admission.c). In HELD and DIALLING nothing is read from the client: its bytes, and
- * its FIN, wait in the kernel. A cut makes DIALLING HELD again. A failed dial ends the client. OPEN
- * ends when both directions have delivered their FIN, or when a reset has reached the other side,
- * which may be later than its arrival: until then the connection has one socket (the other end's fd
- * is -1) and the flow towards the lost socket discards. A fault ends a connection by way of CLOSING
- * (close.c), which may take until the heal of its link, or STREAM_LINGER_NS. */
+ * A connection stays HELD only while the link is cut or an accept_delay fault applies. Reject
+ * faults are checked when it leaves that state (admission.c). Nothing is read from the client in
+ * HELD and DIALLING, so its bytes and FIN wait in the kernel. A cut returns DIALLING to HELD, and a
+ * failed dial ends the client's connection. OPEN ends when both directions have delivered their
+ * FIN, or when a reset has reached the other side. Until a delayed reset does, the connection has
+ * one socket (the other end's fd is -1), and the flow towards the lost socket discards its data. A
+ * fault ends a connection through CLOSING (close.c), which may last until the link heals or for
+ * STREAM_LINGER_NS. */
 #include <assert.h>
 
 #include "proxy/base/monotonic.h"
@@ -90,10 +90,10 @@ void stream_flow_report(struct stream_flow *flow)
 {
     const struct stream_connection *connection = flow->connection;
     char meets[FAULT_MEETS_MAX];
-    flow->untold = false;
+    flow->log_pending = false;
     if (connection->state != STREAM_CLOSING && /* its pipelines are left behind */
         fault_pipeline_report(connection->pipelines_ready ? flow->pipeline : NULL, flow->cut,
-                              &flow->told, meets))
+                              &flow->logged, meets))
         stream_report(connection, "%s to %s is affected by %s", stream_end_name(flow->source),
                       stream_end_name(flow->sink), meets);
 }

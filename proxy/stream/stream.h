@@ -1,28 +1,26 @@
-/* The stream plane: TCP (and Unix stream) routes of one worker.
+/* The stream plane serves the TCP and Unix stream routes of one worker.
  *
- * A plane belongs to one thread and its loop; every function is for that thread, except where it
- * says any thread. It accepts on the listeners that it is given, dials each connection's upstream
- * without blocking, and relays both directions through the fault pipelines of the plan in force.
+ * A plane belongs to one thread and its loop. Only that thread may call its functions, unless one
+ * says otherwise. The plane accepts on the listeners that it is given, dials each upstream without
+ * blocking, and relays both directions through the fault pipelines of the active plan.
  *
- * A cut is a *stall*: while link from->to is cut, the plane neither reads nor writes client->server
- * bytes (to->from: server->client); what it holds it keeps, FIN and RST included, and goes on at
- * heal. A new connection whose link is cut either way is not dialled before heal. Where the kernel
- * allows it, socket filters make it a cut cable besides: no segment is answered, nor a SYN; and
- * loss faults lose real segments.
+ * A cut is a *stall*. While the link from->to is cut, the plane neither reads nor writes
+ * client->server bytes, and likewise for to->from and server->client. It keeps what it holds,
+ * including FIN and RST, and continues when the link heals. A new connection is not dialled while
+ * its link is cut in either direction. If the kernel allows it, socket filters also make the cut
+ * silent, so that no segment or SYN gets a reply, and make loss faults drop real segments.
  *
- * Faults end connections: *reset* (both peers get RST, at once) and *close* (both peers get what
- * had come through to them, then FIN; what they still send is read and thrown away for up to two
- * seconds, so that no RST overtakes the FIN). Neither crosses a cut link before its heal.
+ * A fault can end a connection in two ways. A *reset* sends RST to both peers at once. A *close*
+ * sends both peers the data that had already passed, and then FIN. Their input is discarded for up
+ * to two seconds, so that no RST overtakes the FIN. Neither crosses a cut link before it heals.
  *
- * A reject fault makes RST of new connections. Where it is sure to meet all connections of a TCP
- * route, the kernel refuses them (ECONNREFUSED) and nobody counts them; a unix socket's are
- * accepted and closed. One that is sure also resets the connections that are open when it comes
- * into force.
+ * A reject fault resets new connections. If it applies to all connections of a TCP route, the
+ * kernel refuses them (ECONNREFUSED) and they are not counted. On a Unix socket they are accepted
+ * and closed. Such a fault also resets the connections that are open when it becomes active.
  *
- * At its bounds the plane pushes back: with the connection table full, or no descriptors left, it
- * stops accepting, with the buffers used up it stops reading. It never drops a byte of a stream
- * that is alive, unless a fault says so. Every byte is accounted for: what a route has received it
- * has sent, dropped or still holds (struct fault_route_counters). */
+ * At its limits the plane applies backpressure. It stops accepting when connections or descriptors
+ * run out, and stops reading when buffers do. It drops no byte of a live stream unless a fault
+ * requires it. Every received byte is counted as sent, dropped or held (fault_route_counters). */
 #ifndef SEVER_STREAM_STREAM_H
 #define SEVER_STREAM_STREAM_H
 

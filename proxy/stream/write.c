@@ -1,13 +1,12 @@
-/* From the ready queue to the sink.
+/* Writes from the ready queue to the sink.
  *
- * Chunks are gathered into one system call, up to a number of vectors. A chunk that the slicer has
- * marked is written by a call of its own, with MSG_EOR: TCP then neither joins it to what is still
- * unsent in front of it nor appends to it, so it travels as a segment of its own.
+ * One system call gathers a bounded number of chunks. A chunk that the slicer marked is written by
+ * its own call with MSG_EOR, so that TCP merges it with neither earlier nor later data and sends it
+ * as a separate segment.
  *
- * One go is bounded in bytes and in calls; what is left is written in the next turn. What the sink
- * does not take waits until epoll says that it takes more (stream_flow_pump): while a pipeline goes
- * on reading and delivering, to try at each of these would fail as often as it succeeds, and what
- * it wrote would be small. */
+ * One pass is bounded in bytes and calls, and the rest is written in the next turn. Data that the
+ * sink did not accept waits until epoll reports it writable (stream_flow_pump). Retrying at each
+ * delivery from the pipeline would fail as often as it succeeds, and would make small writes. */
 #include <assert.h>
 #include <errno.h>
 #include <sys/socket.h>

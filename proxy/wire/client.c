@@ -1,9 +1,7 @@
-/* The blocking client of the control API.
- *
- * Theory of operation. One curl handle, reset before every request and so reused with its
- * connection. All of an answer is collected (bounded), then parsed. Whatever fails is told as
- * something that a person at a terminal can act on: that severd is not there, that it is slow, that
- * somebody else answers on its port, or severd's own message and place. */
+/* Theory of operation. The client has one curl handle, which is reset before each request and keeps
+ * its connection. A response is collected up to a size limit and then parsed. Each failure gets a
+ * message that a user can act on: severd is not running, it is slow, another program answers on its
+ * port, or severd returned its own message and location. */
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>

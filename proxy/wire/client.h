@@ -1,4 +1,4 @@
-/* A blocking client of the control API, for severctl, sever and tests. One handle per thread. */
+/* severctl, sever and tests use this blocking control API client, with one handle per thread. */
 #ifndef SEVER_WIRE_CLIENT_H
 #define SEVER_WIRE_CLIENT_H
 

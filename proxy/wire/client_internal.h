@@ -1,4 +1,4 @@
-/* What client.c and events.c share. Internal to proxy/wire. */
+/* Declares what client.c and events.c share. This header is internal to proxy/wire. */
 #ifndef SEVER_WIRE_CLIENT_INTERNAL_H
 #define SEVER_WIRE_CLIENT_INTERNAL_H
 

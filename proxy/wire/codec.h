@@ -1,13 +1,14 @@
-/* The ruleset vocabulary as JSON (shapes: proxy/doc/API.md), both ways.
+/* Converts rulesets and their parts to and from JSON (proxy/doc/API.md).
  *
- * Decoders take one jansson value, refuse unknown keys, wrong types and out-of-range numbers with a
- * place such as "faults[2].delay_ns", and leave *out untouched on failure. They check shape only;
- * ruleset_check judges the whole. What the API adds when it reports a thing (a route's "listening",
- * a fault's "touched" and "applied", a partition's "mechanism", a clock's "page", a table's
- * "used_by") is ignored, so that what was read can be written back. null stands for an absent key.
+ * A decoder takes one jansson value, and rejects unknown keys, wrong types and out-of-range numbers
+ * with a location such as "faults[2].delay_ns". It leaves *out unchanged on failure. Decoders check
+ * only the shape, and ruleset_check validates the whole. They ignore the fields that the API adds
+ * to responses (a route's "listening", a fault's "touched" and "applied", a partition's
+ * "mechanism", a clock's "page", a table's "used_by"), so that a response can be sent back. null
+ * means an absent key.
  *
- * Encoders take values that ruleset_check accepts and return a new reference; like all
- * control-plane code they abort when memory is out. */
+ * Encoders take values that ruleset_check accepts and return a new reference. Like all
+ * control-plane code, they abort when memory runs out. */
 #ifndef SEVER_WIRE_CODEC_H
 #define SEVER_WIRE_CODEC_H
 
@@ -72,7 +73,7 @@ int wire_decode_fault(json_t *json, const struct ruleset_fault *base, struct rul
  * success the caller frees it. */
 int wire_decode_partition(json_t *json, const struct ruleset *ruleset,
                           struct ruleset_partition *out, struct error *error);
-/* The rule of a clock that severd has told, whatever else that holds. */
+/* Extracts the rule from a clock in severd's response, and ignores its other fields. */
 struct clock_rule wire_clock_rule(json_t *clock);
 /* node: whose clock it is; a "node" in the JSON must then be the same. NULL: the JSON says. */
 int wire_decode_clock(json_t *json, const char *node, struct ruleset_clock *out,

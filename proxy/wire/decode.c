@@ -1,8 +1,8 @@
-/* JSON to structs: nodes, routes, clocks, tables, and the whole ruleset.
+/* Decodes nodes, routes, clocks, tables and whole rulesets from JSON.
  *
- * Theory of operation. Each decoder fills a local value, hands it out only when all went well, and
- * knows its own keys only; the place of its object in the document is put in front by the caller
- * that walks the array. Faults are in decode_fault.c, partitions in decode_partition.c. */
+ * Theory of operation. Each decoder fills a local value and returns it only on success. It knows
+ * only its own keys, and the caller that walks an array prefixes the object's location. Faults are
+ * decoded in decode_fault.c, and partitions in decode_partition.c. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
-/* JSON to a fault.
+/* Decodes a fault from JSON.
  *
- * Theory of operation. Which keys are fine follows from the type, so the type is read first; the
- * keys, their units and their ranges are the rows of ruleset_parameters. A loss has a model, which
- * is its first row, and each model its own rows. */
+ * Theory of operation. The type determines the valid keys, so it is read first. The rows of
+ * ruleset_parameters give the keys, units and ranges. The first row of a loss fault is its model,
+ * and each model has its own rows. */
 #include <string.h>
 
 #include "proxy/base/random.h"

@@ -1,4 +1,4 @@
-/* A partition from its three forms: links, groups, isolate. */
+/* Decodes a partition from one of its three forms: links, groups or isolate. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

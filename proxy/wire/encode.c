@@ -1,4 +1,4 @@
-/* Structs to JSON. Keys come in the order of proxy/doc/API.md, and jansson keeps it. */
+/* Encodes structs as JSON. Keys are added in the order of proxy/doc/API.md, which jansson keeps. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -181,7 +181,7 @@ static void set_parameters(json_t *json, const struct ruleset_fault *fault)
     }
 }
 
-/* What limits a fault's reach is told when something does. */
+/* Encodes the restrictions of a fault's reach, if it has any. */
 static void set_reach(json_t *json, const struct ruleset_fault *fault)
 {
     if (fault->spared_ppb)

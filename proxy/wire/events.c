@@ -1,8 +1,8 @@
-/* wire_client_events: server-sent events (WHATWG HTML, section 9.2.6), as much of them as severd
- * sends: lines "id:", "event:", "data:", an empty line ends an event.
+/* Parses the subset of server-sent events (WHATWG HTML, section 9.2.6) that severd sends. An event
+ * has the lines "id:", "event:" and "data:", and ends with an empty line.
  *
- * Theory of operation. The bytes of the stream (stream.c) go through a line buffer; a whole event
- * is parsed and handed to the callback. Lines and data are bounded as an answer is. */
+ * Theory of operation. The bytes of the stream (stream.c) pass through a line buffer. Each complete
+ * event is parsed and passed to the callback. Lines and data have the size limit of a response. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,10 +1,10 @@
-/* A lab (proxy/lab) as the control API speaks of it, as plain values, and as JSON both ways
- * (shapes: proxy/doc/API.md). For severd, severctl and sever. Zero-initialised is no lab.
+/* Represents a lab (proxy/lab) as plain values for severd, severctl and sever, and converts them to
+ * and from the control API's JSON (proxy/doc/API.md). A zero-initialised value means no lab.
  *
- * What is asked for is read strictly: unknown keys and wrong types are refused with a place such as
- * "nodes[2].kind". What severd answers is read leniently: keys that are not known are skipped, so
- * that a newer severd can be spoken to. Decoders leave *out untouched on failure. Encoders return a
- * new reference and abort when memory is out. */
+ * Requests are decoded strictly: unknown keys and wrong types are rejected with a location such as
+ * "nodes[2].kind". Unknown keys in responses are skipped, so that a client works with a newer
+ * severd. Decoders leave *out unchanged on failure. Encoders return a new reference and abort when
+ * memory runs out. */
 #ifndef SEVER_WIRE_LAB_H
 #define SEVER_WIRE_LAB_H
 
@@ -49,8 +49,8 @@ struct wire_lab_wanted {
     bool subnet6_optional; /* nothing was said of it: no IPv6 where the machine has none */
     uint32_t mtu;
     uint64_t ring_bytes; /* 0: the default */
-    /* Absolute paths, one a line: of folders that each node has for itself, new and empty, and of
-     * those in them that stay the machine's. */
+    /* These are absolute paths, one per line. They name the directories that are private to each
+     * node and start empty, and the paths in them that stay shared with the host. */
     char private_directories[WIRE_LAB_DIRECTORIES_MAX],
         shared_directories[WIRE_LAB_DIRECTORIES_MAX];
 };

@@ -1,12 +1,10 @@
-/* Theory of operation
+/* Theory of operation. A node's PID comes from a server that may belong to anybody. The process is
+ * therefore first pinned with a pidfd and then inspected. It must belong to this user, and be in
+ * other namespaces than the caller. If it still runs afterwards, the data from /proc described this
+ * process and not another with the same PID. All namespaces are entered through the pidfd.
  *
- * A node's pid is what a server says, and that server may be anybody's. So the process is held by a
- * descriptor (pidfd) first, then looked at: it must be this user's, and in other namespaces than
- * this one. That it still runs afterwards says that what /proc told was told of it, and not of one
- * that had the number before or after. All namespaces are entered through that descriptor.
- *
- * Whether this process is in the user namespace already is seen by the namespace's file: entering
- * one's own is refused by the kernel. */
+ * The kernel refuses to enter the caller's own user namespace, so the namespace's file is checked
+ * first to see whether the caller is already in it. */
 #include "proxy/wire/lab_entry.h"
 
 #include <errno.h>
@@ -39,7 +37,7 @@ static int shares_namespace(pid_t pid, const char *kind)
     return own.st_dev == node.st_dev && own.st_ino == node.st_ino;
 }
 
-/* Both users of a process, whom it is of and whose rights it has, must be this one. */
+/* Both the real and the effective user of the process must be this user. */
 static int check_owner(pid_t pid, struct error *error)
 {
     char path[64], text[1024];
@@ -56,7 +54,7 @@ static int check_owner(pid_t pid, struct error *error)
         (int)pid, effective == geteuid() ? real : effective);
 }
 
-static int judge(pid_t pid, struct error *error)
+static int check_process(pid_t pid, struct error *error)
 {
     int result = check_owner(pid, error);
     int shared = result ? 0 : shares_namespace(pid, "mnt");
@@ -70,7 +68,7 @@ static int judge(pid_t pid, struct error *error)
 static int open_node(pid_t pid, struct error *error)
 {
     struct pollfd ended = {.fd = kernel_open_process(pid), .events = POLLIN};
-    int result = ended.fd < 0 ? -errno : judge(pid, error);
+    int result = ended.fd < 0 ? -errno : check_process(pid, error);
     if (ended.fd >= 0 && poll(&ended, 1, 0) == 1)
         result = -ESRCH;
     if (result == 0)
@@ -129,7 +127,7 @@ int lab_entry_enter(pid_t pid, struct error *error)
     if (pidfd < 0)
         return pidfd;
     /* Linux 7.3 refuses a mount namespace to a thread that shares its root with another, such as a
-     * sanitizer's. Where this fails and matters, setns tells. */
+     * sanitizer's. If this call fails and that matters, setns reports it. */
     unshare(CLONE_FS);
     int result =
         enter(pidfd, CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC,

@@ -1,9 +1,8 @@
-/* Entering a node of a lab, as severctl and sever do it. pid: the node's, as the API tells it. That
- * may be anybody's word: a process of another user, or one that is in no node, is -EPERM in each of
- * these.
+/* Enters a node of a lab, for severctl and sever. `pid` is the node's PID as the API reports it. It
+ * is untrusted, so each function returns -EPERM for a process of another user or outside a node.
  *
- * An ordinary user's lab is in a user namespace that he owns; a process of his may go there (while
- * it has one thread) and has every capability inside, and none outside. As root there is none. */
+ * An ordinary user's lab is in a user namespace that the user owns. A single-threaded process of
+ * that user may enter it, and has all capabilities inside and none outside. Root's lab has none. */
 #ifndef SEVER_WIRE_LAB_ENTRY_H
 #define SEVER_WIRE_LAB_ENTRY_H
 

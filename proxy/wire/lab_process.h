@@ -1,5 +1,5 @@
-/* The process that `sever wrap` runs in a lab node, as a value and as JSON (proxy/doc/API.md).
- * severd does not start that process. It only keeps what the process's supervisor reports. */
+/* Represents the process that `sever wrap` runs in a lab node, as a value and as JSON
+ * (proxy/doc/API.md). severd does not start it, and only stores what `sever wrap` reports. */
 #ifndef SEVER_WIRE_LAB_PROCESS_H
 #define SEVER_WIRE_LAB_PROCESS_H
 

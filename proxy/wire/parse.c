@@ -1,8 +1,9 @@
-/* wire_parse_object: bytes to a JSON object, bounded before anything is allocated.
+/* Parses bytes into a JSON object, and checks its limits before anything is allocated.
  *
- * Theory of operation. jansson recurses once per level, and makes some 800 bytes of the two that an
- * empty object has, 40 of a digit and its comma. So depth, brackets and commas are counted first,
- * by a scan that knows only these and strings; whatever else is wrong, jansson says where. */
+ * Theory of operation. jansson recurses once per level. It allocates about 800 bytes for the two
+ * bytes of an empty object, and 40 for a digit and its comma. A scan that knows only strings,
+ * brackets and commas therefore counts them and the depth first. jansson locates all other
+ * errors. */
 #include <errno.h>
 #include <stdbool.h>
 #include <stdio.h>

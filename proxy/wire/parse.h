@@ -1,4 +1,4 @@
-/* Internal to proxy/wire. */
+/* Declares the bounded JSON parser, for use inside proxy/wire. */
 #ifndef SEVER_WIRE_PARSE_H
 #define SEVER_WIRE_PARSE_H
 

@@ -1,4 +1,4 @@
-/* Paths with names in them, percent-encoded (RFC 3986: all but the unreserved characters). */
+/* Builds paths that contain names, percent-encoding all but RFC 3986's unreserved characters. */
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>

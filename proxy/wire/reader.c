@@ -1,7 +1,7 @@
-/* Theory of operation. Every field goes through one function of this file, which knows the key and
- * so the place; a decoder adds where its object stands ("faults[2]") afterwards, with
- * error_prefix_place. JSON has one kind of number: a whole one may be written 8e7, which jansson
- * reads as a double, and is taken while a double holds it exactly. */
+/* Theory of operation. Each field passes through one function of this file, which knows its key and
+ * so its location. A decoder prefixes its object's location ("faults[2]") afterwards, with
+ * error_prefix_place. JSON has one number type, so an integer may be written as 8e7. jansson reads
+ * that as a double, which is accepted if it is exact. */
 #include "proxy/wire/reader.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
-/* Reading one JSON object field by field. Internal to proxy/wire.
+/* Reads one JSON object field by field. This header is internal to proxy/wire.
  *
- * The first failure stays: later calls do nothing, so that a decoder reads all its fields in a row
- * and looks at the code once. A key that is absent or null leaves the value untouched. */
+ * The first failure is kept and later calls do nothing, so a decoder can read all its fields and
+ * check the code once. An absent or null key leaves the value unchanged. */
 #ifndef SEVER_WIRE_READER_H
 #define SEVER_WIRE_READER_H
 

@@ -1,8 +1,8 @@
-/* wire_client_stream: an answer that has no end, as its bytes come.
+/* Receives an endless response, and passes on its bytes as they arrive.
  *
- * Theory of operation. curl's multi interface waits, so that the callback gets its turn every
- * 200 ms although nothing comes; bytes are handed to it inside curl's write callback. An answer
- * other than 200 is collected, for its error. */
+ * Theory of operation. curl's multi interface does the waiting, so that the callback runs every
+ * 200 ms even if nothing arrives. It gets the bytes from within curl's write callback. A response
+ * with a status other than 200 is collected for its error message. */
 #include <errno.h>
 #include <string.h>
 

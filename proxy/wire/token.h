@@ -1,4 +1,4 @@
-/* The token of the control API: where severd and its clients find it, and that others don't. */
+/* Locates the control API's token for severd and its clients, and keeps it from other users. */
 #ifndef SEVER_WIRE_TOKEN_H
 #define SEVER_WIRE_TOKEN_H
 

@@ -1,5 +1,5 @@
-/* The token in a request's Authorization header: "Bearer TOKEN", or "Basic" with the token as the
- * password, which is how a client sends what its user wrote into the URL. */
+/* Reads the token from a request's Authorization header, which is "Bearer TOKEN", or "Basic" with
+ * the token as the password. Clients send the latter for credentials in a URL. */
 #include <string.h>
 #include <strings.h>
 

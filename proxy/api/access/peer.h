@@ -1,4 +1,4 @@
-/* Whose is the other end of a connection: the API tells local users apart by it. */
+/* Finds the owner of a connection's other end, by which the API distinguishes local users. */
 #ifndef SEVER_PROXY_API_ACCESS_PEER_H
 #define SEVER_PROXY_API_ACCESS_PEER_H
 
@@ -8,19 +8,18 @@
 enum api_peer {
     API_PEER_OWN,     /* this process's own user, or root */
     API_PEER_OTHER,   /* another user */
-    API_PEER_UNKNOWN, /* the kernel does not tell */
+    API_PEER_UNKNOWN, /* The kernel does not report the user. */
 };
 
-/* For whom the process acts that has connected this socket, of a stream over a unix socket, or over
- * TCP within this machine. Not told: of a peer on another machine or in another network namespace,
- * or one that has closed already; of users whom this user namespace does not know; and of what a
- * severd has relayed, for else whoever may set a route would be severd's user with it.
- * *user: who it is, when that is told. */
+/* Identifies the user who connected this Unix stream socket or local TCP socket, and sets *user if
+ * it succeeds. The user is unknown for a peer that is on another machine, is in another network
+ * namespace, has already closed, or is not mapped in this user namespace. It is also unknown for
+ * connections that a severd relayed, because anyone who may create a route could otherwise act as
+ * severd's user. */
 enum api_peer api_peer_of(int fd, uid_t *user);
 
-/* Whether who has connected this unix socket did so from another network namespace than the
- * listener's, such as that of a node of a lab. False where the kernel does not tell (before Linux
- * 5.14). */
+/* Returns whether the peer of this Unix socket connected from another network namespace than the
+ * listener's, such as a lab node's. Before Linux 5.14 that is unknown, and the result is false. */
 bool api_peer_is_elsewhere(int fd, int listener);
 
 #endif

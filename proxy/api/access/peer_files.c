@@ -1,6 +1,7 @@
-/* Theory of operation. /proc/net/tcp has owner and inode of each socket, but not the mark of those
- * that a severd connects for its routes. So it is looked for who has that inode open.
- * Tables that threads have for themselves are not searched: ctl/lab/relay.c counts on that. */
+/* Theory of operation. /proc/net/tcp lists each socket's owner and inode, but not the mark on the
+ * upstream sockets of severd's routes. This file therefore searches for the process that has the
+ * inode open. It does not search the private descriptor tables of threads, and ctl/lab/relay.c
+ * relies on that. */
 #include "proxy/api/access/peer_files.h"
 
 #include <arpa/inet.h>
@@ -60,13 +61,13 @@ static bool has_open(const char *process, const char *name)
     char path[PATH_MAX], target[PATH_MAX];
     bool found = false;
     snprintf(path, sizeof(path), "/proc/%s/fd", process);
-    DIR *folder = opendir(path);
-    for (const struct dirent *entry; folder && !found && (entry = readdir(folder));) {
+    DIR *directory = opendir(path);
+    for (const struct dirent *entry; directory && !found && (entry = readdir(directory));) {
         snprintf(path, sizeof(path), "/proc/%s/fd/%s", process, entry->d_name);
         found = strcmp(read_name(path, target), name) == 0;
     }
-    if (folder)
-        closedir(folder);
+    if (directory)
+        closedir(directory);
     return found;
 }
 

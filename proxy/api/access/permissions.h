@@ -1,10 +1,10 @@
-/* What severd does with the rights of the user who runs it, and who may ask for it.
+/* Decides who may request the operations that use the privileges of severd's user.
  *
- * Anybody who reaches the API may lead connections between TCP and UDP addresses and set faults on
- * them: that they could do without severd. What they could not is for severd's own user, for root,
- * and for whoever has the token: unix sockets, ports below the unprivileged ones, sockets beside
- * others on one port (spread), the clocks of processes, labs and their packets. Adopted nodes are
- * for them, too, and for who may open the socket of root's container engine. */
+ * Anyone who reaches the API may relay between TCP and UDP addresses and set faults on that
+ * traffic, because they could do so without severd. Only severd's own user, root and holders of the
+ * token may use Unix sockets, privileged ports, shared ports (spread), the clocks of processes, and
+ * labs and their packets. The same applies to adopted nodes, which are also open to users who may
+ * open the socket of root's container runtime. */
 #ifndef SEVER_PROXY_API_ACCESS_PERMISSIONS_H
 #define SEVER_PROXY_API_ACCESS_PERMISSIONS_H
 
@@ -22,7 +22,7 @@ struct api_need {
  * must not lift its own cut. So nobody in another network namespace is served without a token while
  * there is a lab. -EPERM. */
 int api_check_place(const struct api_call *call, struct error *error);
-/* 0 when who asks has these rights; else -EPERM, with what to do. */
+/* Returns 0 if the caller has these permissions, and otherwise -EPERM with advice. */
 int api_check_permissions(const struct api_call *call, const struct api_need *need,
                           struct error *error);
 /* Returns 0 if the caller may replace the current ruleset with `next` (protected.h), -EPERM if

@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * A protected object is compared with its current version in its JSON form, key by key. Only the
- * keys that are listed here as free may differ, so a field that is added to the ruleset or to one
- * of its objects is protected until someone lists it. */
+/* Theory of operation. A protected object is compared with its current version in its JSON form,
+ * key by key. Only the keys that are listed here as free may differ, so a field that is added to
+ * the ruleset or to one of its objects is protected until someone lists it. */
 #include "proxy/api/access/protected.h"
 
 #include <stdio.h>
@@ -71,7 +69,7 @@ static bool is_unix(const char *address)
     return strncmp(address, "unix:", 5) == 0;
 }
 
-/* What of the route needs rights, and in which field; NULL: nothing. */
+/* Returns which feature and field of the route need permissions, or NULL if none does. */
 static const char *find_need(const struct ruleset_route *route, unsigned free_port,
                              const char **field)
 {

@@ -1,4 +1,4 @@
-/* What handlers of the Toxiproxy API ask and say in the same way. */
+/* Provides the functions that Toxiproxy handlers share to read requests and build responses. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

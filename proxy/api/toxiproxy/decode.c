@@ -1,4 +1,4 @@
-/* Bodies that are about proxies: parsing, decoding, the configuration file. */
+/* Parses and decodes proxies from request bodies and from the configuration file. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

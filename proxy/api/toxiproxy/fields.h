@@ -1,4 +1,4 @@
-/* Reading the fields of a Toxiproxy body. Internal to proxy/api's toxiproxy files. */
+/* Reads the fields of a Toxiproxy request body. This header is internal to proxy/api/toxiproxy. */
 #ifndef SEVER_PROXY_API_TOXIPROXY_FIELDS_H
 #define SEVER_PROXY_API_TOXIPROXY_FIELDS_H
 

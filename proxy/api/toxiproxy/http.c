@@ -1,9 +1,9 @@
-/* The Toxiproxy API over HTTP: its paths, and the form of its answers.
+/* Defines the paths and response formats of the Toxiproxy API.
  *
- * Theory of operation. Everything that does not begin with /v1 is this API's, with the habits of
- * the server that its clients were written for: a path is cleaned first, and when that changes it
- * the client is sent there; a known path with another method is 405 without a body; browsers are
- * refused on known paths; errors are {"error", "status"}, labelled as plain text. */
+ * Theory of operation. Every path outside /v1 belongs to this API, which behaves as Toxiproxy's
+ * clients expect. A path is normalized first, and the client is redirected if that changes it. A
+ * known path with the wrong method gets 405 without a body. Browsers are refused on known paths.
+ * Errors have the form {"error", "status"} and are labelled as plain text. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -238,8 +238,8 @@ static struct MHD_Response *run_handler(const struct toxiproxy_request *request,
     return response;
 }
 
-struct MHD_Response *toxiproxy_response(struct toxiproxy_request *request, struct api_call *call,
-                                        const struct text *body, unsigned *status)
+struct MHD_Response *toxiproxy_respond(struct toxiproxy_request *request, struct api_call *call,
+                                       const struct text *body, unsigned *status)
 {
     char id[REQUEST_ID_SIZE];
     struct MHD_Response *response;

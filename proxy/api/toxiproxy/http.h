@@ -1,4 +1,4 @@
-/* Serving the Toxiproxy API: between request.c and the handlers. Internal to proxy/api. */
+/* Connects request.c to the handlers of the Toxiproxy API. This header is internal to proxy/api. */
 #ifndef SEVER_PROXY_API_TOXIPROXY_HTTP_H
 #define SEVER_PROXY_API_TOXIPROXY_HTTP_H
 
@@ -37,8 +37,8 @@ void toxiproxy_check(struct toxiproxy_request *request, struct MHD_Connection *c
                      const char *method, const char *path);
 bool toxiproxy_wants_body(const struct toxiproxy_request *request);
 /* Runs the handler, or answers what was decided before. */
-struct MHD_Response *toxiproxy_response(struct toxiproxy_request *request, struct api_call *call,
-                                        const struct text *body, unsigned *status);
+struct MHD_Response *toxiproxy_respond(struct toxiproxy_request *request, struct api_call *call,
+                                       const struct text *body, unsigned *status);
 /* The answer to a request that is refused for another reason. */
 struct MHD_Response *toxiproxy_refuse(struct toxiproxy_request *request, unsigned status,
                                       const char *message);

@@ -1,4 +1,4 @@
-/* Addresses to listen on, as clients of Toxiproxy write them. */
+/* Parses listening addresses in the forms that Toxiproxy's clients use. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,12 +1,12 @@
-/* /proxies, /populate and /reset of the Toxiproxy API.
+/* Serves /proxies, /populate and /reset of the Toxiproxy API.
  *
- * Theory of operation. Every request is one change of the ruleset. A proxy that listens on "any
- * free port" has the port that it got written into the ruleset by a second change, which touches no
- * socket, so that it keeps the port when it is disabled and enabled again.
+ * Theory of operation. Each request is one change of the ruleset. If a proxy listens on any free
+ * port, a second change, which touches no socket, writes the assigned port into the ruleset. The
+ * proxy therefore keeps its port when it is disabled and enabled again.
  *
- * /populate is one change, too, whose cost is that of the ruleset, however many proxies there are.
- * But clients expect it to stop half-way: what can't be changed at once is changed in two halves,
- * and so on, down to the proxy that fails. */
+ * /populate is also a single change, however many proxies it has. However, clients expect it to
+ * stop at the first failure and keep the earlier proxies. A change that fails is therefore split in
+ * half repeatedly, down to the failing proxy. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,7 +38,7 @@ static json_t *encode(const struct toxiproxy_call *call, const struct ruleset_ro
                      "enabled", route->enabled, "toxics", toxics);
 }
 
-/* Of the proxy named, as it now is in force. */
+/* Encodes the named proxy from the active ruleset. */
 static json_t *encode_named(const struct toxiproxy_call *call, const char *name)
 {
     const struct ruleset *ruleset = api_current(call->call);
@@ -128,8 +128,8 @@ static void remove_faults_on(struct ruleset *ruleset, const char *route)
     ruleset->fault_count = kept;
 }
 
-/* Where these routes listen becomes what is written. It changes nothing that can fail. places: the
- * routes' in the ruleset in force. */
+/* Writes the addresses on which these routes really listen into the ruleset, which cannot fail.
+ * `places` holds the routes' indexes in the active ruleset. */
 static void pin_listens(struct toxiproxy_call *call, const size_t *places, size_t count)
 {
     struct ruleset pinned;
@@ -152,8 +152,8 @@ static void pin_listens(struct toxiproxy_call *call, const size_t *places, size_
 
 /* Whether the change may have failed only because the proxy's own socket is in its way: the same
  * port of every address, now or then. */
-static bool is_own_run_error(const struct toxiproxy_call *call, const struct change *change,
-                             int code)
+static bool is_own_conflict(const struct toxiproxy_call *call, const struct change *change,
+                            int code)
 {
     struct address now, then;
     char buffer[ADDRESS_TEXT_MAX];
@@ -183,11 +183,11 @@ static int apply_after_closing(struct toxiproxy_call *call, const struct change 
     return code;
 }
 
-/* Puts the change in force. 0 or a negative errno with call->error. */
+/* Activates the change. Returns 0, or a negative errno with call->error. */
 static int apply(struct toxiproxy_call *call, struct change *change)
 {
     int code = api_apply(call->call, &change->next, &call->error);
-    if (is_own_run_error(call, change, code))
+    if (is_own_conflict(call, change, code))
         code = apply_after_closing(call, change);
     size_t place = (size_t)(change->route - change->next.routes);
     if (code == 0)
@@ -377,7 +377,7 @@ static int put_many(struct toxiproxy_call *call, const struct toxiproxy_proxy *p
     return code < 0 ? code : 0;
 }
 
-/* Appends them as they now are in force. */
+/* Appends the proxies as they are in the active ruleset. */
 static void encode_many(const struct toxiproxy_call *call, const size_t *places, size_t count,
                         json_t *done)
 {

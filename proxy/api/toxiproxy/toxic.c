@@ -1,9 +1,9 @@
-/* Toxics: what their attributes mean, as one table that decoding and encoding read.
+/* One table defines the attributes of toxics, for both decoding and encoding.
  *
- * Theory of operation. Every attribute is a whole number in the client's unit, which a factor makes
- * that of the ruleset, or a part from 0 to 1, which becomes parts per billion. A fault that came in
- * by the native API is shown as a toxic only when the table can say all of it: a toxic made anew
- * from what would be shown has to be the same fault. */
+ * Theory of operation. An attribute is either an integer in the client's unit, which a factor
+ * converts to the ruleset's, or a fraction from 0 to 1, which becomes parts per billion. A fault
+ * from the native API is shown as a toxic only if the table can express all of it, so that
+ * recreating the toxic would give the same fault. */
 #include <assert.h>
 #include <errno.h>
 #include <math.h>
@@ -355,11 +355,11 @@ static json_t *encode_part(uint32_t ppb)
 /* What the native API says of the fault, less what a toxic has a field of its own for. */
 static json_t *encode_native(const struct ruleset_fault *fault)
 {
-    static const char *const told[] = {"name",     "type",   "route",     "link",   "direction",
-                                       "toxicity", "set_by", "set_at_ns", "for_ns", "left_ns"};
+    static const char *const shown[] = {"name",     "type",   "route",     "link",   "direction",
+                                        "toxicity", "set_by", "set_at_ns", "for_ns", "left_ns"};
     json_t *json = wire_encode_fault(fault);
-    for (size_t i = 0; i < sizeof(told) / sizeof(told[0]); i++)
-        json_object_del(json, told[i]);
+    for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++)
+        json_object_del(json, shown[i]);
     return json;
 }
 
@@ -390,7 +390,7 @@ json_t *toxiproxy_encode_toxic(const struct ruleset_fault *fault)
     return json;
 }
 
-/* In which order streams are told. */
+/* Streams are listed in this order. */
 static const enum ruleset_direction stream_order[] = {RULESET_UPSTREAM, RULESET_DOWNSTREAM,
                                                       RULESET_BOTH};
 enum { STREAMS = sizeof(stream_order) / sizeof(stream_order[0]) };

@@ -1,4 +1,4 @@
-/* /proxies/{proxy}/toxics of the Toxiproxy API. */
+/* Serves /proxies/{proxy}/toxics of the Toxiproxy API. */
 #include <errno.h>
 #include <string.h>
 
@@ -28,7 +28,7 @@ static const struct ruleset_fault *find_toxic(struct toxiproxy_call *call)
     return fault;
 }
 
-/* Of the fault of that full name, as it now is in force. */
+/* Responds with the active fault that has this full name. */
 static unsigned respond_with(struct toxiproxy_call *call, const char *name)
 {
     call->answer = toxiproxy_encode_toxic(ruleset_find_fault(api_current(call->call), name));

@@ -1,12 +1,12 @@
-/* The Toxiproxy 2.x API as values: the bodies that its clients send, decoded, and what they expect
- * to read, encoded. Nothing here knows HTTP, so a configuration file is read by the same code.
+/* Decodes the request bodies of the Toxiproxy 2.x API, and encodes its responses. This code does
+ * not depend on HTTP, so it also reads configuration files.
  *
- * A proxy is a tcp route of the ruleset. A toxic is a fault on that route whose name is
- * "PROXY/TOXIC" and which these attributes can express exactly; other faults on the route are shown
- * under their full name, with the attributes of the native API.
+ * A proxy is a TCP route of the ruleset. A toxic is a fault on that route that is named
+ * "PROXY/TOXIC" and that Toxiproxy's attributes express exactly. Other faults on the route are
+ * shown under their full name, with the attributes of the native API.
  *
- * Reading is as lenient as what clients are used to, and only here: keys in any case, unknown keys
- * ignored, null for an absent key, and nothing after the first JSON value is read. */
+ * Only this API is as lenient as Toxiproxy. Keys are case-insensitive, unknown keys are ignored,
+ * null means an absent key, and anything after the first JSON value is ignored. */
 #ifndef SEVER_PROXY_API_TOXIPROXY_TOXIPROXY_H
 #define SEVER_PROXY_API_TOXIPROXY_TOXIPROXY_H
 
@@ -21,7 +21,7 @@
 
 #define TOXIPROXY_VERSION "2.12.0" /* of the API that is spoken; clients compare it */
 
-/* How answers are written: a toxicity is a float of 32 bits, which nine digits tell. */
+/* Responses print a toxicity with nine digits, which represent a 32-bit float exactly. */
 #define TOXIPROXY_DUMP_FLAGS (JSON_COMPACT | JSON_REAL_PRECISION(9))
 
 struct toxiproxy_proxy {

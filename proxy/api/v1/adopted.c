@@ -1,5 +1,5 @@
-/* /v1/adopted. Changes wait for their turn and their end (wait.h), in the order in which they came.
- */
+/* Serves /v1/adopted. Changes run one at a time in order of arrival, and each request waits until
+ * its change has finished (wait.h). */
 #include <errno.h>
 #include <string.h>
 

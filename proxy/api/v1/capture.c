@@ -1,15 +1,14 @@
-/* GET /v1/capture
+/* Serves GET /v1/capture.
  *
- * Theory of operation. libmicrohttpd asks a stream's reader for bytes whenever its socket takes
- * some. The reader asks the backend for blocks of the file, as many as are there, and hands them on
- * piece by piece; when there are none it suspends the connection, and the stream is resumed when
- * the backend says that something is due: that is a time, or the wake descriptor. Nothing is kept
- * for a peer that does not read but the piece in hand; what it misses is lost in the backend's
- * rings, counted, and told in the file.
+ * Theory of operation. libmicrohttpd calls a stream's reader whenever its socket is writable. The
+ * reader fetches the available blocks of the file from the backend, and passes them on in pieces.
+ * If there are none, it suspends the connection until the backend's deadline or wake descriptor
+ * signals more. Only the current piece is buffered for a peer that does not read. What it misses
+ * overflows the backend's rings, and is counted and reported in the file.
  *
- * A capture costs the workers something, and there are few: so once a second it is looked whether
- * the peers of suspended streams are there. When the capture is over (the lab has ended, or severd
- * does) the answer ends as it should, with its last chunk. */
+ * Captures slow the workers and their number is limited, so suspended streams are checked once a
+ * second for vanished peers. When a capture ends because the lab or severd does, the response ends
+ * properly, with its last chunk. */
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>
@@ -127,7 +126,7 @@ uint64_t api_captures_deadline_ns(const struct api *api)
         return 0;
     for (struct api_capture_stream *s = api->captures.first; s; s = s->next) {
         if (!s->suspended)
-            continue; /* its socket tells */
+            continue; /* Its socket will report that. */
         uint64_t due_ns = captures_of(api)->due_ns(api->backend.context, s->capture);
         uint64_t look_ns = api->captures.looked_ns + LOOK_NS;
         if (due_ns > look_ns)

@@ -1,4 +1,4 @@
-/* Streams of GET /v1/capture. */
+/* Manages the streams of GET /v1/capture. */
 #ifndef SEVER_PROXY_API_V1_CAPTURES_H
 #define SEVER_PROXY_API_V1_CAPTURES_H
 

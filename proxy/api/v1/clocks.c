@@ -1,4 +1,4 @@
-/* /v1/clocks */
+/* Serves /v1/clocks. */
 #include <stdio.h>
 
 #include "proxy/api/internal.h"

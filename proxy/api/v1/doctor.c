@@ -1,8 +1,8 @@
-/* GET /v1/doctor
+/* Serves GET /v1/doctor.
  *
- * Theory of operation. An examination takes some tenths of a second, so it is made on a thread of
- * its own, and the API answers others meanwhile. Who asks while one is being made waits for that
- * one (wait.h): there is never more than one. An eventfd says when it is over. */
+ * Theory of operation. An examination takes a few tenths of a second, so it runs on a separate
+ * thread while the API serves other requests. Only one runs at a time, and requests that arrive
+ * meanwhile wait for its result (wait.h). An eventfd signals that it has finished. */
 #include "proxy/api/v1/doctor.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Answers of GET /v1/doctor, which take some tenths of a second each. */
+/* Produces the responses to GET /v1/doctor, which take a few tenths of a second each. */
 #ifndef SEVER_PROXY_API_V1_DOCTOR_H
 #define SEVER_PROXY_API_V1_DOCTOR_H
 

@@ -1,4 +1,4 @@
-/* /v1/faults */
+/* Serves /v1/faults. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@ static json_t *encode(const struct api_call *call, const struct ruleset_fault *f
     return json;
 }
 
-/* Of the fault named, as it now is in force. */
+/* Responds with the active fault that has this name. */
 static int respond_with(struct api_call *call, const char *name, int status)
 {
     call->answer = encode(call, ruleset_find_fault(api_current(call), name));

@@ -1,11 +1,11 @@
-/* /v1/lab
+/* Serves /v1/lab.
  *
- * The nodes of a lab are nodes of the ruleset, so what is done here changes the ruleset; the
- * backend does both at once. What changed is told as of any other change, and what is the lab's
- * alone (it came up, a port leads to a node, a node has ended) as an event "lab".
+ * A lab's nodes are also nodes of the ruleset, so the backend changes both together. Changes of the
+ * ruleset produce the usual events. Changes that concern only the lab (it came up, a port was
+ * opened, a node ended) produce a "lab" event.
  *
- * A change takes its time (lab_changes.h): its handler is called once to begin it, and once more
- * when it has ended, to answer. */
+ * A change takes time (lab_changes.h), so its handler is called once to start it, and again to
+ * respond when it has finished. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-/* Theory of operation: lab_changes.h. What a step of the lab has changed in the ruleset is told as
- * of any other change; a step is small, but the ruleset may move on between two of them. A request
- * whose peer has gone is seen through all the same: nobody could tell what it has left. */
+/* Each step that changes the ruleset produces the usual events. Steps are small, but other changes
+ * may happen between two of them. A request is completed even if its peer has disconnected, because
+ * nobody could know the state that a partial change would leave. */
 #include "proxy/api/v1/lab_changes.h"
 
 #include <errno.h>
@@ -19,7 +19,7 @@ static struct api_lab_wait *next_of(const struct api_lab_wait *wait)
     return (struct api_lab_wait *)wait->wait.next; /* its first member */
 }
 
-/* What is the lab's alone; changes of nodes are told as changes of the ruleset. */
+/* Reports events of the lab itself. Changes of nodes are reported as changes of the ruleset. */
 static void report_ended(struct api *api, const struct api_lab_change *change)
 {
     char text[API_NEWS_MAX] = "";
@@ -51,7 +51,7 @@ static void finish(struct api *api)
     api_wait_end(api, &first->wait);
 }
 
-/* Something that may change the ruleset: tells of it when it has. */
+/* Tracks an operation that may change the ruleset, so that a change can be reported. */
 struct change {
     struct ruleset before;
     char by[RULESET_NAME_MAX];

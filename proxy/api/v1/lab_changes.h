@@ -1,5 +1,5 @@
-/* Changes of the lab that requests wait for (wait.h): one at a time, in the order in which they
- * came. */
+/* Runs changes of the lab one at a time, in order of arrival, while their requests wait
+ * (wait.h). */
 #ifndef SEVER_PROXY_API_V1_LAB_CHANGES_H
 #define SEVER_PROXY_API_V1_LAB_CHANGES_H
 

@@ -1,10 +1,10 @@
-/* /v1/lab/nodes/{name}/process and /v1/lab/nodes/{name}/restart
+/* Serves /v1/lab/nodes/{name}/process and /v1/lab/nodes/{name}/restart.
  *
  * Theory of operation. The servers in a wrapped cluster are children of `sever wrap`, which alone
- * knows their commands and exit statuses. severd passes messages between that supervisor and
- * everybody else. The supervisor reports each start and exit. A restart request only changes the
- * state from "exited" to "restarting". The supervisor watches for that state while a process is
- * down, starts the process, and reports the result. So severd never runs a command on request. */
+ * knows their commands and exit statuses. severd passes messages between it and everybody else.
+ * `sever wrap` reports each start and exit. A restart request only changes the state from "exited"
+ * to "restarting". `sever wrap` watches for that state while a process is down, starts the process,
+ * and reports the result. So severd never runs a command on request. */
 #include "proxy/api/v1/lab_processes.h"
 
 #include <assert.h>

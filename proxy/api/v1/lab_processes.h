@@ -1,4 +1,4 @@
-/* The processes that a supervisor such as `sever wrap` runs in the nodes of a lab. */
+/* Tracks the processes that a program such as `sever wrap` runs in the nodes of a lab. */
 #ifndef SEVER_PROXY_API_V1_LAB_PROCESSES_H
 #define SEVER_PROXY_API_V1_LAB_PROCESSES_H
 

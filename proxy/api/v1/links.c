@@ -1,7 +1,7 @@
-/* /v1/status and /v1/links.
+/* Serves /v1/status and /v1/links.
  *
  * Theory of operation. A partition may hold a quarter of a million links, so links are counted and
- * listed through a matrix over the nodes, whose indices a sorted list of names finds. */
+ * listed through a matrix over the nodes. A sorted list of names gives the indices. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* /v1/nodes */
+/* Serves /v1/nodes. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

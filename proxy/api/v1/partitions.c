@@ -1,4 +1,4 @@
-/* /v1/partitions */
+/* Serves /v1/partitions. */
 #include <stdlib.h>
 #include <string.h>
 

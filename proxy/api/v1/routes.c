@@ -1,4 +1,4 @@
-/* /v1/routes */
+/* Serves /v1/routes. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static json_t *encode(const struct api_call *call, const struct ruleset_route *r
     return json;
 }
 
-/* Of the route named, as it now is in force. */
+/* Responds with the active route that has this name. */
 static int respond_with(struct api_call *call, const char *name, int status)
 {
     call->answer = encode(call, ruleset_find_route(api_current(call), name));

@@ -1,4 +1,4 @@
-/* /v1/ruleset and /v1/events. */
+/* Serves /v1/ruleset and /v1/events. */
 #include <errno.h>
 
 #include "proxy/api/internal.h"
@@ -30,7 +30,7 @@ int api_put_ruleset(struct api_call *call, struct error *error)
         code = api_apply(call, &next, error);
     }
     ruleset_free(&next);
-    if (code < 0) /* a name that is twice in one document is no conflict with anything in force */
+    if (code < 0) /* A name repeated in one document is no conflict with the active ruleset. */
         return code == -EEXIST ? -EINVAL : code;
     return api_get_ruleset(call, error);
 }

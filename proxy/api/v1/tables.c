@@ -1,4 +1,4 @@
-/* /v1/tables */
+/* Serves /v1/tables. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

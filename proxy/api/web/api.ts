@@ -1,5 +1,5 @@
-// Requests to the severd that served the page (API.md). The token is sent only in the header
-// Authorization. It is kept in the tab's session storage, so that it survives a reload.
+/* Sends requests to the severd that served the web UI (API.md). The token is sent only in the
+ * Authorization header. It is kept in the tab's session storage, so that it survives a reload. */
 
 export class Refusal extends Error {
   constructor(readonly status: number, message: string) {

@@ -1,5 +1,5 @@
-// The page at severd's `/`. It asks for a snapshot every second, and at once after each event.
-// A page that nobody sees asks nothing and holds no connection.
+/* Runs the web UI at severd's `/`. It fetches a snapshot every second and after each event. While
+ * its tab is hidden, it sends no requests and holds no connection. */
 import {Picture} from 'chaos/web/cluster/picture';
 import {count} from 'chaos/web/cluster/units';
 import {notify, reducedMotion, setText} from 'chaos/web/cluster/widgets';

@@ -1,8 +1,8 @@
-// Bytes a second on each link, from severd's counters and its own clock.
+/* Computes the bytes per second on each link from severd's counters and severd's clock. */
 import {parseLink, type Snapshot} from './snapshot';
 import type {Dot} from 'chaos/web/cluster/view';
 
-/** Snapshots that events bring come too close together to tell a rate. */
+/** Snapshots that events trigger are too close together to measure a rate. */
 const SHORTEST_S = 0.5;
 const CROSSING_MS = 2200;
 

@@ -1,8 +1,8 @@
-// All that the page knows of severd at one moment. The shapes are those of API.md.
+/* A snapshot is all that the web UI knows about severd at one moment, in the shapes of API.md. */
 import type {Link} from 'chaos/web/cluster/view';
 import {get} from './api';
 
-/** More can't be told apart on a ring. */
+/** More nodes could not be distinguished on a ring. */
 const NODES_MAX = 16;
 
 export interface Node {

@@ -1,4 +1,4 @@
-// What the picture's gestures and menus ask of a real severd.
+/* Turns the diagram's gestures and menu commands into requests to a real severd. */
 import {has, touches} from 'chaos/web/cluster/links';
 import type {Cable, Choices, Link, Source} from 'chaos/web/cluster/view';
 import {notify} from 'chaos/web/cluster/widgets';

@@ -1,4 +1,4 @@
-// The lists beside the picture: what is in force, links and routes.
+/* Renders the tables beside the diagram, which list the active settings, links and routes. */
 import {bytes, span} from 'chaos/web/cluster/units';
 import {button, setText, update} from 'chaos/web/cluster/widgets';
 import {all, html, one} from 'chaos/web/shared/dom';

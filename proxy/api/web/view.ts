@@ -1,4 +1,4 @@
-// From a snapshot of severd to what the picture shows.
+/* Converts a snapshot of severd into the view that the diagram shows. */
 import {pairs, touches} from 'chaos/web/cluster/links';
 import {bytes, list, offset, span} from 'chaos/web/cluster/units';
 import type {Link, Server, View} from 'chaos/web/cluster/view';

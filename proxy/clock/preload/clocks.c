@@ -1,5 +1,5 @@
-/* The functions that tell the time. Declared here as libc declares them; gettimeofday without its
- * "not NULL", which glibc's own code allows, and ftime, whose header is gone. */
+/* Replaces the functions that read the time. The declarations match libc's, except that
+ * gettimeofday accepts NULL, as glibc's code does. ftime is declared here as its header is gone. */
 #include "proxy/clock/preload/preload.h"
 
 #include <errno.h>

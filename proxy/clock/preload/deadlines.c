@@ -1,12 +1,11 @@
-/* Theory of operation: a wait until an absolute time of the wall clock is done by the kernel, which
- * knows nothing of the shift: with a clock 2 s ahead, a wait of 0.3 s took 2.3 s. So each function
- * that takes such a deadline gets it converted: what is left of it on the shifted clock, at the
- * clock's drift, from now on the real clock. With true time in the page the deadline goes through
- * as it is, and so do deadlines of monotonic clocks.
+/* Theory of operation. The kernel performs waits for an absolute wall-clock time and knows nothing
+ * of the shift, so with a clock 2 s ahead, a wait of 0.3 s would take 2.3 s. Each such deadline is
+ * therefore converted: the time that remains on the shifted clock, scaled by its drift, is added to
+ * the real time. Deadlines pass unchanged if the page shows true time or the clock is monotonic.
  *
- * A wait that is under way keeps the real deadline it was given when the clock is changed: to end
- * it sooner or later it would have to be woken, which a waiter takes for what it waits for. So it
- * may end before or after the deadline that its own clock tells; programs ask the clock then. */
+ * A wait in progress keeps its real deadline when the clock changes. Adjusting it would require a
+ * wake-up, which the waiter would mistake for its event. It may therefore end before or after the
+ * deadline on its own clock, and programs check the clock again in that case. */
 #include "proxy/clock/preload/deadlines.h"
 
 #include <linux/futex.h>
@@ -50,9 +49,9 @@ const struct timespec *deadline_convert(clockid_t clock, const struct timespec *
     return converted;
 }
 
-/* Condition variables and timers have a clock that only libc and the kernel know. The deadline
- * tells: it is of the clock whose reading is nearer. A wall clock that was set back to 1970 may be
- * behind the monotonic one. */
+/* Only libc and the kernel know the clock of a condition variable or timer, so this picks the clock
+ * whose reading is nearer to the deadline. A wall clock that was set back to 1970 may be behind the
+ * monotonic one. */
 clockid_t deadline_guess_clock(const struct timespec *deadline)
 {
     struct timespec wall, other;

@@ -1,4 +1,4 @@
-/* Deadlines of the shifted clock, as the kernel's clock has them. */
+/* Converts deadlines from the shifted clock to the kernel's clock. */
 #ifndef SEVER_CLOCK_PRELOAD_DEADLINES_H
 #define SEVER_CLOCK_PRELOAD_DEADLINES_H
 

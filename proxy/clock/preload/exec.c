@@ -1,7 +1,7 @@
-/* While an execve waits for the tracer to take note of it (clock_worker.c), a signal can end it
- * with EINTR. No program expects that, and shells would meet it whenever a job ends: so it is tried
- * again. The real functions are looked up at the start, for these are called after vfork.
- * posix_spawn, system and popen need nothing: their child has no signal handlers. */
+/* A signal can interrupt an execve that waits for the tracer (clock_worker.c). No program expects
+ * that EINTR, and shells would get it whenever a job ends, so these wrappers retry. They may run
+ * after vfork, so the real functions are looked up at startup. posix_spawn, system and popen need
+ * no wrapper, because their child has no signal handlers. */
 #include <errno.h>
 #include <stdarg.h>
 #include <unistd.h>

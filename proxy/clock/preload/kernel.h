@@ -1,6 +1,5 @@
-/* System calls by their own instruction: libc's syscall() is one of the functions that this library
- * stands in for. Where this file knows no instruction (x86-64 and arm64 are known) libc's is left
- * alone, and used. */
+/* Makes system calls directly, because this library replaces libc's syscall(). On architectures
+ * other than x86-64 and arm64, libc's function is not replaced, and is used instead. */
 #ifndef SEVER_CLOCK_PRELOAD_KERNEL_H
 #define SEVER_CLOCK_PRELOAD_KERNEL_H
 

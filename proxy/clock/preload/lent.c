@@ -1,6 +1,6 @@
-/* Takes the LD_PRELOAD that the replaced vDSO has lent (../vdso/lend.c) out of the environment. It
- * is known by standing there twice, at the same address. Who looks for the auxiliary vector behind
- * the environment, as Go does, finds the two free words as an entry to ignore. */
+/* Removes the LD_PRELOAD that the replacement vDSO added (../vdso/lend.c) from the environment. It
+ * is recognized because the same pointer appears twice. A program that looks for the auxiliary
+ * vector after the environment, as Go does, sees the two freed words as an entry to ignore. */
 #include <elf.h>
 #include <unistd.h>
 

@@ -1,5 +1,5 @@
-/* Mapping the clock page. Raw system calls only: the replaced vDSO has no libc, and libc's open is
- * a cancellation point, which reading the clock must not be. */
+/* Maps the clock page with raw system calls. The replacement vDSO has no libc, and libc's open is a
+ * cancellation point, which reading the clock must not be. */
 #include <fcntl.h>
 #include <sys/mman.h>
 

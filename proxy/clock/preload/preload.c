@@ -1,16 +1,16 @@
-/* Theory of operation: preloaded into the processes of a node, this library stands in for the libc
- * functions that tell the time. A call reads the real clock through the vDSO and adds what the
- * node's clock page says (clock_page.h), without a system call. Beside a replaced vDSO (../vdso) it
- * adds nothing: readings are that one's, which also hands it the page and the real clock, for
- * converting waits.
+/* Theory of operation. This library is preloaded into a node's processes and replaces the libc
+ * functions that read the time. Each call reads the real clock through the vDSO and adds the shift
+ * from the clock page (clock_page.h), without a system call. Under the replacement vDSO (../vdso)
+ * it adds nothing, and takes the page and the real clock from that vDSO to convert waits.
  *
- * Start. The first call, or the constructor when nothing came before it, finds the vDSO and maps
- * the page. Three pointers are the only state, each set once by an atomic store: threads that come
- * at the same time each do the work and one result stays. A process without a usable page gets one
- * of true time, so that the fast path has no special case.
+ * The constructor, or an earlier first call, finds the vDSO and maps the page. The only state is
+ * three pointers, each set once by an atomic store, so racing threads all do the work and one
+ * result is kept. A process without a usable page gets one that shows true time, so that the fast
+ * path has no special case.
  *
- * Everything survives fork (the mapping is shared, the page is looked up in no table) and exec
- * (the environment names library and page). A page that appears after the start is not seen. */
+ * The state survives fork, because the mapping is shared and no table is involved, and exec,
+ * because the environment names the library and the page. A page that appears after startup is not
+ * seen. */
 #include "proxy/clock/preload/preload.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
-/* What the files of the preload library share. libc and clock_page.h only: no malloc, no lock, no
- * project code; everything here may run in a signal handler and before any constructor. The
- * replaced vDSO has deadlines.c, page.c and vdso.c in it too: those call nothing of libc. */
+/* Declares what the files of the preload library share. They may run in a signal handler or before
+ * any constructor, so they use only libc and clock_page.h, and never allocate or lock. deadlines.c,
+ * page.c and vdso.c are also part of the replacement vDSO, and must not call libc. */
 #ifndef SEVER_CLOCK_PRELOAD_H
 #define SEVER_CLOCK_PRELOAD_H
 
@@ -21,7 +21,7 @@ typedef int (*preload_clock_fn)(clockid_t clock, struct timespec *time);
 #else
 #define PRELOAD_VDSO_PREFIX "__vdso_"
 #endif
-/* What only a replaced vDSO has: its preload_real_time and preload_page. */
+/* Only the replacement vDSO exports these symbols, for preload_real_time and preload_page. */
 #define PRELOAD_REAL_TIME_SYMBOL "__sever_real_time"
 #define PRELOAD_PAGE_SYMBOL "__sever_page"
 
@@ -39,7 +39,7 @@ uintptr_t preload_find_in_library(uintptr_t load_offset, uintptr_t dynamic, cons
 uintptr_t preload_find_next(_Atomic uintptr_t *slot, const char *name);
 #define PRELOAD_NEXT(slot, function) ((__typeof__(&(function)))preload_find_next(slot, #function))
 
-/* Whether the environment holds an LD_PRELOAD that the replaced vDSO has lent to the program. */
+/* Returns whether the environment has an LD_PRELOAD that the replacement vDSO lent. */
 bool preload_is_lent(void);
 /* Removes that variable from the environment, if it is there. */
 void preload_give_back(void);

@@ -1,17 +1,16 @@
-/* Theory of operation: what libc has no function for, or what wants none of libc, calls syscall():
- * waits on futexes foremost (C++ futures, Abseil, gRPC). Those that tell or take the wall's time
- * are answered as libc's functions are; all others go to the kernel as they came.
+/* Theory of operation. Programs use syscall() where libc has no wrapper or they avoid it, mainly
+ * for futex waits (C++ futures, Abseil, gRPC). Calls that read or take a wall-clock time are
+ * treated like their libc counterparts, and all others go to the kernel unchanged.
  *
- * libc's syscall is variadic and looks at no argument: it hands six registers on, whatever is in
- * them. A function of seven longs does the same on the machines that kernel.h knows, and is the one
- * that callers of the variadic one reach. io_uring's timeouts lie in memory that the kernel reads
- * by itself: they are out of reach. */
+ * libc's syscall is variadic, and passes six registers on without looking at them. On the
+ * architectures that kernel.h supports, a function of seven longs does the same and can replace it.
+ * io_uring's timeouts cannot be converted, because the kernel reads them directly from memory. */
 #include "proxy/clock/preload/deadlines.h"
 #include "proxy/clock/preload/kernel.h"
 
 #if KERNEL_CALLS_OURSELVES
 
-/* Those that tell the time. The kernel answers first, and refuses what has to be refused. */
+/* Handles the calls that read the time. The kernel runs first, and rejects invalid arguments. */
 static long report_time(long number, long a, long b)
 {
     long result = kernel_call(number, a, b, 0, 0, 0, 0);

@@ -1,4 +1,4 @@
-/* libc's functions that take a deadline, each with that converted (deadlines.c).
+/* Wraps the libc functions that take a deadline, and converts that deadline (deadlines.c).
  *
  * The real functions are looked up at the first wait. An older C library may lack one of them. A
  * program that probes for it at run time then finds this library's, which fails with ENOSYS. */
@@ -14,14 +14,14 @@
 
 extern const char *glibc_version(void) __asm__("gnu_get_libc_version") __attribute__((weak));
 
-/* Where a thread waits for another, musl reads the clock itself and gives the kernel an interval.
- * With a replaced vDSO that is right as it is. */
+/* When a thread waits for another, musl reads the clock itself and passes the kernel an interval.
+ * Under the replacement vDSO, that needs no conversion. */
 static clockid_t thread_clock(clockid_t clock)
 {
     return !glibc_version && preload_has_replaced_vdso() ? CLOCK_MONOTONIC : clock;
 }
 
-/* But not for a mutex that inherits priority, which its first word tells. */
+/* A priority-inheriting mutex, which its first word identifies, is an exception. */
 static clockid_t mutex_clock(const void *mutex)
 {
     enum { MUSL_INHERITS = 8 };

@@ -1,11 +1,11 @@
-/* Theory of operation: every runtime finds the functions that tell the time through one entry of
- * the auxiliary vector, AT_SYSINFO_EHDR. This image runs before the program's first instruction,
- * maps the node's clock page, and puts itself into that entry. It has the symbols of the kernel's
- * vDSO, which stays where it is: each calls the kernel's, and those of the wall clock add what the
- * page says.
+/* Theory of operation. Every language runtime finds the time functions through the auxiliary
+ * vector's AT_SYSINFO_EHDR entry. This image runs before the program's first instruction, maps the
+ * node's clock page, and points that entry at itself. It exports the symbols of the kernel's vDSO,
+ * which stays mapped. Each function calls the kernel's, and the wall-clock ones add the page's
+ * shift.
  *
- * No libc, and nothing is written after the start, when the image makes itself read-only: threads,
- * fork and signal handlers need no care. Without a usable page the entry stays the kernel's. */
+ * The image uses no libc and makes itself read-only after startup, so it is safe with threads, fork
+ * and signal handlers. Without a usable page, the entry keeps pointing to the kernel's vDSO. */
 #include "proxy/clock/vdso/image.h"
 
 #include <elf.h>

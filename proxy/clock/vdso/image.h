@@ -1,12 +1,12 @@
-/* The replaced vDSO in a process, as the tracer and the image itself know it:
+/* The tracer and the image share this memory layout of the replacement vDSO:
  *
  *   0                  the ELF image, one segment, without relocations   private, r-x
  *   IMAGE_ORDERS_AT    a struct image_orders
  *   IMAGE_PAGE_AT      the clock page                                    shared, r--
  *   IMAGE_ROOM_AT      an LD_PRELOAD that is lent to the program         private, rw-
  *
- * The ELF entry starts the image, and then the program. IMAGE_WAIT_ENTRY bytes behind it is the way
- * in for a system call whose deadline is to be converted. */
+ * The ELF entry point starts the image and then the program. IMAGE_WAIT_ENTRY bytes after it is the
+ * entry point for a system call whose deadline must be converted. */
 #ifndef SEVER_CLOCK_VDSO_IMAGE_H
 #define SEVER_CLOCK_VDSO_IMAGE_H
 
@@ -22,7 +22,7 @@ enum {
     IMAGE_WAIT_ENTRY = 8
 };
 
-/* What the tracer tells it of the program. */
+/* The tracer passes this information about the program to the image. */
 struct image_orders {
     uintptr_t linked_entry;
     bool moves;          /* it is to be moved into the lowest 4 GiB */

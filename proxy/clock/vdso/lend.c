@@ -1,7 +1,7 @@
-/* Theory of operation: a program whose LD_PRELOAD has lost the library, as by env -i, is lent one
- * that has it. It becomes the first and the last variable, for musl reads the first of a name and
- * glibc the last. The library takes both out again (../preload/lent.c), and the program finds the
- * environment that it was given. */
+/* Theory of operation. If a program's LD_PRELOAD has lost the library, as after env -i, the image
+ * lends it a value that includes it. That becomes both the first and the last variable, because
+ * musl reads the first of a name and glibc the last. The library removes both (../preload/lent.c),
+ * so the program sees its original environment. */
 #include <linux/limits.h>
 
 #include "proxy/clock/preload/preload.h"

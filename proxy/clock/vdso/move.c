@@ -1,6 +1,6 @@
-/* Theory of operation: the filter knows a static program's waits by their place in the lowest 4 GiB
- * (../clock_filter.c). A position-independent one is loaded far above, but has not relocated itself
- * yet, and runs wherever it finds itself: so its mappings are moved down. */
+/* Theory of operation. The filter recognizes a static program's waits by their address in the
+ * lowest 4 GiB (../clock_filter.c). A position-independent program is loaded far higher, but has
+ * not relocated itself yet and can run anywhere, so its mappings are moved down. */
 #include <sys/mman.h>
 #include <sys/prctl.h>
 

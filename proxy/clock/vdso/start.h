@@ -1,5 +1,4 @@
-/* What the image does to a new program before its first instruction, so that its waits can be
- * converted. */
+/* Prepares a new program before its first instruction, so that its waits can be converted. */
 #ifndef SEVER_CLOCK_VDSO_START_H
 #define SEVER_CLOCK_VDSO_START_H
 
