@@ -178,7 +178,7 @@ static void append_accounts(const struct bank *bank, size_t index, struct text *
         text_append(out, "no accounts");
 }
 
-static void report_wrong_reads(struct judge *judge, const struct bank *bank, bool totals)
+static void report_wrong_reads(struct checker *checker, const struct bank *bank, bool totals)
 {
     struct text accounts = {0};
     char debt[80] = "";
@@ -186,16 +186,16 @@ static void report_wrong_reads(struct judge *judge, const struct bank *bank, boo
     size_t furthest = too_much ? bank->most_read : bank->least_read;
     append_accounts(bank, totals ? furthest : bank->invalid_read, &accounts);
     if (totals && bank->least < bank->total)
-        checker_add_evidence(judge, bank->least_read);
+        checker_add_evidence(checker, bank->least_read);
     if (totals && bank->most > bank->total)
-        checker_add_evidence(judge, bank->most_read);
+        checker_add_evidence(checker, bank->most_read);
     if (bank->invalid > 0)
-        checker_add_evidence(judge, bank->invalid_read);
+        checker_add_evidence(checker, bank->invalid_read);
     if (bank->debt < 0)
         snprintf(debt, sizeof(debt), "accounts were overdrawn by %" PRId64 " in total; ",
                  shown(-bank->debt));
     if (totals)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "%s%zu of %zu reads did not find a total of %" PRId64
                          "; the totals range from %" PRId64 " to %" PRId64
                          ", and the worst read found %.100s",
@@ -203,7 +203,7 @@ static void report_wrong_reads(struct judge *judge, const struct bank *bank, boo
                          shown(bank->most), text_get(&accounts));
     else
         checker_conclude(
-            judge, CHECK_FAIL,
+            checker, CHECK_FAIL,
             "%s%zu read%s found a negative or nil balance; the worst read found %.100s", debt,
             CHECK_PLURAL(bank->invalid), text_get(&accounts));
     text_free(&accounts);
@@ -220,35 +220,35 @@ static const char *why_untested(const struct bank *bank)
     return NULL;
 }
 
-static void conclude(struct judge *judge, const struct bank *bank)
+static void conclude(struct checker *checker, const struct bank *bank)
 {
     const struct account *account = find_unexplained(bank);
     bool totals = bank->wrong > 0 && bank->unbalanced == 0;
     if (totals || bank->invalid > 0) {
-        report_wrong_reads(judge, bank, totals);
+        report_wrong_reads(checker, bank, totals);
     } else if (account) {
-        checker_add_evidence(judge, account->largest_read);
-        checker_conclude(judge, CHECK_FAIL,
+        checker_add_evidence(checker, account->largest_read);
+        checker_conclude(checker, CHECK_FAIL,
                          "only %zu of %zu reads found account %.64s, and no transfers explain that",
                          account->reads, bank->reads,
                          txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else if (bank->unbalanced > 0) {
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not checked: the amounts of %zu transfer%s do not add up to 0",
                          CHECK_PLURAL(bank->unbalanced));
     } else if (bank->partial > 0) {
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not checked: %zu read%s did not ask for each account exactly once",
                          CHECK_PLURAL(bank->partial));
     } else if (why_untested(bank)) {
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
     } else if ((account = find_unread(bank))) {
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not checked: no read found account %.64s, although a transfer changed it",
                          txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else {
         checker_conclude(
-            judge, CHECK_PASS, "%zu read%s found a total of %" PRId64 " during %zu transfer%s",
+            checker, CHECK_PASS, "%zu read%s found a total of %" PRId64 " during %zu transfer%s",
             CHECK_PLURAL(bank->reads), shown(bank->total), CHECK_PLURAL(bank->transfers));
     }
 }
@@ -275,12 +275,12 @@ void check_bank(const struct txn_history *txns, const struct check_bank_rules *r
         else
             bank.partial++;
     }
-    conclude(&(struct judge){.result = result}, &bank);
+    conclude(&(struct checker){.result = result}, &bank);
     free(bank.accounts);
 }
 
-void checker_balances(struct judge *judge)
+void checker_balances(struct checker *checker)
 {
     struct check_bank_rules rules = {.balance_known = true, .balance = TXN_BALANCE};
-    check_bank(judge->history->txns, &rules, judge->result);
+    check_bank(checker->history->txns, &rules, checker->result);
 }

@@ -207,15 +207,15 @@ static void look_at_reads(const struct key *key, uint64_t within_ns, struct lag 
     }
 }
 
-static void look_at_key(const struct judge *judge, const struct parts *parts,
+static void look_at_key(const struct checker *checker, const struct parts *parts,
                         const struct part *part, struct lag *lag)
 {
-    struct key key = {.history = judge->history,
+    struct key key = {.history = checker->history,
                       .operations = parts->operations + part->first,
                       .count = part->count};
     collect_values(&key);
     collect_replacements(&key);
-    look_at_reads(&key, judge->expectation->within_ns, lag);
+    look_at_reads(&key, checker->expectation->within_ns, lag);
     free(key.values);
     free(key.replacements);
 }
@@ -229,18 +229,18 @@ static const char *value_of(const struct history_operation *read, char number[24
     return read->reason[0] ? read->reason : number;
 }
 
-void checker_behind(struct judge *judge)
+void checker_behind(struct checker *checker)
 {
-    const struct history *history = judge->history;
-    uint64_t within_ns = judge->expectation->within_ns;
+    const struct history *history = checker->history;
+    uint64_t within_ns = checker->expectation->within_ns;
     struct parts parts;
     struct lag lag = {0};
     if (!parts_create(&parts, history, CHECK_MEMORY_BYTES)) {
-        checker_conclude(judge, CHECK_UNKNOWN, "the history needs too much memory");
+        checker_conclude(checker, CHECK_UNKNOWN, "the history needs too much memory");
         return;
     }
     for (size_t i = 0; i < parts.count; i++)
-        look_at_key(judge, &parts, &parts.items[i], &lag);
+        look_at_key(checker, &parts, &parts.items[i], &lag);
     parts_free(&parts);
     char number[24], back[96] = "";
     if (lag.back_ns > 0)
@@ -248,29 +248,29 @@ void checker_behind(struct judge *judge)
                  lag.back_client, checker_seconds(lag.back_ns));
     if (lag.strange > 0) {
         const struct history_operation *read = &history->operations[lag.first_strange];
-        checker_add_evidence(judge, lag.first_strange);
+        checker_add_evidence(checker, lag.first_strange);
         checker_conclude(
-            judge, CHECK_FAIL,
+            checker, CHECK_FAIL,
             "%zu of %zu reads returned a value that nobody had written: c%u read %s from %s on %s",
             lag.strange, lag.reads, read->client, value_of(read, number), read->key, read->node);
     } else if (lag.behind > 0) {
         const struct history_operation *read = &history->operations[lag.operation];
         if (lag.written != SIZE_MAX)
-            checker_add_evidence(judge, lag.written);
-        checker_add_evidence(judge, lag.replaced);
-        checker_add_evidence(judge, lag.operation);
+            checker_add_evidence(checker, lag.written);
+        checker_add_evidence(checker, lag.replaced);
+        checker_add_evidence(checker, lag.operation);
         checker_conclude(
-            judge, CHECK_FAIL,
+            checker, CHECK_FAIL,
             "%zu of %zu reads were too stale, the worst by %.3g s: c%u read %s from %s "
             "on %s that long after it had been overwritten%s",
             lag.behind, lag.reads, checker_seconds(lag.longest_ns), read->client,
             value_of(read, number), read->key, read->node, back);
     } else if (lag.tested == 0) {
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no read began %.3g s after a value had been overwritten",
                          checker_seconds(within_ns));
     } else {
-        checker_conclude(judge, CHECK_PASS, "%zu reads were at most %.3g s stale%s", lag.reads,
+        checker_conclude(checker, CHECK_PASS, "%zu reads were at most %.3g s stale%s", lag.reads,
                          checker_seconds(lag.longest_ns), back);
     }
 }

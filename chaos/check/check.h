@@ -48,11 +48,11 @@ struct check_linearizable {
      */
     bool tested;
     uint64_t steps;
-    /* On fail: indexes into history->operations of the smallest piece found that can't be ordered,
-     * in invocation order. Taking any one away (with what may have seen it) makes it orderable,
-     * unless steps or time ran out on the way: then it is a failing piece, not the smallest. */
-    size_t *core;
-    size_t core_count;
+    /* After a failure, these are the indexes into history->operations of the smallest
+     * counterexample found, in invocation order. Removing any one of them, with the operations that
+     * may have seen it, makes the rest linearizable, unless the steps or the time ran out. */
+    size_t *counterexample;
+    size_t counterexample_count;
     bool smallest;
 };
 
@@ -61,9 +61,10 @@ void check_linearizable(const struct history *history,
                         const struct check_linearizable_limits *limits,
                         struct check_linearizable *result);
 void check_linearizable_free(struct check_linearizable *result);
-/* Tells the core to people: one line per operation with a bar for its time span, then one sentence
- * why no order fits; one line when it is too large to be looked through. width: columns of the
- * terminal. origin_ns: shown as 0. Anything but a failure is told in one line. Appends to *out. */
+/* Appends the counterexample to *out: one line for each operation with a bar for its time span,
+ * then one sentence that says why no order fits. A counterexample that is too large to read, and
+ * any result but a failure, takes one line. `width` is the terminal's number of columns, and
+ * `origin_ns` is shown as 0. */
 void check_linearizable_explain(const struct history *history,
                                 const struct check_linearizable *result, uint64_t origin_ns,
                                 unsigned width, struct text *out);
@@ -94,7 +95,7 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
     bool restarting[EXPERIMENT_NODES_MAX]; /* those nodes; they are not alive */
     bool changing; /* an engine is stopping a node: what the next period has begins somewhen here */
 };
-/* What a node told about itself from this moment on. */
+/* The role that a node reported from this moment on. */
 struct check_role {
     uint64_t at_ns;
     size_t node;

@@ -5,26 +5,26 @@
 
 #include "chaos/history/txn.h"
 
-struct judge checker_begin(const struct experiment_expectation *expectation,
-                           const struct history *history, const struct check_timeline *timeline)
+struct checker checker_begin(const struct experiment_expectation *expectation,
+                             const struct history *history, const struct check_timeline *timeline)
 {
-    struct judge judge = {.expectation = expectation, .history = history, .timeline = timeline};
+    struct checker checker = {.expectation = expectation, .history = history, .timeline = timeline};
     for (size_t i = 0; i < timeline->count; i++) {
         const struct check_period *period = &timeline->periods[i];
         if (!period->faulty)
             continue;
-        if (!judge.faults)
-            judge.begin_ns = period->begin_ns;
-        judge.end_ns = period->end_ns;
-        judge.faults = true;
+        if (!checker.faults)
+            checker.begin_ns = period->begin_ns;
+        checker.end_ns = period->end_ns;
+        checker.faults = true;
     }
-    return judge;
+    return checker;
 }
 
-size_t checker_node_index(const struct judge *judge, const char *name)
+size_t checker_node_index(const struct checker *checker, const char *name)
 {
-    for (size_t i = 0; i < judge->timeline->node_count; i++)
-        if (strcmp(judge->timeline->nodes[i], name) == 0)
+    for (size_t i = 0; i < checker->timeline->node_count; i++)
+        if (strcmp(checker->timeline->nodes[i], name) == 0)
             return i;
     return CHECKER_NO_NODE;
 }
@@ -43,16 +43,16 @@ size_t checker_end_of_stay(const struct check_timeline *timeline, size_t node, s
     return end;
 }
 
-bool checker_is_acknowledged_write(const struct judge *judge,
+bool checker_is_acknowledged_write(const struct checker *checker,
                                    const struct history_operation *operation)
 {
     bool found_nothing = operation->function == HISTORY_DEQUEUE && operation->value == HISTORY_NIL;
-    return operation->outcome == HISTORY_OK && !found_nothing && !checker_reads(judge, operation);
+    return operation->outcome == HISTORY_OK && !found_nothing && !checker_reads(checker, operation);
 }
 
-bool checker_reads(const struct judge *judge, const struct history_operation *operation)
+bool checker_reads(const struct checker *checker, const struct history_operation *operation)
 {
-    const struct txn_history *txns = judge->history->txns;
+    const struct txn_history *txns = checker->history->txns;
     if (operation->function != HISTORY_TXN || !txns)
         return history_reads(operation->function);
     const struct txn *txn = &txns->txns[operation->value];
@@ -62,50 +62,50 @@ bool checker_reads(const struct judge *judge, const struct history_operation *op
     return true;
 }
 
-uint64_t checker_doubt_ns(const struct judge *judge, size_t period)
+uint64_t checker_doubt_ns(const struct checker *checker, size_t period)
 {
-    const struct check_period *before = period ? &judge->timeline->periods[period - 1] : NULL;
+    const struct check_period *before = period ? &checker->timeline->periods[period - 1] : NULL;
     return before && before->changing ? before->end_ns - before->begin_ns : 0;
 }
 
-void checker_conclude_in_doubt(struct judge *judge, uint64_t doubt_ns)
+void checker_conclude_in_doubt(struct checker *checker, uint64_t doubt_ns)
 {
     checker_conclude(
-        judge, CHECK_UNKNOWN,
+        checker, CHECK_UNKNOWN,
         "not decided: the container runtime took %.2f s to stop a node, so the deadline "
         "of %.3g s may or may not have been met",
-        checker_seconds(doubt_ns), checker_seconds(judge->expectation->within_ns));
+        checker_seconds(doubt_ns), checker_seconds(checker->expectation->within_ns));
 }
 
-void checker_add_evidence(struct judge *judge, size_t operation)
+void checker_add_evidence(struct checker *checker, size_t operation)
 {
-    struct check_result *result = judge->result;
+    struct check_result *result = checker->result;
     if (result->evidence_count < sizeof(result->evidence) / sizeof(result->evidence[0]))
         result->evidence[result->evidence_count++] = operation;
 }
 
-void checker_add_example(struct judge *judge, size_t operation)
+void checker_add_example(struct checker *checker, size_t operation)
 {
     enum { EXAMPLES_MAX = 6 };
-    struct check_result *result = judge->result;
-    if (judge->examples++ % ((size_t)1 << judge->halved) != 0)
+    struct check_result *result = checker->result;
+    if (checker->examples++ % ((size_t)1 << checker->halved) != 0)
         return;
     if (result->evidence_count == EXAMPLES_MAX) {
         result->evidence_count /= 2;
         for (size_t i = 0; i < result->evidence_count; i++)
             result->evidence[i] = result->evidence[2 * i];
-        judge->halved++;
+        checker->halved++;
     }
-    checker_add_evidence(judge, operation);
+    checker_add_evidence(checker, operation);
 }
 
-void checker_conclude(struct judge *judge, enum check_verdict verdict, const char *format, ...)
+void checker_conclude(struct checker *checker, enum check_verdict verdict, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    vsnprintf(judge->result->summary, sizeof(judge->result->summary), format, args);
+    vsnprintf(checker->result->summary, sizeof(checker->result->summary), format, args);
     va_end(args);
-    judge->result->verdict = verdict;
+    checker->result->verdict = verdict;
     if (verdict != CHECK_FAIL)
-        judge->result->evidence_count = 0;
+        checker->result->evidence_count = 0;
 }

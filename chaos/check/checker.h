@@ -1,11 +1,11 @@
-/* What the files that judge expectations share. */
+/* Declares the state and the functions that the checkers of expectations share. */
 #ifndef SEVER_CHAOS_CHECK_CHECKER_H
 #define SEVER_CHAOS_CHECK_CHECKER_H
 
 #include "chaos/check/check.h"
 #include "proxy/base/monotonic.h"
 
-struct judge {
+struct checker {
     const struct experiment_expectation *expectation;
     const struct history *history;
     const struct check_timeline *timeline;
@@ -28,37 +28,37 @@ static inline bool checker_is_answered(const struct history_operation *operation
 }
 
 /* Fills in everything but the result. */
-struct judge checker_begin(const struct experiment_expectation *expectation,
-                           const struct history *history, const struct check_timeline *timeline);
+struct checker checker_begin(const struct experiment_expectation *expectation,
+                             const struct history *history, const struct check_timeline *timeline);
 #define CHECKER_NO_NODE SIZE_MAX
-size_t checker_node_index(const struct judge *judge, const char *name);
+size_t checker_node_index(const struct checker *checker, const char *name);
 /* Returns the period after the last one that the node spends without a majority from period `begin`
  * on, or `begin` if it has a majority there. A node that is paused or killed during a partition and
  * comes back to the minority continues the same stay. */
 size_t checker_end_of_stay(const struct check_timeline *timeline, size_t node, size_t begin);
 /* Returns when the last fault ended: 0 if there was none, HISTORY_NEVER if it never did. */
-uint64_t checker_last_heal_ns(const struct judge *judge);
+uint64_t checker_last_heal_ns(const struct checker *checker);
 /* Returns how often the expectation's condition, a lost leader, came about. */
-size_t checker_count_lost_leaders(const struct judge *judge);
+size_t checker_count_lost_leaders(const struct checker *checker);
 /* Whether an availability or latency expectation counts the operation. */
-bool checker_is_in_share(const struct judge *judge, const struct history_operation *operation);
-bool checker_is_acknowledged_write(const struct judge *judge,
+bool checker_is_in_share(const struct checker *checker, const struct history_operation *operation);
+bool checker_is_acknowledged_write(const struct checker *checker,
                                    const struct history_operation *operation);
 /* Whether the operation can change nothing: a transaction neither, when it only reads. */
-bool checker_reads(const struct judge *judge, const struct history_operation *operation);
+bool checker_reads(const struct checker *checker, const struct history_operation *operation);
 /* How long before its beginning what a period has may have been so. */
-uint64_t checker_doubt_ns(const struct judge *judge, size_t period);
+uint64_t checker_doubt_ns(const struct checker *checker, size_t period);
 /* The verdict where a time was kept or not, depending on when in such a doubt it began. */
-void checker_conclude_in_doubt(struct judge *judge, uint64_t doubt_ns);
-void checker_add_evidence(struct judge *judge, size_t operation);
+void checker_conclude_in_doubt(struct checker *checker, uint64_t doubt_ns);
+void checker_add_evidence(struct checker *checker, size_t operation);
 /* For a failure that many operations show, each by itself: keeps up to six, spread evenly over all
  * that are offered. The first ones alone often have another cause than the rest. */
-void checker_add_example(struct judge *judge, size_t operation);
-void checker_conclude(struct judge *judge, enum check_verdict verdict, const char *format, ...)
+void checker_add_example(struct checker *checker, size_t operation);
+void checker_conclude(struct checker *checker, enum check_verdict verdict, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* One for each kind of expectation. */
-#define CHECKER(NAME, name) checker_##name(struct judge *judge)
+#define CHECKER(NAME, name) checker_##name(struct checker *checker)
 void EXPERIMENT_EXPECTATION_LIST(CHECKER);
 #undef CHECKER
 

@@ -1,4 +1,4 @@
-/* Has the functions that several checkers share. */
+/* These functions are shared by several checkers. */
 #include "chaos/check/collections.h"
 
 #include <string.h>
@@ -8,14 +8,14 @@
 bool check_understands(const struct history *history, unsigned functions, bool one_key,
                        const char *subject, struct check_result *result)
 {
-    struct judge judge = {.result = result};
+    struct checker checker = {.result = result};
     const char *key = NULL;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         if (history_reads(operation->function) && operation->outcome != HISTORY_OK)
             continue; /* It changed nothing and returned nothing. */
         if (!(functions & CHECK_FUNCTION(operation->function))) {
-            checker_conclude(&judge, CHECK_UNKNOWN,
+            checker_conclude(&checker, CHECK_UNKNOWN,
                              "not checked: operation %zu ('%s'%s) does not belong to %s", i + 1,
                              history_function_name(operation->function),
                              operation->function == HISTORY_READ   ? " of a single value"
@@ -26,7 +26,7 @@ bool check_understands(const struct history *history, unsigned functions, bool o
         }
         key = key ? key : operation->key;
         if (one_key && strcmp(operation->key, key) != 0) {
-            checker_conclude(&judge, CHECK_UNKNOWN,
+            checker_conclude(&checker, CHECK_UNKNOWN,
                              "not checked: %s has one key, but the history has '%s' and '%s'",
                              subject, key, operation->key);
             return false;

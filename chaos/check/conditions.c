@@ -64,7 +64,7 @@ struct answers {
 
 static struct answers count_answers(const struct coverage *coverage, const struct fault *fault)
 {
-    const struct history *history = coverage->judge.history;
+    const struct history *history = coverage->checker.history;
     bool has_reads = workload_has_reads(coverage->workload);
     struct answers answers = {.observing = history->final.read};
     for (size_t i = 0; i < history->count; i++) {
@@ -80,7 +80,7 @@ static struct answers count_answers(const struct coverage *coverage, const struc
         else
             answers.after++;
         answers.observing += operation->invoke_ns >= fault->begin_ns &&
-                             (!has_reads || checker_reads(&coverage->judge, operation));
+                             (!has_reads || checker_reads(&coverage->checker, operation));
     }
     return answers;
 }
@@ -100,11 +100,11 @@ static const char *find_gap(const struct answers *answers, const struct fault *f
 
 bool coverage_fault_was_exercised(struct coverage *coverage)
 {
-    const struct judge *judge = &coverage->judge;
-    if (!judge->faults)
+    const struct checker *checker = &coverage->checker;
+    if (!checker->faults)
         return coverage_met(coverage, "the run had no fault");
-    struct fault fault, all = {.begin_ns = judge->begin_ns, .end_ns = judge->end_ns};
-    if (judge->expectation->phase == EXPERIMENT_PHASE_BEFORE) {
+    struct fault fault, all = {.begin_ns = checker->begin_ns, .end_ns = checker->end_ns};
+    if (checker->expectation->phase == EXPERIMENT_PHASE_BEFORE) {
         size_t before = count_answers(coverage, &all).before;
         return before < SAMPLE_MIN
                    ? coverage_missing(coverage, "only %zu operation%s came before the fault; %s",
@@ -113,9 +113,9 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
                                   before);
     }
     size_t at = 0;
-    bool outage = next_fault(judge->timeline, true, &at, &fault);
+    bool outage = next_fault(checker->timeline, true, &at, &fault);
     const char *gap = NULL;
-    for (at = 0; next_fault(judge->timeline, outage, &at, &fault);) {
+    for (at = 0; next_fault(checker->timeline, outage, &at, &fault);) {
         struct answers answers = count_answers(coverage, &fault);
         gap = find_gap(&answers, &fault, outage);
         if (!gap)
@@ -139,20 +139,20 @@ static bool was_cut_off(const struct check_timeline *timeline, size_t node)
 
 bool coverage_convergence_was_read(struct coverage *coverage)
 {
-    const struct judge *judge = &coverage->judge;
-    const struct check_timeline *timeline = judge->timeline;
-    uint64_t from_ns = judge->end_ns + judge->expectation->within_ns;
+    const struct checker *checker = &coverage->checker;
+    const struct check_timeline *timeline = checker->timeline;
+    uint64_t from_ns = checker->end_ns + checker->expectation->within_ns;
     size_t total = 0;
-    if (judge->expectation->phase != EXPERIMENT_PHASE_AFTER || !judge->faults)
+    if (checker->expectation->phase != EXPERIMENT_PHASE_AFTER || !checker->faults)
         return true;
     for (size_t node = 0; node < timeline->node_count; node++) {
         if (!was_cut_off(timeline, node) || !timeline->periods[timeline->count - 1].alive[node])
             continue;
         size_t reads = 0;
-        for (size_t i = 0; i < judge->history->count; i++) {
-            const struct history_operation *operation = &judge->history->operations[i];
+        for (size_t i = 0; i < checker->history->count; i++) {
+            const struct history_operation *operation = &checker->history->operations[i];
             reads += operation->invoke_ns >= from_ns && checker_is_answered(operation) &&
-                     checker_reads(judge, operation) &&
+                     checker_reads(checker, operation) &&
                      strcmp(operation->node, timeline->nodes[node]) == 0;
         }
         if (reads == 0)
@@ -160,7 +160,7 @@ bool coverage_convergence_was_read(struct coverage *coverage)
                                     "%s, which had been cut off, answered no read later than %.3g "
                                     "s after the faults; make the 'duration' longer",
                                     timeline->nodes[node],
-                                    checker_seconds(judge->expectation->within_ns));
+                                    checker_seconds(checker->expectation->within_ns));
         total += reads;
     }
     return total == 0 ||
@@ -170,13 +170,13 @@ bool coverage_convergence_was_read(struct coverage *coverage)
 
 bool coverage_service_had_begun(struct coverage *coverage)
 {
-    const struct judge *judge = &coverage->judge;
+    const struct checker *checker = &coverage->checker;
     bool writes = workload_has_writes(coverage->workload);
-    uint64_t healed_ns = checker_last_heal_ns(judge);
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    uint64_t healed_ns = checker_last_heal_ns(checker);
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         if (operation->return_ns < healed_ns &&
-            (writes ? checker_is_acknowledged_write(judge, operation)
+            (writes ? checker_is_acknowledged_write(checker, operation)
                     : checker_is_answered(operation)))
             return true;
     }
@@ -187,16 +187,17 @@ bool coverage_service_had_begun(struct coverage *coverage)
 
 bool coverage_service_was_resumed(struct coverage *coverage)
 {
-    const struct judge *judge = &coverage->judge;
-    struct fault until_heal = {.begin_ns = judge->begin_ns, .end_ns = checker_last_heal_ns(judge)};
+    const struct checker *checker = &coverage->checker;
+    struct fault until_heal = {.begin_ns = checker->begin_ns,
+                               .end_ns = checker_last_heal_ns(checker)};
     struct answers answers = count_answers(coverage, &until_heal);
     size_t writes = 0;
     if (answers.before + answers.during == 0)
         return coverage_missing(coverage, "no operation was answered before the last heal; %s",
                                 START_LATER);
-    for (size_t i = 0; i < judge->history->count; i++)
-        writes += judge->history->operations[i].invoke_ns >= until_heal.end_ns &&
-                  checker_is_acknowledged_write(judge, &judge->history->operations[i]);
+    for (size_t i = 0; i < checker->history->count; i++)
+        writes += checker->history->operations[i].invoke_ns >= until_heal.end_ns &&
+                  checker_is_acknowledged_write(checker, &checker->history->operations[i]);
     if (writes == 0 && workload_has_writes(coverage->workload))
         return coverage_missing(coverage, "no write was acknowledged after the last heal; give "
                                           "writes more weight in the 'mix', or raise the 'rate'");
@@ -211,14 +212,14 @@ bool coverage_service_was_resumed(struct coverage *coverage)
  * waited in vain for a second in total. */
 bool coverage_share_has_a_sample(struct coverage *coverage)
 {
-    const struct judge *judge = &coverage->judge;
+    const struct checker *checker = &coverage->checker;
     bool asked[EXPERIMENT_NODES_MAX] = {0};
     size_t sent = 0, nodes = 0;
     uint64_t waited_ns = 0;
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
-        size_t node = checker_node_index(judge, operation->node);
-        if (node == CHECKER_NO_NODE || !checker_is_in_share(judge, operation))
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
+        size_t node = checker_node_index(checker, operation->node);
+        if (node == CHECKER_NO_NODE || !checker_is_in_share(checker, operation))
             continue;
         sent++;
         nodes += !asked[node];
@@ -226,8 +227,8 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
         if (!checker_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
             waited_ns += operation->settled_ns - operation->invoke_ns;
     }
-    bool at_most = judge->expectation->at_most;
-    bool always_holds = judge->expectation->share_ppb == (at_most ? RANDOM_PPB_ONE : 0);
+    bool at_most = checker->expectation->at_most;
+    bool always_holds = checker->expectation->share_ppb == (at_most ? RANDOM_PPB_ONE : 0);
     if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && waited_ns >= SAMPLE_WAIT_NS))
         return coverage_missing(coverage,
                                 "%zu such operation%s sent on that side and in that phase, but a "
@@ -240,21 +241,21 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
 
 /* ---- writes that wait ------------------------------------------------------------------------ */
 
-static size_t count_held_writes(const struct judge *judge, uint64_t from_ns, uint64_t until_ns)
+static size_t count_held_writes(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
 {
     size_t count = 0;
-    for (size_t i = 0; from_ns < until_ns && i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    for (size_t i = 0; from_ns < until_ns && i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         count += operation->invoke_ns < until_ns && operation->settled_ns > from_ns &&
-                 !checker_reads(judge, operation);
+                 !checker_reads(checker, operation);
     }
     return count;
 }
 
 bool coverage_write_was_held(struct coverage *coverage)
 {
-    const struct judge *judge = &coverage->judge;
-    const struct check_timeline *timeline = judge->timeline;
+    const struct checker *checker = &coverage->checker;
+    const struct check_timeline *timeline = checker->timeline;
     size_t held = 0, before = 0;
     for (size_t i = 0; i < timeline->count; i++) {
         if (!timeline->periods[i].partitioned)
@@ -263,14 +264,15 @@ bool coverage_write_was_held(struct coverage *coverage)
         while (i + 1 < timeline->count && timeline->periods[i + 1].partitioned)
             i++;
         cut.end_ns = timeline->periods[i].end_ns;
-        held += count_held_writes(judge, cut.begin_ns + judge->expectation->within_ns, cut.end_ns);
+        held +=
+            count_held_writes(checker, cut.begin_ns + checker->expectation->within_ns, cut.end_ns);
         before = count_answers(coverage, &cut).before;
     }
     if (held == 0)
         return coverage_missing(coverage,
                                 "no write was pending during a partition later than %.3g s after "
                                 "the cut; add a partition that lasts longer than that",
-                                checker_seconds(judge->expectation->within_ns));
+                                checker_seconds(checker->expectation->within_ns));
     if (before == 0)
         return coverage_missing(coverage, "no operation was answered before the cut; %s",
                                 START_LATER);
@@ -282,18 +284,18 @@ bool coverage_write_was_held(struct coverage *coverage)
 
 bool coverage_leader_was_lost(struct coverage *coverage)
 {
-    size_t losses = checker_count_lost_leaders(&coverage->judge);
+    size_t losses = checker_count_lost_leaders(&coverage->checker);
     if (losses == 0)
         return coverage_missing(
             coverage, "no node was %s while it reported that it led; add 'isolate: leader'",
-            coverage->judge.expectation->kind == EXPECT_STEPS_DOWN ? "without a majority"
-                                                                   : "cut off, paused or killed");
+            coverage->checker.expectation->kind == EXPECT_STEPS_DOWN ? "without a majority"
+                                                                     : "cut off, paused or killed");
     return coverage_met(coverage, "a leader was lost %zu time%s", losses, plural(losses));
 }
 
 bool coverage_terms_were_reported(struct coverage *coverage)
 {
-    const struct check_timeline *timeline = coverage->judge.timeline;
+    const struct check_timeline *timeline = coverage->checker.timeline;
     bool reported[EXPERIMENT_NODES_MAX] = {0};
     size_t nodes = 0;
     for (size_t i = 0; i < timeline->role_count; i++)

@@ -5,7 +5,7 @@
 #include "chaos/check/checker.h"
 
 struct coverage {
-    struct judge judge; /* without a result */
+    struct checker checker; /* without a result */
     const struct experiment_workload *workload;
     struct text evidence; /* clauses that each begin with "; " */
     struct text missing;  /* what the run lacks, followed by advice */

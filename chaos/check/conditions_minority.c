@@ -53,18 +53,18 @@ static void add_sent(struct sent *sum, const struct sent *more)
     sum->window_ns += more->window_ns;
 }
 
-static struct sent count_sent(const struct judge *judge, size_t node, uint64_t from_ns,
+static struct sent count_sent(const struct checker *checker, size_t node, uint64_t from_ns,
                               uint64_t until_ns)
 {
     struct sent sent = {.window_ns = until_ns - from_ns};
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns >= until_ns || operation->settled_ns < from_ns ||
-            strcmp(operation->node, judge->timeline->nodes[node]) != 0)
+            strcmp(operation->node, checker->timeline->nodes[node]) != 0)
             continue;
         if (operation->settled_ns >= until_ns && until_ns - operation->invoke_ns < INSTANT_NS)
             continue; /* The partition ended before the node had time to answer. */
-        bool reads = checker_reads(judge, operation), within = operation->invoke_ns >= from_ns;
+        bool reads = checker_reads(checker, operation), within = operation->invoke_ns >= from_ns;
         sent.reads += reads && within;
         sent.writes += !reads && within;
         sent.waiting_writes += !reads && !within;
@@ -84,15 +84,15 @@ static const char *find_unsent(const struct demand *demand, const struct sent *s
 }
 
 /* Sums up the windows of one node. *unsent names what a long window lacks. */
-static struct sent count_windows(const struct judge *judge, const struct demand *demand,
+static struct sent count_windows(const struct checker *checker, const struct demand *demand,
                                  size_t node, const char **unsent)
 {
-    uint64_t deadline_ns = demand->after_deadline ? judge->expectation->within_ns : 0;
+    uint64_t deadline_ns = demand->after_deadline ? checker->expectation->within_ns : 0;
     struct sent sum = {0};
-    for (struct stay stay = {0}; next_stay(judge->timeline, node, &stay);) {
+    for (struct stay stay = {0}; next_stay(checker->timeline, node, &stay);) {
         if (stay.until_ns - stay.from_ns <= deadline_ns)
             continue;
-        struct sent sent = count_sent(judge, node, stay.from_ns + deadline_ns, stay.until_ns);
+        struct sent sent = count_sent(checker, node, stay.from_ns + deadline_ns, stay.until_ns);
         if (sent.window_ns >= LONG_WINDOW_NS && !*unsent)
             *unsent = find_unsent(demand, &sent, true);
         add_sent(&sum, &sent);
@@ -103,7 +103,7 @@ static struct sent count_windows(const struct judge *judge, const struct demand 
 static bool report_unsent(struct coverage *coverage, const struct demand *demand, size_t node,
                           const char *unsent)
 {
-    const struct check_timeline *timeline = coverage->judge.timeline;
+    const struct check_timeline *timeline = coverage->checker.timeline;
     if (node >= coverage->workload->clients)
         return coverage_missing(coverage,
                                 "%s was on the minority side, but it has no client; set the "
@@ -119,16 +119,16 @@ static bool report_unsent(struct coverage *coverage, const struct demand *demand
 
 static bool check_windows(struct coverage *coverage, const struct demand *demand, struct sent *sum)
 {
-    const struct judge *judge = &coverage->judge;
+    const struct checker *checker = &coverage->checker;
     struct sent sent[EXPERIMENT_NODES_MAX];
     const char *unsent[EXPERIMENT_NODES_MAX] = {0};
     uint64_t shortest_ns = 1; /* that is not ignored */
-    for (size_t node = 0; node < judge->timeline->node_count; node++) {
-        sent[node] = count_windows(judge, demand, node, &unsent[node]);
+    for (size_t node = 0; node < checker->timeline->node_count; node++) {
+        sent[node] = count_windows(checker, demand, node, &unsent[node]);
         if (sent[node].window_ns >= INSTANT_NS)
             shortest_ns = INSTANT_NS;
     }
-    for (size_t node = 0; node < judge->timeline->node_count; node++) {
+    for (size_t node = 0; node < checker->timeline->node_count; node++) {
         if (sent[node].window_ns < shortest_ns)
             continue;
         const char *kind = unsent[node] ? unsent[node] : find_unsent(demand, &sent[node], false);
@@ -158,7 +158,7 @@ static bool note_sent(struct coverage *coverage, const struct sent *sent, const 
 static bool was_asked(struct coverage *coverage, struct demand demand)
 {
     struct sent sum = {0};
-    if (coverage->judge.expectation->phase == EXPERIMENT_PHASE_BEFORE)
+    if (coverage->checker.expectation->phase == EXPERIMENT_PHASE_BEFORE)
         return true;
     return check_windows(coverage, &demand, &sum) &&
            (sum.window_ns == 0 || note_sent(coverage, &sum, ""));
@@ -186,20 +186,20 @@ bool coverage_minority_was_written(struct coverage *coverage)
 
 /* Whether the node still answered the last read of this stay although no node had acknowledged a
  * write since the stay began. Its data was then current, however it handles reads. */
-static bool stayed_current(const struct judge *judge, size_t node, uint64_t from_ns,
+static bool stayed_current(const struct checker *checker, size_t node, uint64_t from_ns,
                            uint64_t until_ns)
 {
     const struct history_operation *last_read = NULL;
     uint64_t first_write_ns = HISTORY_NEVER;
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns < from_ns || operation->invoke_ns >= until_ns)
             continue;
-        if (checker_is_acknowledged_write(judge, operation) &&
+        if (checker_is_acknowledged_write(checker, operation) &&
             operation->return_ns < first_write_ns)
             first_write_ns = operation->return_ns;
-        if (checker_reads(judge, operation) && operation->settled_ns < until_ns &&
-            strcmp(operation->node, judge->timeline->nodes[node]) == 0)
+        if (checker_reads(checker, operation) && operation->settled_ns < until_ns &&
+            strcmp(operation->node, checker->timeline->nodes[node]) == 0)
             last_read = operation;
     }
     return last_read && checker_is_answered(last_read) && last_read->invoke_ns < first_write_ns;
@@ -207,14 +207,14 @@ static bool stayed_current(const struct judge *judge, size_t node, uint64_t from
 
 bool coverage_reads_could_be_stale(struct coverage *coverage)
 {
-    const struct check_timeline *timeline = coverage->judge.timeline;
+    const struct check_timeline *timeline = coverage->checker.timeline;
     for (size_t node = 0; node < timeline->node_count; node++) {
         size_t stays = 0, current = 0;
         for (struct stay stay = {0}; next_stay(timeline, node, &stay);) {
             if (stay.until_ns - stay.from_ns < INSTANT_NS)
                 continue;
             stays++;
-            current += stayed_current(&coverage->judge, node, stay.from_ns, stay.until_ns);
+            current += stayed_current(&coverage->checker, node, stay.from_ns, stay.until_ns);
         }
         if (stays > 0 && current == stays)
             return coverage_missing(coverage,
@@ -237,12 +237,12 @@ static uint64_t last_stay_ns(const struct check_timeline *timeline, size_t node)
     return begin_ns;
 }
 
-static uint64_t first_response_ns(const struct judge *judge, size_t node)
+static uint64_t first_response_ns(const struct checker *checker, size_t node)
 {
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         if (checker_is_answered(operation) &&
-            strcmp(operation->node, judge->timeline->nodes[node]) == 0)
+            strcmp(operation->node, checker->timeline->nodes[node]) == 0)
             return operation->return_ns;
     }
     return HISTORY_NEVER;
@@ -252,13 +252,13 @@ static uint64_t first_response_ns(const struct judge *judge, size_t node)
  * Returns how many had answered, or 0 after saying what is missing. */
 static size_t count_serving(struct coverage *coverage)
 {
-    const struct check_timeline *timeline = coverage->judge.timeline;
+    const struct check_timeline *timeline = coverage->checker.timeline;
     size_t serving = 0, idle = CHECKER_NO_NODE;
     for (size_t node = 0; node < timeline->node_count; node++) {
         uint64_t stay_ns = last_stay_ns(timeline, node);
         if (stay_ns == HISTORY_NEVER)
             continue;
-        uint64_t response_ns = first_response_ns(&coverage->judge, node);
+        uint64_t response_ns = first_response_ns(&coverage->checker, node);
         if (response_ns < stay_ns) {
             serving++;
             continue;
@@ -301,14 +301,14 @@ bool coverage_minority_was_asked_late(struct coverage *coverage)
         return coverage_missing(coverage,
                                 "no partition lasted longer than the deadline of %.3g s; make the "
                                 "partition longer, or the deadline shorter",
-                                checker_seconds(coverage->judge.expectation->within_ns));
+                                checker_seconds(coverage->checker.expectation->within_ns));
     note_sent(coverage, &sum, " after the deadline");
     return coverage_met(coverage, "none succeeded");
 }
 
 bool coverage_minority_is_in_the_share(struct coverage *coverage)
 {
-    const struct experiment_expectation *expectation = coverage->judge.expectation;
+    const struct experiment_expectation *expectation = coverage->checker.expectation;
     bool named = expectation->side == EXPERIMENT_SIDE_MINORITY;
     bool bounded = named && expectation->at_most; /* Silence passes, so it must be real. */
     struct demand demand = {.reads = bounded && expectation->part == EXPERIMENT_PART_ALL &&

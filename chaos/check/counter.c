@@ -165,22 +165,24 @@ static bool is_counter(const struct history *history, struct check_result *resul
 }
 
 /* `remarks` are appended to the summary of a pass. */
-static void conclude(struct judge *judge, const struct check_counter *counter, const char *remarks)
+static void conclude(struct checker *checker, const struct check_counter *counter,
+                     const char *remarks)
 {
     if (counter->wrong > 0) {
-        const struct history_operation *read = &judge->history->operations[counter->first];
-        checker_add_evidence(judge, counter->first);
-        checker_conclude(judge, CHECK_FAIL,
+        const struct history_operation *read = &checker->history->operations[counter->first];
+        checker_add_evidence(checker, counter->first);
+        checker_conclude(checker, CHECK_FAIL,
                          "%zu of %zu reads were wrong; the first returned %" PRId64
                          "%s%s when the counter was between %" PRId64 " and %" PRId64,
                          counter->wrong, counter->reads, value_of(read),
                          read->node[0] ? " on " : "", read->node, counter->least, counter->most);
     } else if (counter->tested == 0) {
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: %s",
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s",
                          counter->added ? "no client read the counter when an addition was due"
                                         : "no addition was acknowledged");
     } else {
-        checker_conclude(judge, CHECK_PASS, "%zu read%s agreed with %zu acknowledged addition%s%s",
+        checker_conclude(checker, CHECK_PASS,
+                         "%zu read%s agreed with %zu acknowledged addition%s%s",
                          CHECK_PLURAL(counter->reads), CHECK_PLURAL(counter->added), remarks);
     }
 }
@@ -192,42 +194,42 @@ void check_counter_history(const struct history *history, int64_t initial,
     if (!is_counter(history, result))
         return;
     check_reads(history, initial, 0, UINT64_MAX, 0, &counter);
-    conclude(&(struct judge){.history = history, .result = result}, &counter, "");
+    conclude(&(struct checker){.history = history, .result = result}, &counter, "");
 }
 
 /* Describes the stalest read before from_ns, and how soon the replicas agreed after the faults. */
-static void append_remarks(const struct judge *judge, uint64_t from_ns, struct text *out)
+static void append_remarks(const struct checker *checker, uint64_t from_ns, struct text *out)
 {
     struct check_counter other;
-    check_counter(judge->history, 0, from_ns, 0, &other);
+    check_counter(checker->history, 0, from_ns, 0, &other);
     if (other.lacked > 0) {
-        const struct history_operation *read = &judge->history->operations[other.furthest];
+        const struct history_operation *read = &checker->history->operations[other.furthest];
         text_append(out, "; earlier, %s returned %" PRId64 " instead of %" PRId64, read->node,
                     value_of(read), shown((__int128)value_of(read) + other.lacked));
     }
-    if (judge->expectation->phase != EXPERIMENT_PHASE_AFTER || !judge->faults)
+    if (checker->expectation->phase != EXPERIMENT_PHASE_AFTER || !checker->faults)
         return;
-    check_counter(judge->history, judge->end_ns, UINT64_MAX, 0, &other);
+    check_counter(checker->history, checker->end_ns, UINT64_MAX, 0, &other);
     text_append(out, "; after the faults, additions were missing for at most %.3g s",
                 checker_seconds(other.late_ns));
 }
 
-void checker_adds_up(struct judge *judge)
+void checker_adds_up(struct checker *checker)
 {
-    const struct experiment_expectation *expectation = judge->expectation;
+    const struct experiment_expectation *expectation = checker->expectation;
     struct check_counter counter;
     struct text remarks = {0};
     uint64_t from_ns = 0, until_ns = UINT64_MAX;
-    if (!is_counter(judge->history, judge->result))
+    if (!is_counter(checker->history, checker->result))
         return;
     if (expectation->phase == EXPERIMENT_PHASE_AFTER)
-        from_ns = judge->faults ? judge->end_ns + expectation->within_ns : UINT64_MAX;
+        from_ns = checker->faults ? checker->end_ns + expectation->within_ns : UINT64_MAX;
     else if (expectation->phase == EXPERIMENT_PHASE_BEFORE)
-        until_ns = judge->faults ? judge->begin_ns : UINT64_MAX;
+        until_ns = checker->faults ? checker->begin_ns : UINT64_MAX;
     else if (expectation->phase == EXPERIMENT_PHASE_DURING)
-        from_ns = judge->faults ? judge->begin_ns : UINT64_MAX, until_ns = judge->end_ns;
-    check_counter(judge->history, from_ns, until_ns, expectation->within_ns, &counter);
-    append_remarks(judge, from_ns, &remarks);
-    conclude(judge, &counter, text_get(&remarks));
+        from_ns = checker->faults ? checker->begin_ns : UINT64_MAX, until_ns = checker->end_ns;
+    check_counter(checker->history, from_ns, until_ns, expectation->within_ns, &counter);
+    append_remarks(checker, from_ns, &remarks);
+    conclude(checker, &counter, text_get(&remarks));
     text_free(&remarks);
 }

@@ -101,7 +101,7 @@ enum check_verdict check_coverage(const struct experiment_expectation *expectati
     if (verdict != CHECK_PASS && !needs_advice && !may_be_unjust)
         return verdict;
 
-    struct coverage coverage = {.judge = checker_begin(expectation, run->history, run->timeline),
+    struct coverage coverage = {.checker = checker_begin(expectation, run->history, run->timeline),
                                 .workload = run->workload};
     bool covered = !may_be_unjust || coverage_service_had_begun(&coverage);
     if (may_be_unjust && covered)

@@ -1,8 +1,8 @@
-/* Who judges what. */
+/* Maps each expectation to its checker. */
 #include "chaos/check/checker.h"
 
 #define ROW(NAME, name) [EXPECT_##NAME] = checker_##name
-static void (*const judges[EXPERIMENT_EXPECTATIONS])(struct judge *judge) = {
+static void (*const judges[EXPERIMENT_EXPECTATIONS])(struct checker *checker) = {
     EXPERIMENT_EXPECTATION_LIST(ROW)};
 
 void check_expectation(const struct experiment_expectation *expectation,
@@ -10,7 +10,7 @@ void check_expectation(const struct experiment_expectation *expectation,
                        struct check_result *result)
 {
     *result = (struct check_result){.verdict = CHECK_UNKNOWN};
-    struct judge judge = checker_begin(expectation, history, timeline);
-    judge.result = result;
-    judges[expectation->kind](&judge);
+    struct checker checker = checker_begin(expectation, history, timeline);
+    checker.result = result;
+    judges[expectation->kind](&checker);
 }

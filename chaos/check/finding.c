@@ -146,8 +146,8 @@ static void check_order(const struct history_part *part, bool strings,
         check_linearizable(&part->history, &settings->limits, &result);
     bool unknown = result.verdict == CHECK_UNKNOWN;
     *finding = (struct check_finding){.verdict = result.verdict,
-                                      .evidence = result.core, /* The finding frees it. */
-                                      .evidence_count = result.core_count,
+                                      .evidence = result.counterexample, /* The finding frees it. */
+                                      .evidence_count = result.counterexample_count,
                                       .explained = result.verdict == CHECK_FAIL,
                                       .tested = result.tested,
                                       .counted = "operations",

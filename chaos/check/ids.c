@@ -32,7 +32,7 @@ void check_unique(const struct history *history, struct check_result *result)
     if (!check_understands(history, CHECK_FUNCTION(HISTORY_GENERATE), false, "a generator of ids",
                            result))
         return;
-    struct judge judge = {.result = result};
+    struct checker checker = {.result = result};
     struct given *given = memory_allocate_zeroed(history->count + 1, sizeof(*given));
     struct text shown = {0};
     size_t count = 0, twice = 0;
@@ -45,35 +45,36 @@ void check_unique(const struct history *history, struct check_result *result)
             continue;
         if (twice++ == 0)
             append_id(&history->operations[given[i].operation], &shown);
-        checker_add_evidence(&judge, given[i - 1].operation);
-        checker_add_evidence(&judge, given[i].operation);
+        checker_add_evidence(&checker, given[i - 1].operation);
+        checker_add_evidence(&checker, given[i].operation);
     }
     if (count > 0 && given[0].id == HISTORY_NIL) {
         result->evidence_count = 0;
-        checker_add_evidence(&judge, given[0].operation);
-        checker_conclude(&judge, CHECK_FAIL, "a request was acknowledged without an id");
+        checker_add_evidence(&checker, given[0].operation);
+        checker_conclude(&checker, CHECK_FAIL, "a request was acknowledged without an id");
     } else if (twice > 0) {
-        checker_conclude(&judge, CHECK_FAIL, "%zu of %zu ids had been given before, such as %.100s",
-                         twice, count, text_get(&shown));
+        checker_conclude(&checker, CHECK_FAIL,
+                         "%zu of %zu ids had been given before, such as %.100s", twice, count,
+                         text_get(&shown));
     } else if (count < 2) {
-        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: fewer than two ids were given");
+        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: fewer than two ids were given");
     } else {
-        checker_conclude(&judge, CHECK_PASS, "%zu ids were given, none twice", count);
+        checker_conclude(&checker, CHECK_PASS, "%zu ids were given, none twice", count);
     }
     text_free(&shown);
     free(given);
 }
 
-void checker_unique(struct judge *judge)
+void checker_unique(struct checker *checker)
 {
-    check_unique(judge->history, judge->result);
+    check_unique(checker->history, checker->result);
 }
 
 void check_echoes(const struct history *history, struct check_result *result)
 {
     if (!check_understands(history, CHECK_FUNCTION(HISTORY_ECHO), false, "an echo service", result))
         return;
-    struct judge judge = {.result = result};
+    struct checker checker = {.result = result};
     size_t answered = 0, wrong = 0;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
@@ -81,16 +82,16 @@ void check_echoes(const struct history *history, struct check_result *result)
         answered += other || operation->outcome == HISTORY_OK;
         wrong += other;
         if (other)
-            checker_add_evidence(&judge, i);
+            checker_add_evidence(&checker, i);
     }
     if (answered == 0)
-        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: no request was answered");
+        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: no request was answered");
     else
-        checker_conclude(&judge, wrong ? CHECK_FAIL : CHECK_PASS,
+        checker_conclude(&checker, wrong ? CHECK_FAIL : CHECK_PASS,
                          "%zu of %zu responses differed from their request", wrong, answered);
 }
 
-void checker_echoes(struct judge *judge)
+void checker_echoes(struct checker *checker)
 {
-    check_echoes(judge->history, judge->result);
+    check_echoes(checker->history, checker->result);
 }

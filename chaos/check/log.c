@@ -42,7 +42,7 @@ struct range { /* of offsets, with both ends */
 };
 
 struct log {
-    struct judge *judge;
+    struct checker *checker;
     const char *name;
     const operation_ref *operations;
     size_t count;
@@ -80,7 +80,7 @@ static const int64_t *polled_by(const struct log *log, operation_ref poll, size_
 {
     *count = 0;
     return poll->function == HISTORY_POLL && poll->outcome == HISTORY_OK
-               ? history_list(log->judge->history, poll, count)
+               ? history_list(log->checker->history, poll, count)
                : NULL;
 }
 
@@ -124,13 +124,13 @@ static void collect(struct log *log)
     qsort(log->entries, log->entry_count, sizeof(*log->entries), by_offset);
 }
 
-/* Adds one or two operations to the evidence, and returns the judge. */
-static struct judge *blame(const struct log *log, operation_ref one, operation_ref other)
+/* Adds one or two operations to the evidence, and returns the checker. */
+static struct checker *blame(const struct log *log, operation_ref one, operation_ref other)
 {
-    checker_add_evidence(log->judge, (size_t)(one - log->judge->history->operations));
+    checker_add_evidence(log->checker, (size_t)(one - log->checker->history->operations));
     if (other && other != one)
-        checker_add_evidence(log->judge, (size_t)(other - log->judge->history->operations));
-    return log->judge;
+        checker_add_evidence(log->checker, (size_t)(other - log->checker->history->operations));
+    return log->checker;
 }
 
 /* ---- The rules. Each function returns false after it has reported a failure. ---- */
@@ -364,7 +364,7 @@ void check_offsets(const struct history *history, struct check_result *result)
     if (!check_understands(history, CHECK_FUNCTION(HISTORY_SEND) | CHECK_FUNCTION(HISTORY_POLL),
                            false, "a log", result))
         return;
-    struct judge judge = {.history = history, .result = result};
+    struct checker checker = {.history = history, .result = result};
     struct totals totals = {0};
     operation_ref *sorted = memory_allocate_zeroed(history->count + 1, sizeof(*sorted));
     bool right = true;
@@ -373,7 +373,7 @@ void check_offsets(const struct history *history, struct check_result *result)
     qsort(sorted, history->count, sizeof(*sorted), by_key_and_value);
     for (size_t first = 0, end = 0; first < history->count && right; first = end) {
         struct log log = {
-            .judge = &judge, .name = sorted[first]->key, .operations = sorted + first};
+            .checker = &checker, .name = sorted[first]->key, .operations = sorted + first};
         while (end < history->count && strcmp(sorted[end]->key, log.name) == 0)
             end++;
         log.count = end - first;
@@ -381,17 +381,17 @@ void check_offsets(const struct history *history, struct check_result *result)
     }
     free(sorted);
     if (right && !totals.tested)
-        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: %s",
+        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: %s",
                          totals.acknowledged ? "no poll returned an acknowledged message"
                                              : "no send was acknowledged");
     else if (right)
         checker_conclude(
-            &judge, CHECK_PASS,
+            &checker, CHECK_PASS,
             "%zu acknowledged messages are in one order; %zu of them were never polled",
             totals.acknowledged, totals.unpolled);
 }
 
-void checker_offsets(struct judge *judge)
+void checker_offsets(struct checker *checker)
 {
-    check_offsets(judge->history, judge->result);
+    check_offsets(checker->history, checker->result);
 }

@@ -29,7 +29,7 @@ struct ledger {
 
 struct knowledge {            /* of a client */
     const struct place *last; /* in the ledger, of what it knows; NULL: it knows of none */
-    size_t told;              /* the operation from which it has that */
+    size_t source;            /* The client learned it from this operation. */
     bool answers;             /* it has read what it hadn't added */
 };
 
@@ -96,7 +96,7 @@ static void learn(const struct place *place, size_t operation, struct knowledge 
     if (known->last && place->at <= known->last->at)
         return;
     known->last = place;
-    known->told = operation;
+    known->source = operation;
 }
 
 /* Returns, for each operation, what a read showed its client. Elements that the client had read on
@@ -166,50 +166,52 @@ static void follow_clients(const struct ledger *ledger, struct reversal *found)
         if (operation->function == HISTORY_ADD)
             add_element(ledger, steps[i].operation, &known, found);
         if (read->last)
-            learn(read->last, read->told, &known);
+            learn(read->last, read->source, &known);
         known.answers |= read->answers;
     }
     free(shown);
     free(steps);
 }
 
-static void explain_reversal(struct judge *judge, const struct reversal *found)
+static void explain_reversal(struct checker *checker, const struct reversal *found)
 {
-    const struct history_operation *operations = judge->history->operations;
+    const struct history_operation *operations = checker->history->operations;
     const struct place *first = found->known.last, *second = found->place;
     assert(first && second);
-    const struct history_operation *told = &operations[found->known.told];
+    const struct history_operation *source = &operations[found->known.source];
     const struct history_operation *added = &operations[second->added];
-    if (first->added != found->known.told && first->added != SIZE_MAX)
-        checker_add_evidence(judge, first->added);
-    checker_add_evidence(judge, found->known.told);
-    checker_add_evidence(judge, second->added);
+    if (first->added != found->known.source && first->added != SIZE_MAX)
+        checker_add_evidence(checker, first->added);
+    checker_add_evidence(checker, found->known.source);
+    checker_add_evidence(checker, second->added);
     checker_conclude(
-        judge, CHECK_FAIL,
+        checker, CHECK_FAIL,
         "%zu of %zu additions are ordered before an element that their client knew: c%u %s %" PRId64
         " on %s, then added %" PRId64 ", which comes before it",
         found->reversed, found->answers, added->client,
-        told->function == HISTORY_ADD ? "added" : "read", first->value, added->node, second->value);
+        source->function == HISTORY_ADD ? "added" : "read", first->value, added->node,
+        second->value);
 }
 
-void checker_order(struct judge *judge)
+void checker_order(struct checker *checker)
 {
     struct ledger ledger;
     struct reversal found = {0};
-    if (!check_understands(judge->history, CHECK_SET_FUNCTIONS, true, "a set", judge->result))
+    if (!check_understands(checker->history, CHECK_SET_FUNCTIONS, true, "a set", checker->result))
         return;
-    open_ledger(judge->history, &ledger);
+    open_ledger(checker->history, &ledger);
     follow_clients(&ledger, &found);
     if (found.reversed > 0)
-        explain_reversal(judge, &found);
-    else if (!judge->history->final.read)
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: the elements were not read at the end");
+        explain_reversal(checker, &found);
+    else if (!checker->history->final.read)
+        checker_conclude(checker, CHECK_UNKNOWN,
+                         "not tested: the elements were not read at the end");
     else if (found.answers == 0)
         checker_conclude(
-            judge, CHECK_UNKNOWN,
+            checker, CHECK_UNKNOWN,
             "not tested: no client added an element after reading one from another client");
     else
-        checker_conclude(judge, CHECK_PASS,
+        checker_conclude(checker, CHECK_PASS,
                          "%zu additions are ordered after all that their client had read",
                          found.answers);
     free(ledger.places);

@@ -108,14 +108,14 @@ static bool is_queue(const struct history *history, struct check_result *result)
 
 void check_queue_history(const struct history *history, struct check_result *result)
 {
-    struct judge judge = {.result = result};
+    struct checker checker = {.result = result};
     struct check_set queue;
     struct text summary = {0};
     if (!is_queue(history, result))
         return;
     check_queue(history, &queue);
     for (size_t i = 0; i < queue.evidence_count; i++)
-        checker_add_evidence(&judge, queue.evidence[i]);
+        checker_add_evidence(&checker, queue.evidence[i]);
     bool failed = queue.lost + queue.unexpected > 0;
     check_set_summarize(&queue, "message", "delivered", &summary);
     if (queue.twice > 0)
@@ -125,9 +125,9 @@ void check_queue_history(const struct history *history, struct check_result *res
                     queue.read ? "an unanswered dequeue may have removed each"
                                : "the queue was not drained at the end");
     if (!failed && queue.acknowledged == 0)
-        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: no enqueue was acknowledged");
+        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: no enqueue was acknowledged");
     else
-        checker_conclude(&judge,
+        checker_conclude(&checker,
                          failed              ? CHECK_FAIL
                          : queue.excused > 0 ? CHECK_UNKNOWN
                                              : CHECK_PASS,
@@ -137,23 +137,24 @@ void check_queue_history(const struct history *history, struct check_result *res
 
 /* In a run each message is new, so a second enqueue of it is a retry and does not excuse a second
  * delivery. */
-void checker_once(struct judge *judge)
+void checker_once(struct checker *checker)
 {
     struct check_set queue;
-    if (!is_queue(judge->history, judge->result))
+    if (!is_queue(checker->history, checker->result))
         return;
-    check_queue(judge->history, &queue);
+    check_queue(checker->history, &queue);
     if (queue.repeated > 0)
-        checker_conclude(judge, CHECK_FAIL, "%zu messages were delivered again", queue.repeated);
+        checker_conclude(checker, CHECK_FAIL, "%zu messages were delivered again", queue.repeated);
     else if (queue.unexpected > 0)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "%zu delivered messages had been refused or were never enqueued",
                          queue.unexpected);
     else if (!queue.read)
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: the queue was not drained at the end");
+        checker_conclude(checker, CHECK_UNKNOWN,
+                         "not tested: the queue was not drained at the end");
     else if (queue.there == 0)
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no message was delivered");
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no message was delivered");
     else
-        checker_conclude(judge, CHECK_PASS, "none of %zu messages was delivered twice",
+        checker_conclude(checker, CHECK_PASS, "none of %zu messages was delivered twice",
                          queue.there);
 }

@@ -37,14 +37,14 @@ struct recovery {
     bool overdue; /* before the first success, an operation waited or failed past the deadline */
 };
 
-static bool is_attempt(const struct judge *judge, struct service service,
+static bool is_attempt(const struct checker *checker, struct service service,
                        const struct history_operation *operation)
 {
     if (service.node && strcmp(operation->node, service.node) != 0)
         return false;
     /* A comparison that found another value is neither an acknowledged write nor a failure. */
-    return !service.writes || checker_is_acknowledged_write(judge, operation) ||
-           (!checker_reads(judge, operation) && !checker_is_answered(operation));
+    return !service.writes || checker_is_acknowledged_write(checker, operation) ||
+           (!checker_reads(checker, operation) && !checker_is_answered(operation));
 }
 
 static void note_success(struct recovery *recovery, uint64_t now_ns, uint64_t within_ns)
@@ -73,14 +73,14 @@ static void note_failure(struct recovery *recovery, const struct history_operati
         recovery->failing_until_ns = settled_ns;
 }
 
-static struct recovery find_recovery(const struct judge *judge, struct service service,
+static struct recovery find_recovery(const struct checker *checker, struct service service,
                                      uint64_t healed_ns, uint64_t end_ns)
 {
-    uint64_t within_ns = judge->expectation->within_ns, deadline_ns = healed_ns + within_ns;
+    uint64_t within_ns = checker->expectation->within_ns, deadline_ns = healed_ns + within_ns;
     struct recovery recovery = {.service = service, .first_ns = HISTORY_NEVER};
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
-        if (operation->invoke_ns < healed_ns || !is_attempt(judge, service, operation))
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
+        if (operation->invoke_ns < healed_ns || !is_attempt(checker, service, operation))
             continue;
         bool succeeded = checker_is_answered(operation);
         recovery.tried++;
@@ -109,24 +109,24 @@ struct node_writes {
 
 /* Returns how many services it filled in: one for each live node, and perhaps one for the cluster.
  */
-static size_t list_services(const struct judge *judge, struct service *services, size_t *live)
+static size_t list_services(const struct checker *checker, struct service *services, size_t *live)
 {
-    const struct check_timeline *timeline = judge->timeline;
+    const struct check_timeline *timeline = checker->timeline;
     const struct check_period *last = &timeline->periods[timeline->count - 1];
     struct node_writes nodes[EXPERIMENT_NODES_MAX] = {0};
     bool has_replica = false;
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
-        size_t node = checker_node_index(judge, operation->node);
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
+        size_t node = checker_node_index(checker, operation->node);
         if (node == CHECKER_NO_NODE)
             continue;
-        bool writes = !checker_reads(judge, operation);
+        bool writes = !checker_reads(checker, operation);
         nodes[node].sent += writes;
-        nodes[node].ever_acknowledged += checker_is_acknowledged_write(judge, operation);
-        if (operation->settled_ns >= judge->begin_ns)
+        nodes[node].ever_acknowledged += checker_is_acknowledged_write(checker, operation);
+        if (operation->settled_ns >= checker->begin_ns)
             continue;
         nodes[node].answered += checker_is_answered(operation);
-        nodes[node].acknowledged += checker_is_acknowledged_write(judge, operation);
+        nodes[node].acknowledged += checker_is_acknowledged_write(checker, operation);
         nodes[node].failed += writes && !checker_is_answered(operation);
     }
     for (size_t node = 0; node < timeline->node_count; node++)
@@ -145,14 +145,14 @@ static size_t list_services(const struct judge *judge, struct service *services,
 /* Whether the node missed the deadline only because it was sent no write in time. That excuse does
  * not hold if a write hung there from before the heal until past the deadline, and none
  * succeeded. */
-static bool had_rare_writes(const struct judge *judge, const struct recovery *recovery,
+static bool had_rare_writes(const struct checker *checker, const struct recovery *recovery,
                             uint64_t healed_ns)
 {
-    uint64_t deadline_ns = healed_ns + judge->expectation->within_ns;
-    for (size_t i = 0; recovery->first_ns == HISTORY_NEVER && i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    uint64_t deadline_ns = healed_ns + checker->expectation->within_ns;
+    for (size_t i = 0; recovery->first_ns == HISTORY_NEVER && i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns < healed_ns && operation->settled_ns > deadline_ns &&
-            is_attempt(judge, recovery->service, operation))
+            is_attempt(checker, recovery->service, operation))
             return false;
     }
     return !recovery->failed && !recovery->overdue && recovery->first_ns > deadline_ns;
@@ -165,73 +165,73 @@ static const char *name_of(const struct recovery *recovery)
     return recovery->service.node ? recovery->service.node : "the cluster";
 }
 
-static void add_failures(struct judge *judge, struct service service, uint64_t from_ns,
+static void add_failures(struct checker *checker, struct service service, uint64_t from_ns,
                          uint64_t for_ns)
 {
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns >= from_ns && operation->invoke_ns - from_ns < for_ns &&
-            !checker_is_answered(operation) && is_attempt(judge, service, operation))
-            checker_add_example(judge, i);
+            !checker_is_answered(operation) && is_attempt(checker, service, operation))
+            checker_add_example(checker, i);
     }
 }
 
 /* Concludes with a failure and returns true if the run proves one. */
-static bool blame(struct judge *judge, const struct recovery *recovery, uint64_t healed_ns,
+static bool blame(struct checker *checker, const struct recovery *recovery, uint64_t healed_ns,
                   uint64_t end_ns)
 {
-    uint64_t within_ns = judge->expectation->within_ns;
+    uint64_t within_ns = checker->expectation->within_ns;
     bool writes = recovery->service.writes;
     const char *served = writes ? "acknowledged writes" : "served";
     if (recovery->overdue && recovery->first_ns == HISTORY_NEVER) {
-        add_failures(judge, recovery->service, healed_ns, end_ns - healed_ns);
-        checker_conclude(judge, CHECK_FAIL, "%s %s in the %.2f s after the last heal",
+        add_failures(checker, recovery->service, healed_ns, end_ns - healed_ns);
+        checker_conclude(checker, CHECK_FAIL, "%s %s in the %.2f s after the last heal",
                          name_of(recovery), writes ? "acknowledged no write" : "served nothing",
                          checker_seconds(end_ns - healed_ns));
     } else if (recovery->overdue && recovery->first_ns - healed_ns > within_ns) {
-        add_failures(judge, recovery->service, healed_ns, recovery->first_ns - healed_ns);
-        checker_conclude(judge, CHECK_FAIL,
+        add_failures(checker, recovery->service, healed_ns, recovery->first_ns - healed_ns);
+        checker_conclude(checker, CHECK_FAIL,
                          "%s %s again %.2f s after the last heal (%.3g s allowed)",
                          name_of(recovery), served, checker_seconds(recovery->first_ns - healed_ns),
                          checker_seconds(within_ns));
     } else if (recovery->gap_proven) {
-        add_failures(judge, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
+        add_failures(checker, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
         checker_conclude(
-            judge, CHECK_FAIL,
+            checker, CHECK_FAIL,
             "%s %s again, but then stopped for %.2f s, beginning %.2f s after the last "
             "heal (%.3g s allowed)",
             name_of(recovery), served, checker_seconds(recovery->gap_ns),
             checker_seconds(recovery->gap_from_ns - healed_ns), checker_seconds(within_ns));
     }
-    return judge->result->verdict == CHECK_FAIL;
+    return checker->result->verdict == CHECK_FAIL;
 }
 
 /* Concludes with unknown and returns true unless the run proves a recovery. */
-static bool doubt(struct judge *judge, const struct recovery *recovery, uint64_t healed_ns,
+static bool doubt(struct checker *checker, const struct recovery *recovery, uint64_t healed_ns,
                   uint64_t end_ns)
 {
-    uint64_t within_ns = judge->expectation->within_ns;
+    uint64_t within_ns = checker->expectation->within_ns;
     const char *kind = recovery->service.writes ? "write" : "operation";
     static const char advice[] = "raise the workload's 'rate' or shorten its 'timeout'";
     if (recovery->first_ns == HISTORY_NEVER && end_ns - healed_ns <= within_ns)
         checker_conclude(
-            judge, CHECK_UNKNOWN,
+            checker, CHECK_UNKNOWN,
             "not tested: %s had not recovered when the run ended %.2f s after the last "
             "heal; make the 'duration' longer",
             name_of(recovery), checker_seconds(end_ns - healed_ns));
     else if (recovery->tried == 0)
         checker_conclude(
-            judge, CHECK_UNKNOWN,
+            checker, CHECK_UNKNOWN,
             "not tested: no %s was sent to %s after the heal; give every node a client, "
             "%s",
             kind, name_of(recovery), advice);
     else if (recovery->first_ns - healed_ns > within_ns)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: %s may have recovered in time, but no %s was pending there "
                          "when the %.3g s ran out; %s",
                          name_of(recovery), kind, checker_seconds(within_ns), advice);
     else if (recovery->gap_ns)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no %s succeeded on %s for %.2f s after it had recovered, but "
                          "too few were sent to blame it; %s",
                          kind, name_of(recovery), checker_seconds(recovery->gap_ns), advice);
@@ -241,60 +241,60 @@ static bool doubt(struct judge *judge, const struct recovery *recovery, uint64_t
 }
 
 /* Only live nodes are judged, so the summary names the others. */
-static void name_absent_nodes(struct judge *judge)
+static void name_absent_nodes(struct checker *checker)
 {
-    const struct check_timeline *timeline = judge->timeline;
+    const struct check_timeline *timeline = checker->timeline;
     const struct check_period *last = &timeline->periods[timeline->count - 1];
     struct text names = {0};
-    size_t count = 0, length = strlen(judge->result->summary);
+    size_t count = 0, length = strlen(checker->result->summary);
     for (size_t node = 0; node < timeline->node_count; node++)
         if (last->exit[node] == CHECK_EXIT_SHUTDOWN)
             text_append(&names, "%s%s", count++ ? ", " : "", timeline->nodes[node]);
     if (count > 0)
-        snprintf(judge->result->summary + length, sizeof(judge->result->summary) - length,
+        snprintf(checker->result->summary + length, sizeof(checker->result->summary) - length,
                  "; %s shut down and %s never restarted", text_get(&names),
                  count == 1 ? "was" : "were");
     text_free(&names);
 }
 
-static void check_services(struct judge *judge, uint64_t healed_ns, uint64_t end_ns)
+static void check_services(struct checker *checker, uint64_t healed_ns, uint64_t end_ns)
 {
     struct service services[EXPERIMENT_NODES_MAX + 1];
     struct recovery recoveries[EXPERIMENT_NODES_MAX + 1] = {0};
-    size_t live, count = list_services(judge, services, &live), slowest = 0;
+    size_t live, count = list_services(checker, services, &live), slowest = 0;
     if (live == 0) {
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no node was running at the end; add a 'restart' step");
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        recoveries[i] = find_recovery(judge, services[i], healed_ns, end_ns);
-        if (i < live && services[i].writes && had_rare_writes(judge, &recoveries[i], healed_ns)) {
+        recoveries[i] = find_recovery(checker, services[i], healed_ns, end_ns);
+        if (i < live && services[i].writes && had_rare_writes(checker, &recoveries[i], healed_ns)) {
             services[i].writes = false;
-            recoveries[i] = find_recovery(judge, services[i], healed_ns, end_ns);
+            recoveries[i] = find_recovery(checker, services[i], healed_ns, end_ns);
             count = live + 1; /* Some node must acknowledge a write instead. */
         }
         if (recoveries[i].first_ns >= recoveries[slowest].first_ns)
             slowest = i;
     }
-    if (blame(judge, &recoveries[slowest], healed_ns, end_ns))
+    if (blame(checker, &recoveries[slowest], healed_ns, end_ns))
         return;
     for (size_t i = 0; i < count; i++)
-        if (blame(judge, &recoveries[i], healed_ns, end_ns))
+        if (blame(checker, &recoveries[i], healed_ns, end_ns))
             return;
     for (size_t i = 0; i < count; i++)
-        if (doubt(judge, &recoveries[i], healed_ns, end_ns))
+        if (doubt(checker, &recoveries[i], healed_ns, end_ns))
             return;
-    checker_conclude(judge, CHECK_PASS,
+    checker_conclude(checker, CHECK_PASS,
                      "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)",
                      live, checker_seconds(recoveries[slowest].first_ns - healed_ns),
                      services[slowest].node ? services[slowest].node : "writes",
-                     checker_seconds(judge->expectation->within_ns));
+                     checker_seconds(checker->expectation->within_ns));
 }
 
-uint64_t checker_last_heal_ns(const struct judge *judge)
+uint64_t checker_last_heal_ns(const struct checker *checker)
 {
-    const struct check_timeline *timeline = judge->timeline;
+    const struct check_timeline *timeline = checker->timeline;
     size_t after = timeline->count; /* the first period after the last faulty one */
     while (after > 0 &&
            (!timeline->periods[after - 1].faulty || timeline->periods[after - 1].only_restarting))
@@ -304,19 +304,19 @@ uint64_t checker_last_heal_ns(const struct judge *judge)
                                       : timeline->periods[after].begin_ns;
 }
 
-void checker_recovers(struct judge *judge)
+void checker_recovers(struct checker *checker)
 {
-    uint64_t healed_ns = checker_last_heal_ns(judge);
+    uint64_t healed_ns = checker_last_heal_ns(checker);
     if (healed_ns == 0)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: the run had no fault; add one to the timeline");
     else if (healed_ns == HISTORY_NEVER)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: faults were active until the end of the run; end them with "
                          "'heal', 'clear', 'resume' or 'restart'");
     else
-        check_services(judge, healed_ns,
-                       judge->timeline->periods[judge->timeline->count - 1].end_ns);
+        check_services(checker, healed_ns,
+                       checker->timeline->periods[checker->timeline->count - 1].end_ns);
     if (healed_ns != 0 && healed_ns != HISTORY_NEVER)
-        name_absent_nodes(judge);
+        name_absent_nodes(checker);
 }

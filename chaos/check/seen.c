@@ -238,16 +238,16 @@ struct span { /* in which the reads begin that are checked */
     uint64_t from_ns, until_ns;
 };
 
-static struct span span_of(const struct judge *judge)
+static struct span span_of(const struct checker *checker)
 {
-    bool faults = judge->faults;
-    switch (judge->expectation->phase) {
+    bool faults = checker->faults;
+    switch (checker->expectation->phase) {
     case EXPERIMENT_PHASE_AFTER:
-        return (struct span){faults ? judge->end_ns : UINT64_MAX, UINT64_MAX};
+        return (struct span){faults ? checker->end_ns : UINT64_MAX, UINT64_MAX};
     case EXPERIMENT_PHASE_BEFORE:
-        return (struct span){0, faults ? judge->begin_ns : UINT64_MAX};
+        return (struct span){0, faults ? checker->begin_ns : UINT64_MAX};
     case EXPERIMENT_PHASE_DURING:
-        return (struct span){faults ? judge->begin_ns : UINT64_MAX, judge->end_ns};
+        return (struct span){faults ? checker->begin_ns : UINT64_MAX, checker->end_ns};
     case EXPERIMENT_PHASE_ALL:
         break;
     }
@@ -270,59 +270,59 @@ static void check_reads(struct checking *self, struct span span)
 }
 
 /* Adds the first violation as evidence, and returns the node that was read. */
-static const char *show(struct judge *judge, const struct violations *violations)
+static const char *show(struct checker *checker, const struct violations *violations)
 {
     if (violations->cause)
-        checker_add_evidence(judge, (size_t)(violations->cause - judge->history->operations));
-    checker_add_evidence(judge, violations->read);
-    return judge->history->operations[violations->read].node;
+        checker_add_evidence(checker, (size_t)(violations->cause - checker->history->operations));
+    checker_add_evidence(checker, violations->read);
+    return checker->history->operations[violations->read].node;
 }
 
-static void conclude(struct judge *judge, const struct checking *self)
+static void conclude(struct checker *checker, const struct checking *self)
 {
     if (self->unexpected.count > 0)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "a read on %s returned an element that was refused or never added",
-                         show(judge, &self->unexpected));
+                         show(checker, &self->unexpected));
     else if (self->twice.count > 0)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "%zu of %zu reads returned an element twice, the first on %s",
-                         self->twice.count, self->reads, show(judge, &self->twice));
+                         self->twice.count, self->reads, show(checker, &self->twice));
     else if (self->lacking.count > 0)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "%zu of %zu reads lacked an element that was due, such as %" PRId64
                          " on %s; one was missing for %.3g s",
                          self->lacking.count, self->reads, self->lacking.cause->value,
-                         show(judge, &self->lacking), checker_seconds(self->longest_ns));
+                         show(checker, &self->lacking), checker_seconds(self->longest_ns));
     else if (self->lingering.count > 0)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "%zu of %zu reads still returned a removed element, such as %" PRId64
                          " on %s",
                          self->lingering.count, self->reads, self->lingering.cause->value,
-                         show(judge, &self->lingering));
+                         show(checker, &self->lingering));
     else if (self->tested == 0)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no read began %.3g s after an addition was acknowledged",
                          checker_seconds(self->within_ns));
     else
         checker_conclude(
-            judge, CHECK_PASS, "%sin %zu read%s, elements were missing for at most %.3g s",
-            judge->expectation->phase == EXPERIMENT_PHASE_AFTER ? "after the faults, " : "",
+            checker, CHECK_PASS, "%sin %zu read%s, elements were missing for at most %.3g s",
+            checker->expectation->phase == EXPERIMENT_PHASE_AFTER ? "after the faults, " : "",
             CHECK_PLURAL(self->reads), checker_seconds(self->longest_ns));
 }
 
-void checker_seen(struct judge *judge)
+void checker_seen(struct checker *checker)
 {
-    if (!check_understands(judge->history, CHECK_SET_FUNCTIONS, true, "a set", judge->result))
+    if (!check_understands(checker->history, CHECK_SET_FUNCTIONS, true, "a set", checker->result))
         return;
-    struct span span = span_of(judge);
-    bool after = judge->expectation->phase == EXPERIMENT_PHASE_AFTER;
-    struct checking self = {.history = judge->history,
-                            .within_ns = judge->expectation->within_ns,
+    struct span span = span_of(checker);
+    bool after = checker->expectation->phase == EXPERIMENT_PHASE_AFTER;
+    struct checking self = {.history = checker->history,
+                            .within_ns = checker->expectation->within_ns,
                             .known_ns = after ? span.from_ns : 0};
     collect(&self);
     check_reads(&self, span);
-    conclude(judge, &self);
+    conclude(checker, &self);
     elements_free(&self.elements);
     free(self.acknowledged);
     free(self.left.entries);

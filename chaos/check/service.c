@@ -37,16 +37,16 @@ struct minority {
 };
 
 /* One node's time without majority, from period `first` to end_ns. */
-static void check_episode(struct judge *judge, size_t node, size_t first, uint64_t end_ns,
+static void check_episode(struct checker *checker, size_t node, size_t first, uint64_t end_ns,
                           struct minority *minority)
 {
-    uint64_t doubt_ns = checker_doubt_ns(judge, first);
-    uint64_t begin_ns = judge->timeline->periods[first].begin_ns - doubt_ns;
-    uint64_t within_ns = judge->expectation->within_ns;
-    const char *name = judge->timeline->nodes[node];
+    uint64_t doubt_ns = checker_doubt_ns(checker, first);
+    uint64_t begin_ns = checker->timeline->periods[first].begin_ns - doubt_ns;
+    uint64_t within_ns = checker->expectation->within_ns;
+    const char *name = checker->timeline->nodes[node];
     minority->splits++;
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns < begin_ns || operation->invoke_ns >= end_ns ||
             strcmp(operation->node, name) != 0)
             continue;
@@ -64,45 +64,45 @@ static void check_episode(struct judge *judge, size_t node, size_t first, uint64
             minority->doubt_ns = doubt_ns;
         if (late) {
             minority->violations++;
-            checker_add_example(judge, i);
+            checker_add_example(checker, i);
         }
     }
 }
 
-void checker_minority_stops(struct judge *judge)
+void checker_minority_stops(struct checker *checker)
 {
-    const struct check_timeline *timeline = judge->timeline;
-    double allowed = checker_seconds(judge->expectation->within_ns);
+    const struct check_timeline *timeline = checker->timeline;
+    double allowed = checker_seconds(checker->expectation->within_ns);
     struct minority minority = {0};
     for (size_t node = 0; node < timeline->node_count; node++) {
         for (size_t i = 0; i < timeline->count;) {
             size_t end = checker_end_of_stay(timeline, node, i);
             if (end > i)
-                check_episode(judge, node, i, timeline->periods[end - 1].end_ns, &minority);
+                check_episode(checker, node, i, timeline->periods[end - 1].end_ns, &minority);
             i = end > i ? end : i + 1;
         }
     }
     if (minority.splits == 0)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no node was ever on a side without a majority");
     else if (minority.violations > 0)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "%zu operation%s succeeded without a majority more than %.3g s into the "
                          "partition; the last was on %s, at %.2f s",
                          minority.violations, minority.violations == 1 ? "" : "s", allowed,
                          minority.slowest, checker_seconds(minority.stopped_ns));
     else if (minority.doubt_ns)
-        checker_conclude_in_doubt(judge, minority.doubt_ns);
+        checker_conclude_in_doubt(checker, minority.doubt_ns);
     else if (minority.tested == 0)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no operation started on a side without a majority later than "
                          "%.3g s after the split",
                          allowed);
     else if (!minority.slowest)
-        checker_conclude(judge, CHECK_PASS,
+        checker_conclude(checker, CHECK_PASS,
                          "the minority stopped serving immediately (%.3g s allowed)", allowed);
     else
-        checker_conclude(judge, CHECK_PASS,
+        checker_conclude(checker, CHECK_PASS,
                          "minority stopped %.2f s after the split (%.3g s allowed)",
                          checker_seconds(minority.stopped_ns), allowed);
 }
@@ -110,11 +110,11 @@ void checker_minority_stops(struct judge *judge)
 /* ---- availability ------------------------------------------------------------------------------
  */
 
-static bool is_counted(const struct judge *judge, const char *name, uint64_t begun_ns)
+static bool is_counted(const struct checker *checker, const char *name, uint64_t begun_ns)
 {
-    const struct experiment_expectation *expectation = judge->expectation;
-    const struct check_period *period = period_at(judge->timeline, begun_ns);
-    size_t node = checker_node_index(judge, name);
+    const struct experiment_expectation *expectation = checker->expectation;
+    const struct check_period *period = period_at(checker->timeline, begun_ns);
+    size_t node = checker_node_index(checker, name);
     if (!period)
         return false;
     if (expectation->side == EXPERIMENT_SIDE_NODE && strcmp(name, expectation->node) != 0)
@@ -128,11 +128,11 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
     }
     switch (expectation->phase) {
     case EXPERIMENT_PHASE_BEFORE:
-        return judge->faults && begun_ns < judge->begin_ns;
+        return checker->faults && begun_ns < checker->begin_ns;
     case EXPERIMENT_PHASE_DURING:
         return period->faulty;
     case EXPERIMENT_PHASE_AFTER:
-        return judge->faults && !period->faulty && begun_ns >= judge->end_ns;
+        return checker->faults && !period->faulty && begun_ns >= checker->end_ns;
     default:
         return true;
     }
@@ -140,35 +140,35 @@ static bool is_counted(const struct judge *judge, const char *name, uint64_t beg
 
 /* "At most" is about what a side gives while it is one: an answer that came only after the heal was
  * given by the whole cluster. */
-static bool is_given(const struct judge *judge, const struct history_operation *operation)
+static bool is_given(const struct checker *checker, const struct history_operation *operation)
 {
     if (!checker_is_answered(operation))
         return false;
-    if (!judge->expectation->at_most)
+    if (!checker->expectation->at_most)
         return true;
-    const struct check_period *period = period_at(judge->timeline, operation->invoke_ns);
-    const struct check_period *end = judge->timeline->periods + judge->timeline->count;
+    const struct check_period *period = period_at(checker->timeline, operation->invoke_ns);
+    const struct check_period *end = checker->timeline->periods + checker->timeline->count;
     while (period && ++period < end && period->begin_ns <= operation->return_ns)
-        if (!is_counted(judge, operation->node, period->begin_ns))
+        if (!is_counted(checker, operation->node, period->begin_ns))
             return false;
     return true;
 }
 
-static bool is_part(const struct judge *judge, const struct history_operation *operation)
+static bool is_part(const struct checker *checker, const struct history_operation *operation)
 {
-    enum experiment_part part = judge->expectation->part;
+    enum experiment_part part = checker->expectation->part;
     return part == EXPERIMENT_PART_ALL ||
-           checker_reads(judge, operation) == (part == EXPERIMENT_PART_READS);
+           checker_reads(checker, operation) == (part == EXPERIMENT_PART_READS);
 }
 
 /* Probes are not part of the load, and their timeout is shorter, so they never lower a share. They
  * do count toward an upper bound, because an answer to a probe is an answer. */
-bool checker_is_in_share(const struct judge *judge, const struct history_operation *operation)
+bool checker_is_in_share(const struct checker *checker, const struct history_operation *operation)
 {
-    const struct experiment_expectation *expectation = judge->expectation;
+    const struct experiment_expectation *expectation = checker->expectation;
     bool probe = expectation->clients && operation->client >= expectation->clients;
-    return (!probe || expectation->at_most) && is_part(judge, operation) &&
-           is_counted(judge, operation->node, operation->invoke_ns);
+    return (!probe || expectation->at_most) && is_part(checker, operation) &&
+           is_counted(checker, operation->node, operation->invoke_ns);
 }
 
 /* How long all who asked were sent away, from the first of them to the last, within a period. */
@@ -187,28 +187,28 @@ static void note_silence(struct silence *silence, const struct check_period *per
         silence->longest_ns = begun_ns - silence->since_ns;
 }
 
-void checker_availability(struct judge *judge)
+void checker_availability(struct checker *checker)
 {
-    const struct experiment_expectation *expectation = judge->expectation;
-    const struct history *history = judge->history;
+    const struct experiment_expectation *expectation = checker->expectation;
+    const struct history *history = checker->history;
     static const char *const names[] = {"operations", "reads", "writes"};
     uint64_t counted = 0, answered = 0, missed = 0;
     struct silence silence = {0};
     char never[96] = "", none[48] = "";
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
-        if (!checker_is_in_share(judge, operation))
+        if (!checker_is_in_share(checker, operation))
             continue;
         counted++;
-        bool given = is_given(judge, operation);
+        bool given = is_given(checker, operation);
         answered += given;
-        note_silence(&silence, period_at(judge->timeline, operation->invoke_ns),
+        note_silence(&silence, period_at(checker->timeline, operation->invoke_ns),
                      operation->invoke_ns, given);
         if (given == expectation->at_most)
-            checker_add_example(judge, i);
+            checker_add_example(checker, i);
     }
     for (size_t i = 0; expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count; i++)
-        missed += is_counted(judge, history->missed[i].node, history->missed[i].due_ns);
+        missed += is_counted(checker, history->missed[i].node, history->missed[i].due_ns);
     if (missed > 0)
         snprintf(never, sizeof(never),
                  " (%" PRIu64 " of them never started because their client was still waiting)",
@@ -218,7 +218,7 @@ void checker_availability(struct judge *judge)
                  checker_seconds(silence.longest_ns));
     counted += missed;
     if (counted == 0) {
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no operation started on that side and in that phase");
         return;
     }
@@ -226,7 +226,7 @@ void checker_availability(struct judge *judge)
     unsigned __int128 wanted = (unsigned __int128)counted * expectation->share_ppb;
     bool holds = expectation->at_most ? share <= wanted : share >= wanted;
     checker_conclude(
-        judge, holds ? CHECK_PASS : CHECK_FAIL,
+        checker, holds ? CHECK_PASS : CHECK_FAIL,
         "%" PRIu64 " of %" PRIu64 " %s%s were answered: %.2f %% (at %s %.4g %% expected)%s",
         answered, counted, names[expectation->part], never,
         100.0 * (double)answered / (double)counted, expectation->at_most ? "most" : "least",
@@ -237,33 +237,33 @@ void checker_availability(struct judge *judge)
  */
 
 /* How long each that is meant took, in order; HISTORY_NEVER: it was not answered. */
-static uint64_t *collect_latencies(const struct judge *judge, size_t *count)
+static uint64_t *collect_latencies(const struct checker *checker, size_t *count)
 {
-    const struct history *history = judge->history;
+    const struct history *history = checker->history;
     uint64_t *latencies =
         memory_allocate_zeroed(history->count + history->missed_count + 1, sizeof(*latencies));
     *count = 0;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
-        if (checker_is_in_share(judge, operation))
+        if (checker_is_in_share(checker, operation))
             latencies[(*count)++] = checker_is_answered(operation)
                                         ? operation->return_ns - operation->invoke_ns
                                         : HISTORY_NEVER;
     }
-    for (size_t i = 0; judge->expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count;
-         i++)
-        if (is_counted(judge, history->missed[i].node, history->missed[i].due_ns))
+    for (size_t i = 0;
+         checker->expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count; i++)
+        if (is_counted(checker, history->missed[i].node, history->missed[i].due_ns))
             latencies[(*count)++] = HISTORY_NEVER;
     qsort(latencies, *count, sizeof(*latencies), sorted_compare_uint64);
     return latencies;
 }
 
-void checker_latency(struct judge *judge)
+void checker_latency(struct checker *checker)
 {
-    const struct experiment_expectation *expectation = judge->expectation;
+    const struct experiment_expectation *expectation = checker->expectation;
     static const char *const names[] = {"operations", "reads", "writes"};
     size_t count, fast = 0;
-    uint64_t *latencies = collect_latencies(judge, &count);
+    uint64_t *latencies = collect_latencies(checker, &count);
     while (fast < count && latencies[fast] <= expectation->within_ns)
         fast++;
     /* The one that would have had to be fast enough. */
@@ -276,10 +276,10 @@ void checker_latency(struct judge *judge)
     if (last_ns != HISTORY_NEVER)
         snprintf(took, sizeof(took), "took up to %.3g ms", (double)last_ns / 1e6);
     if (count == 0)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no operation started on that side and in that phase");
     else
-        checker_conclude(judge, fast >= needed ? CHECK_PASS : CHECK_FAIL,
+        checker_conclude(checker, fast >= needed ? CHECK_PASS : CHECK_FAIL,
                          "%.2f %% of %zu %s were answered in %.3g ms; %.4g %% %s",
                          100.0 * (double)fast / (double)count, count, names[expectation->part],
                          (double)expectation->within_ns / 1e6, share, took);

@@ -151,16 +151,16 @@ static void append_losses(const struct check_set *set, struct text *out)
 
 void check_set_history(const struct history *history, struct check_result *result)
 {
-    struct judge judge = {.result = result};
+    struct checker checker = {.result = result};
     struct check_set set;
     struct text summary = {0};
     if (!check_understands(history, CHECK_SET_FUNCTIONS, true, "a set", result))
         return;
     check_set(history, &set);
     if (set.impossible)
-        checker_add_evidence(&judge, set.impossible_read);
+        checker_add_evidence(&checker, set.impossible_read);
     for (size_t i = 0; i < set.evidence_count; i++)
-        checker_add_evidence(&judge, set.evidence[i]);
+        checker_add_evidence(&checker, set.evidence[i]);
     if (set.read)
         check_set_summarize(&set, "element", "present", &summary);
     else
@@ -169,49 +169,50 @@ void check_set_history(const struct history *history, struct check_result *resul
     if (set.impossible)
         text_append(&summary, "; a read returned an element twice, or one that nobody had added");
     if (set.impossible || set.lost + set.vanished + set.unexpected > 0)
-        checker_conclude(&judge, CHECK_FAIL, "%s", text_get(&summary));
+        checker_conclude(&checker, CHECK_FAIL, "%s", text_get(&summary));
     else if (set.acknowledged == 0)
-        checker_conclude(&judge, CHECK_UNKNOWN, "not tested: %s",
+        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: %s",
                          set.read ? "no addition was acknowledged before the final read"
                                   : text_get(&summary));
     else
-        checker_conclude(&judge, CHECK_PASS, "%s", text_get(&summary));
+        checker_conclude(&checker, CHECK_PASS, "%s", text_get(&summary));
     text_free(&summary);
 }
 
-void checker_lost(struct judge *judge)
+void checker_lost(struct checker *checker)
 {
-    const struct experiment_expectation *expectation = judge->expectation;
-    const char *node = judge->history->final.node;
+    const struct experiment_expectation *expectation = checker->expectation;
+    const char *node = checker->history->final.node;
     struct check_set set;
     struct text losses = {0};
-    check_set(judge->history, &set);
+    check_set(checker->history, &set);
     for (size_t i = 0; i < set.evidence_count; i++)
-        checker_add_evidence(judge, set.evidence[i]);
+        checker_add_evidence(checker, set.evidence[i]);
     append_losses(&set, &losses);
     size_t lost = set.lost + set.vanished;
     bool holds = expectation->at_most ? lost <= expectation->count : lost >= expectation->count;
     bool depends = lost + set.excused >= expectation->count + expectation->at_most &&
                    holds == expectation->at_most;
     if (!set.read) /* A replica that lagged during the run may still catch up. */
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: the elements were not read at the end");
+        checker_conclude(checker, CHECK_UNKNOWN,
+                         "not tested: the elements were not read at the end");
     else if (set.unexpected > 0)
-        checker_conclude(judge, CHECK_FAIL,
+        checker_conclude(checker, CHECK_FAIL,
                          "%zu elements on %s were duplicated, refused or never added; %zu of %zu "
                          "acknowledged writes were lost",
                          set.unexpected, node, set.lost, set.acknowledged);
     else if (depends)
         checker_conclude(
-            judge, CHECK_UNKNOWN,
+            checker, CHECK_UNKNOWN,
             "%zu of %zu acknowledged messages are missing, but unanswered dequeues may "
             "have removed them",
             set.excused, set.acknowledged);
-    else if (holds && !judge->faults)
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no fault was ever active");
+    else if (holds && !checker->faults)
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no fault was ever active");
     else if (holds && set.acknowledged == 0)
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: nothing was acknowledged");
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: nothing was acknowledged");
     else
-        checker_conclude(judge, holds ? CHECK_PASS : CHECK_FAIL,
+        checker_conclude(checker, holds ? CHECK_PASS : CHECK_FAIL,
                          "%zu of %zu acknowledged writes were lost (%.3g %%), as read on %s%s; %zu "
                          "of %zu writes with an unknown outcome are present",
                          set.lost, set.acknowledged,

@@ -45,13 +45,13 @@ static void add_exit(struct findings *findings, const char *name, uint64_t took_
 }
 
 /* The stay consists of the periods from `first` up to, but not including, `end`. */
-static void check_stay(const struct judge *judge, size_t node, size_t first, size_t end,
+static void check_stay(const struct checker *checker, size_t node, size_t first, size_t end,
                        struct findings *findings)
 {
-    const struct check_timeline *timeline = judge->timeline;
+    const struct check_timeline *timeline = checker->timeline;
     const struct check_period *next = end < timeline->count ? &timeline->periods[end] : NULL;
     const char *name = timeline->nodes[node];
-    uint64_t within_ns = judge->expectation->within_ns;
+    uint64_t within_ns = checker->expectation->within_ns;
     uint64_t took_ns = timeline->periods[end - 1].end_ns - timeline->periods[first].begin_ns;
     double took = checker_seconds(took_ns), allowed = checker_seconds(within_ns);
     uint8_t how = next ? next->exit[node] : CHECK_EXIT_NONE;
@@ -66,8 +66,8 @@ static void check_stay(const struct judge *judge, size_t node, size_t first, siz
                    allowed);
     } else if (how == CHECK_EXIT_SHUTDOWN) {
         add_exit(findings, name, took_ns);
-        if (took_ns + checker_doubt_ns(judge, first) > within_ns)
-            findings->doubt_ns = checker_doubt_ns(judge, first);
+        if (took_ns + checker_doubt_ns(checker, first) > within_ns)
+            findings->doubt_ns = checker_doubt_ns(checker, first);
     } else if (took_ns >= within_ns) {
         NOTE_FIRST(findings->failure,
                    "%s was still running after %.2f s without a majority (%.3g s allowed)", name,
@@ -83,12 +83,12 @@ static void check_stay(const struct judge *judge, size_t node, size_t first, siz
 }
 
 /* Looks at period `i` for what a node did outside of its stays. */
-static void check_absence(const struct judge *judge, size_t node, size_t i,
+static void check_absence(const struct checker *checker, size_t node, size_t i,
                           struct findings *findings)
 {
-    const struct check_period *period = &judge->timeline->periods[i];
+    const struct check_period *period = &checker->timeline->periods[i];
     const struct check_period *before = i ? period - 1 : period;
-    const char *name = judge->timeline->nodes[node];
+    const char *name = checker->timeline->nodes[node];
     if (period->exit[node] == CHECK_EXIT_UNEXPECTED && before->side[node] == CHECK_SIDE_MAJORITY)
         NOTE_FIRST(findings->failure, "%s exited although it was on the majority side", name);
     else if (period->exit[node] == CHECK_EXIT_UNEXPECTED)
@@ -101,47 +101,47 @@ static void check_absence(const struct judge *judge, size_t node, size_t i,
                    name);
 }
 
-static void check_node(const struct judge *judge, size_t node, struct findings *findings)
+static void check_node(const struct checker *checker, size_t node, struct findings *findings)
 {
-    const struct check_timeline *timeline = judge->timeline;
+    const struct check_timeline *timeline = checker->timeline;
     for (size_t i = 0; i < timeline->count;) {
         size_t end = i;
         while (end < timeline->count && runs_in_minority(&timeline->periods[end], node))
             end++;
         if (end > i)
-            check_stay(judge, node, i, end, findings);
+            check_stay(checker, node, i, end, findings);
         else if (!timeline->periods[i].alive[node])
-            check_absence(judge, node, i, findings);
+            check_absence(checker, node, i, findings);
         i = end > i ? end : i + 1;
     }
 }
 
-void checker_shuts_down(struct judge *judge)
+void checker_shuts_down(struct checker *checker)
 {
     struct findings findings = {0};
-    double allowed = checker_seconds(judge->expectation->within_ns);
-    for (size_t node = 0; node < judge->timeline->node_count; node++)
-        check_node(judge, node, &findings);
+    double allowed = checker_seconds(checker->expectation->within_ns);
+    for (size_t node = 0; node < checker->timeline->node_count; node++)
+        check_node(checker, node, &findings);
     if (findings.exit_count > NAMED_EXITS_MAX)
         text_append(&findings.exits, " and %zu more, all within %.2f s",
                     findings.exit_count - NAMED_EXITS_MAX, checker_seconds(findings.slowest_ns));
     if (findings.failure[0])
-        checker_conclude(judge, CHECK_FAIL, "%s", findings.failure);
+        checker_conclude(checker, CHECK_FAIL, "%s", findings.failure);
     else if (findings.untested[0])
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: %s", findings.untested);
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s", findings.untested);
     else if (findings.doubt_ns)
-        checker_conclude_in_doubt(judge, findings.doubt_ns);
+        checker_conclude_in_doubt(checker, findings.doubt_ns);
     else if (findings.exit_count)
-        checker_conclude(judge, CHECK_PASS, "the minority exited by itself: %s (%.3g s allowed)",
+        checker_conclude(checker, CHECK_PASS, "the minority exited by itself: %s (%.3g s allowed)",
                          text_get(&findings.exits), allowed);
     else if (findings.longest_ns)
         checker_conclude(
-            judge, CHECK_UNKNOWN,
+            checker, CHECK_UNKNOWN,
             "not tested: no node was without a majority for more than %.2f s; keep the "
             "partition for at least %.3g s",
             checker_seconds(findings.longest_ns), allowed);
     else
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no partition left a node without a majority; add a split or "
                          "isolate step");
     text_free(&findings.exits);

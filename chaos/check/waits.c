@@ -11,28 +11,29 @@ struct waits {
     size_t waited; /* begun before the heal, perhaps before the cut, and acknowledged after it */
 };
 
-static void look_at_stretch(struct judge *judge, const struct stretch *stretch, struct waits *waits)
+static void look_at_stretch(struct checker *checker, const struct stretch *stretch,
+                            struct waits *waits)
 {
-    uint64_t from_ns = stretch->begin_ns + judge->expectation->within_ns;
-    for (size_t i = 0; i < judge->history->count; i++) {
-        const struct history_operation *operation = &judge->history->operations[i];
-        if (checker_reads(judge, operation) || operation->invoke_ns >= stretch->end_ns)
+    uint64_t from_ns = stretch->begin_ns + checker->expectation->within_ns;
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
+        if (checker_reads(checker, operation) || operation->invoke_ns >= stretch->end_ns)
             continue;
         waits->begun += operation->invoke_ns >= stretch->begin_ns;
         if (operation->outcome != HISTORY_OK || operation->return_ns <= from_ns)
             continue;
         if (operation->return_ns < stretch->end_ns) {
             waits->early++;
-            checker_add_evidence(judge, i);
+            checker_add_evidence(checker, i);
         } else {
             waits->waited++;
         }
     }
 }
 
-void checker_writes_wait(struct judge *judge)
+void checker_writes_wait(struct checker *checker)
 {
-    const struct check_timeline *timeline = judge->timeline;
+    const struct check_timeline *timeline = checker->timeline;
     struct waits waits = {0};
     size_t stretches = 0;
     for (size_t i = 0; i < timeline->count;) {
@@ -43,24 +44,24 @@ void checker_writes_wait(struct judge *judge)
         struct stretch stretch = {.begin_ns = timeline->periods[i].begin_ns};
         for (; i < timeline->count && timeline->periods[i].partitioned; i++)
             stretch.end_ns = timeline->periods[i].end_ns;
-        look_at_stretch(judge, &stretch, &waits);
+        look_at_stretch(checker, &stretch, &waits);
         stretches++;
     }
-    double allowed = checker_seconds(judge->expectation->within_ns);
+    double allowed = checker_seconds(checker->expectation->within_ns);
     if (stretches == 0)
-        checker_conclude(judge, CHECK_UNKNOWN, "not tested: no link was ever cut");
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no link was ever cut");
     else if (waits.early > 0)
         checker_conclude(
-            judge, CHECK_FAIL,
+            checker, CHECK_FAIL,
             "%zu writes were acknowledged more than %.3g s after the cut and before the heal",
             waits.early, allowed);
     else if (waits.waited == 0)
-        checker_conclude(judge, CHECK_UNKNOWN,
+        checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: none of the %zu writes that began during the cut was "
                          "acknowledged after the heal",
                          waits.begun);
     else
-        checker_conclude(judge, CHECK_PASS,
+        checker_conclude(checker, CHECK_PASS,
                          "no write was acknowledged from %.3g s after the cut until the heal; %zu "
                          "waited for the heal",
                          allowed, waits.waited);

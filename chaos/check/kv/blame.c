@@ -58,25 +58,25 @@ static struct kv_role *make_roles(const struct kv_key *key)
     return roles;
 }
 
-/* ---- the core ----------------------------------------------------------------------------------
- */
+/* ---- the counterexample ---------------------------------------------------------------------- */
 
-/* Where several appended the same, gets and the times of others tell who made which place. So these
- * belong to the core, and then what tells of them. */
-enum { REPORTED_MAX = 200 }; /* a larger core is only counted */
-struct core {
+/* If several operations appended the same text, the gets and the times of other operations show
+ * which one created which place. They therefore belong to the counterexample, with their own
+ * evidence. */
+enum { REPORTED_MAX = 200 }; /* A larger counterexample is only counted. */
+struct counterexample {
     const struct kv_key *key;
     bool *shows;       /* by member */
     uint32_t *returns; /* members, as they returned */
-    uint64_t *by;      /* by place: when others than its maker tell that it was there */
-    bool *told;        /* by text: others appended the same, and one of them shows it */
+    uint64_t *by;   /* For each place, the time by which other operations show that it existed. */
+    bool *expanded; /* For each text, whether its equal appends have been added. */
     uint32_t count;
 };
 
-static void show(struct core *core, uint32_t member)
+static void show(struct counterexample *counterexample, uint32_t member)
 {
-    core->count += !core->shows[member];
-    core->shows[member] = true;
+    counterexample->count += !counterexample->shows[member];
+    counterexample->shows[member] = true;
 }
 
 static int compare_returns(const void *left, const void *right, void *context)
@@ -87,10 +87,11 @@ static int compare_returns(const void *left, const void *right, void *context)
     return COMPARE(a, b);
 }
 
-/* What was called, or returned, at this time, and tells of a place. returns: NULL: called. */
-static void show_at(struct core *core, uint64_t time, const uint32_t *returns)
+/* Adds the operations that were called at this time and give evidence of a place. If `returns` is
+ * not NULL, it adds those that returned at this time instead. */
+static void show_at(struct counterexample *counterexample, uint64_t time, const uint32_t *returns)
 {
-    const struct kv_key *key = core->key;
+    const struct kv_key *key = counterexample->key;
     uint32_t low = SORTED_SEARCH(
         at, 0, key->count,
         (returns ? kv_member(key, returns[at])->end : kv_member(key, at)->invoke) < time);
@@ -101,114 +102,118 @@ static void show_at(struct core *core, uint64_t time, const uint32_t *returns)
             return;
         if (key->place_of[member] != KV_NONE &&
             (one->function == KV_GET || !kv_is_free(key, member)))
-            show(core, member);
+            show(counterexample, member);
     }
 }
 
 /* Does one of those show it? */
-static bool is_shown(const struct core *core, const struct kv_text *text)
+static bool is_shown(const struct counterexample *counterexample, const struct kv_text *text)
 {
-    const struct kv_piece *pieces = core->key->pieces + text->first;
+    const struct kv_piece *pieces = counterexample->key->pieces + text->first;
     for (uint32_t i = 0; kv_text_is_alike(text) && i < text->puts + text->appends; i++)
-        if (core->shows[pieces[i].member])
+        if (counterexample->shows[pieces[i].member])
             return true;
     return false;
 }
 
 /* What it saw was made by one of those. */
-static void show_maker(struct core *core, uint32_t member)
+static void show_maker(struct counterexample *counterexample, uint32_t member)
 {
-    const struct kv_key *key = core->key;
+    const struct kv_key *key = counterexample->key;
     uint32_t saw = key->place_of[member];
     if (kv_member(key, member)->function == KV_PUT || saw == KV_NONE)
         return;
     if (kv_member(key, member)->function == KV_APPEND)
         saw = key->places[saw].before;
     if (saw > 0 && kv_text_is_alike(&key->texts[key->places[saw].text]))
-        show(core, key->places[saw].maker);
+        show(counterexample, key->places[saw].maker);
 }
 
-/* What was appended first tells that others were put: see kv_makers.c. */
-static void show_start(struct core *core)
+/* The first append shows that the other texts were put (see makers.c). */
+static void show_start(struct counterexample *counterexample)
 {
-    const struct kv_key *key = core->key;
+    const struct kv_key *key = counterexample->key;
     for (uint32_t i = 1; i < key->place_count; i++) {
         if (key->places[i].before > 0 || key->places[i].put)
             continue;
-        show(core, key->places[i].get);
-        show(core, key->places[i].maker);
+        show(counterexample, key->places[i].get);
+        show(counterexample, key->places[i].maker);
         return;
     }
 }
 
-static void show_alike(struct core *core)
+static void show_alike(struct counterexample *counterexample)
 {
-    const struct kv_key *key = core->key;
+    const struct kv_key *key = counterexample->key;
     for (uint32_t i = 0; i < key->count && !key->strange; i++)
-        if (core->shows[i])
-            show_maker(core, i);
+        if (counterexample->shows[i])
+            show_maker(counterexample, i);
     for (uint32_t i = 0; i < key->text_count; i++) {
         const struct kv_text *text = &key->texts[i];
-        if (core->told[i] || !is_shown(core, text))
+        if (counterexample->expanded[i] || !is_shown(counterexample, text))
             continue;
-        core->told[i] = true;
+        counterexample->expanded[i] = true;
         if (text->puts > 0)
-            show_start(core);
+            show_start(counterexample);
         for (uint32_t j = 0; j < text->puts + text->appends; j++)
-            show(core, key->pieces[text->first + j].member);
+            show(counterexample, key->pieces[text->first + j].member);
     }
     for (uint32_t i = 1; i < key->place_count; i++) {
         const struct kv_place *place = &key->places[i];
-        if (place->put || !core->told[place->text])
+        if (place->put || !counterexample->expanded[place->text])
             continue;
         const struct kv_place *before = &key->places[place->before];
-        show_at(core, before->called > before->from ? before->called : before->from, NULL);
-        show_at(core, core->by[i], core->returns);
+        show_at(counterexample, before->called > before->from ? before->called : before->from,
+                NULL);
+        show_at(counterexample, counterexample->by[i], counterexample->returns);
     }
 }
 
-static void find_by(struct core *core)
+static void find_by(struct counterexample *counterexample)
 {
-    const struct kv_key *key = core->key;
-    memset(core->by, 0xff, key->place_count * sizeof(core->by[0]));
+    const struct kv_key *key = counterexample->key;
+    memset(counterexample->by, 0xff, key->place_count * sizeof(counterexample->by[0]));
     for (uint32_t i = 0; i < key->count; i++) {
         uint32_t place = key->place_of[i];
         const struct kv_operation *one = kv_member(key, i);
-        if (place != KV_NONE && one->function == KV_GET && one->end < core->by[place])
-            core->by[place] = one->end;
+        if (place != KV_NONE && one->function == KV_GET && one->end < counterexample->by[place])
+            counterexample->by[place] = one->end;
     }
     for (uint32_t i = key->place_count; i-- > 1;) {
         const struct kv_place *place = &key->places[i];
         uint64_t end =
             kv_is_free(key, place->maker) ? HISTORY_NEVER : kv_member(key, place->maker)->end;
-        end = core->by[i] < end ? core->by[i] : end;
-        if (!place->put && end < core->by[place->before])
-            core->by[place->before] = end;
+        end = counterexample->by[i] < end ? counterexample->by[i] : end;
+        if (!place->put && end < counterexample->by[place->before])
+            counterexample->by[place->before] = end;
     }
 }
 
 static void complete(struct kv_key *key, bool *shows, uint32_t count)
 {
-    struct core core = {.key = key, .shows = shows, .count = count};
-    core.returns = memory_allocate(key->count * sizeof(core.returns[0]));
+    struct counterexample counterexample = {.key = key, .shows = shows, .count = count};
+    counterexample.returns = memory_allocate(key->count * sizeof(counterexample.returns[0]));
     for (uint32_t i = 0; i < key->count; i++)
-        core.returns[i] = i;
-    qsort_r(core.returns, key->count, sizeof(core.returns[0]), compare_returns, key);
-    core.by = memory_allocate(key->place_count * sizeof(core.by[0]));
-    core.told = memory_allocate_zeroed(key->text_count + 1, sizeof(core.told[0]));
-    find_by(&core);
-    for (uint32_t before = 0; before < core.count && core.count <= REPORTED_MAX;) {
-        before = core.count;
-        show_alike(&core);
+        counterexample.returns[i] = i;
+    qsort_r(counterexample.returns, key->count, sizeof(counterexample.returns[0]), compare_returns,
+            key);
+    counterexample.by = memory_allocate(key->place_count * sizeof(counterexample.by[0]));
+    counterexample.expanded =
+        memory_allocate_zeroed(key->text_count + 1, sizeof(counterexample.expanded[0]));
+    find_by(&counterexample);
+    for (uint32_t before = 0;
+         before < counterexample.count && counterexample.count <= REPORTED_MAX;) {
+        before = counterexample.count;
+        show_alike(&counterexample);
     }
-    free(core.returns);
-    free(core.by);
-    free(core.told);
+    free(counterexample.returns);
+    free(counterexample.by);
+    free(counterexample.expanded);
 }
 
 /* Returns whether none of those that show it can go. */
-static bool find_core(struct kv_key *key, const struct check_linearizable_limits *limits,
-                      bool *shows)
+static bool find_counterexample(struct kv_key *key, const struct check_linearizable_limits *limits,
+                                bool *shows)
 {
     uint64_t steps = limits->steps;
     if (kv_pair_find(key, shows))
@@ -225,10 +230,10 @@ void kv_key_blame(struct kv_key *key, const struct check_linearizable_limits *li
                   struct kv_registers *registers, struct check_linearizable *result)
 {
     bool *shows = memory_allocate_zeroed(key->count, sizeof(*shows));
-    result->smallest = find_core(key, limits, shows);
+    result->smallest = find_counterexample(key, limits, shows);
     for (uint32_t i = 0; i < key->count; i++)
         if (shows[i])
-            result->core[result->core_count++] = key->members[i];
+            result->counterexample[result->counterexample_count++] = key->members[i];
     free(shows);
     registers->roles = make_roles(key);
 }

@@ -16,7 +16,7 @@ struct event_log {
     struct text *out;
 };
 
-static const struct kv_operation *told(const struct event_log *event_log, size_t operation)
+static const struct kv_operation *operation_at(const struct event_log *event_log, size_t operation)
 {
     return &event_log->history->operations[operation];
 }
@@ -30,7 +30,7 @@ static const struct kv_role *role_of(const struct event_log *event_log, size_t o
 /* Its end, where it is long. */
 static void append_string(const struct event_log *event_log, size_t operation)
 {
-    const struct kv_string *value = &told(event_log, operation)->value;
+    const struct kv_string *value = &operation_at(event_log, operation)->value;
     size_t length = value->length < STRING_MAX ? value->length : STRING_MAX;
     const char *end = text_get(&event_log->history->bytes) + value->at + value->length;
     text_append(event_log->out, "\"%s%.*s\"", length < value->length ? "..." : "", (int)length,
@@ -45,7 +45,7 @@ static const char *function_of(const struct kv_operation *operation)
 
 static void explain_operation(const struct event_log *event_log, size_t operation)
 {
-    const struct kv_operation *one = told(event_log, operation);
+    const struct kv_operation *one = operation_at(event_log, operation);
     const struct kv_role *role = role_of(event_log, operation);
     text_append(event_log->out, "  c%u %s ", one->process, function_of(one));
     append_string(event_log, operation);
@@ -57,7 +57,7 @@ static void explain_operation(const struct event_log *event_log, size_t operatio
         if (role->after != KV_START)
             append_string(event_log, role->after);
         text_append(event_log->out, ", as the get of line %zu shows",
-                    told(event_log, role->shown_by)->end_line);
+                    operation_at(event_log, role->shown_by)->end_line);
     }
     text_append(event_log->out, "\n");
 }
@@ -66,9 +66,10 @@ static void explain_operation(const struct event_log *event_log, size_t operatio
 static bool explain_strange(const struct event_log *event_log, size_t get)
 {
     uint32_t piece = role_of(event_log, get)->shown_by;
-    if (told(event_log, get)->function != KV_GET || role_of(event_log, get)->after != KV_NOBODY)
+    if (operation_at(event_log, get)->function != KV_GET ||
+        role_of(event_log, get)->after != KV_NOBODY)
         return false;
-    text_append(event_log->out, "line %zu read ", told(event_log, get)->end_line);
+    text_append(event_log->out, "line %zu read ", operation_at(event_log, get)->end_line);
     if (piece == KV_NOBODY) {
         text_append(event_log->out,
                     "a string that does not consist of what was put and appended.\n");
@@ -76,7 +77,7 @@ static bool explain_strange(const struct event_log *event_log, size_t get)
     }
     append_string(event_log, piece);
     uint32_t shown_by = role_of(event_log, piece)->shown_by;
-    if (told(event_log, piece)->function == KV_PUT)
+    if (operation_at(event_log, piece)->function == KV_PUT)
         text_append(event_log->out, " after another string, but it was put, not appended.\n");
     else if (role_of(event_log, piece)->times > 1)
         text_append(event_log->out, " in more positions than it was appended.\n");
@@ -85,25 +86,26 @@ static bool explain_strange(const struct event_log *event_log, size_t get)
     else
         text_append(event_log->out,
                     " in a different position than line %zu, but it was appended once.\n",
-                    told(event_log, shown_by)->end_line);
+                    operation_at(event_log, shown_by)->end_line);
     return true;
 }
 
 /* Is what `change` appended in the string that is there after `operation`? */
 static bool has(const struct event_log *event_log, size_t operation, size_t change)
 {
-    uint32_t at = told(event_log, operation)->function == KV_GET
+    uint32_t at = operation_at(event_log, operation)->function == KV_GET
                       ? role_of(event_log, operation)->after
                       : (uint32_t)operation;
     while (at < KV_START && at != change)
-        at = told(event_log, at)->function == KV_APPEND ? role_of(event_log, at)->after : KV_START;
+        at = operation_at(event_log, at)->function == KV_APPEND ? role_of(event_log, at)->after
+                                                                : KV_START;
     return at == change;
 }
 
 static void find_puts(struct event_log *event_log)
 {
     for (size_t i = 0; i < event_log->history->count; i++) {
-        const struct kv_operation *one = told(event_log, i);
+        const struct kv_operation *one = operation_at(event_log, i);
         bool put = one->function == KV_PUT && one->outcome != HISTORY_FAIL &&
                    strcmp(one->key, event_log->result->key) == 0;
         event_log->puts |= put;
@@ -114,14 +116,15 @@ static void find_puts(struct event_log *event_log)
 static bool same_value(const struct event_log *event_log, size_t one, size_t two)
 {
     const char *bytes = text_get(&event_log->history->bytes);
-    const struct kv_string *a = &told(event_log, one)->value, *b = &told(event_log, two)->value;
+    const struct kv_string *a = &operation_at(event_log, one)->value,
+                           *b = &operation_at(event_log, two)->value;
     return a->length == b->length && memcmp(bytes + a->at, bytes + b->at, a->length) == 0;
 }
 
 /* Was it put more than once, so that it may have been there again? */
 static bool comes_again(const struct event_log *event_log, uint32_t change)
 {
-    return told(event_log, change)->function == KV_PUT && role_of(event_log, change)->alike;
+    return operation_at(event_log, change)->function == KV_PUT && role_of(event_log, change)->alike;
 }
 
 /* Was the string gone for ever that `later` saw, when `change` had come? Without puts it was, if it
@@ -129,7 +132,7 @@ static bool comes_again(const struct event_log *event_log, uint32_t change)
  * was there at first goes with every change. */
 static bool took_away(const struct event_log *event_log, size_t change, size_t later)
 {
-    const struct kv_operation *one = told(event_log, change);
+    const struct kv_operation *one = operation_at(event_log, change);
     uint32_t last = role_of(event_log, later)->after;
     if (one->function == KV_GET || one->value.length == 0 || last == KV_NOBODY)
         return false;
@@ -142,9 +145,10 @@ static bool took_away(const struct event_log *event_log, size_t change, size_t l
     if (!comes_again(event_log, last) && has(event_log, change, last))
         return true;
     while (last < KV_START &&
-           (role_of(event_log, last)->alike || told(event_log, last)->end >= one->invoke))
-        last = told(event_log, last)->function == KV_APPEND ? role_of(event_log, last)->after
-                                                            : KV_START;
+           (role_of(event_log, last)->alike || operation_at(event_log, last)->end >= one->invoke))
+        last = operation_at(event_log, last)->function == KV_APPEND
+                   ? role_of(event_log, last)->after
+                   : KV_START;
     return last < KV_START;
 }
 
@@ -152,17 +156,18 @@ static bool took_away(const struct event_log *event_log, size_t change, size_t l
 static void explain_root(const struct event_log *event_log, size_t operation)
 {
     uint32_t root = role_of(event_log, operation)->after;
-    while (root < KV_START && told(event_log, root)->function == KV_APPEND)
+    while (root < KV_START && operation_at(event_log, root)->function == KV_APPEND)
         root = role_of(event_log, root)->after;
     if (root < KV_START)
         text_append(event_log->out, "; it began with the put of line %zu",
-                    told(event_log, root)->invoke_line);
+                    operation_at(event_log, root)->invoke_line);
 }
 
 /* Does what they did contradict that `early` had returned when `later` was called? */
 static bool explain_pair(const struct event_log *event_log, size_t early, size_t later)
 {
-    const struct kv_operation *one = told(event_log, early), *two = told(event_log, later);
+    const struct kv_operation *one = operation_at(event_log, early),
+                              *two = operation_at(event_log, later);
     if (one->end >= two->invoke)
         return false;
     if (took_away(event_log, early, later)) {
@@ -191,23 +196,24 @@ static bool explain_pair(const struct event_log *event_log, size_t early, size_t
 /* Does it do the same to the key as `change`, or may have? */
 static bool does_same(const struct event_log *event_log, size_t operation, size_t change)
 {
-    const struct kv_operation *one = told(event_log, operation);
-    return one->function == told(event_log, change)->function && one->outcome != HISTORY_FAIL &&
-           same_value(event_log, operation, change) &&
+    const struct kv_operation *one = operation_at(event_log, operation);
+    return one->function == operation_at(event_log, change)->function &&
+           one->outcome != HISTORY_FAIL && same_value(event_log, operation, change) &&
            strcmp(one->key, event_log->result->key) == 0;
 }
 
 /* Did it return when what it shows had not been called as often? */
 static bool explain_early(const struct event_log *event_log, size_t operation)
 {
-    const struct kv_operation *one = told(event_log, operation);
+    const struct kv_operation *one = operation_at(event_log, operation);
     uint32_t last = role_of(event_log, operation)->after, change = last;
     size_t called = 0, shown = 0;
-    while (change < KV_START && told(event_log, change)->invoke <= one->end)
+    while (change < KV_START && operation_at(event_log, change)->invoke <= one->end)
         change = role_of(event_log, change)->after;
     if (change >= KV_START)
         return false;
-    for (size_t i = 0; i < event_log->history->count && told(event_log, i)->invoke <= one->end; i++)
+    for (size_t i = 0;
+         i < event_log->history->count && operation_at(event_log, i)->invoke <= one->end; i++)
         called += does_same(event_log, i, change);
     for (uint32_t at = last; at < KV_START; at = role_of(event_log, at)->after)
         shown += does_same(event_log, at, change);
@@ -221,8 +227,8 @@ static bool explain_early(const struct event_log *event_log, size_t operation)
             shown, one->end_line, called);
     else
         text_append(event_log->out, " was visible in line %zu, before line %zu invoked its %s.\n",
-                    one->end_line, told(event_log, change)->invoke_line,
-                    function_of(told(event_log, change)));
+                    one->end_line, operation_at(event_log, change)->invoke_line,
+                    function_of(operation_at(event_log, change)));
     return true;
 }
 
@@ -232,18 +238,19 @@ static bool explain_fewer(const struct event_log *event_log, size_t append, size
     const struct check_linearizable *result = event_log->result;
     size_t returned = 0, shown = 0;
     if (event_log->puts || !role_of(event_log, append)->alike ||
-        told(event_log, get)->function != KV_GET)
+        operation_at(event_log, get)->function != KV_GET)
         return false;
-    for (size_t i = 0; i < result->core_count; i++)
-        returned += told(event_log, result->core[i])->function == KV_APPEND &&
-                    told(event_log, result->core[i])->end < told(event_log, get)->invoke &&
-                    same_value(event_log, result->core[i], append);
+    for (size_t i = 0; i < result->counterexample_count; i++)
+        returned += operation_at(event_log, result->counterexample[i])->function == KV_APPEND &&
+                    operation_at(event_log, result->counterexample[i])->end <
+                        operation_at(event_log, get)->invoke &&
+                    same_value(event_log, result->counterexample[i], append);
     for (uint32_t at = role_of(event_log, get)->after; at < KV_START;
          at = role_of(event_log, at)->after)
         shown += same_value(event_log, at, append);
     if (shown >= returned)
         return false;
-    text_append(event_log->out, "line %zu read ", told(event_log, get)->end_line);
+    text_append(event_log->out, "line %zu read ", operation_at(event_log, get)->end_line);
     append_string(event_log, append);
     text_append(event_log->out, " %zu times, but %zu appends of it had returned.\n", shown,
                 returned);
@@ -254,8 +261,8 @@ static bool explain_fewer(const struct event_log *event_log, size_t append, size
 static bool explain_fork(const struct event_log *event_log, size_t one, size_t other)
 {
     uint32_t before = role_of(event_log, one)->after;
-    if (told(event_log, one)->function != KV_APPEND ||
-        told(event_log, other)->function != KV_APPEND || role_of(event_log, one)->alike ||
+    if (operation_at(event_log, one)->function != KV_APPEND ||
+        operation_at(event_log, other)->function != KV_APPEND || role_of(event_log, one)->alike ||
         role_of(event_log, other)->alike || before == KV_NOBODY ||
         role_of(event_log, other)->after != before ||
         (before == KV_START ? event_log->emptied : comes_again(event_log, before)))
@@ -274,20 +281,21 @@ static bool explain_fork(const struct event_log *event_log, size_t one, size_t o
 static bool explain_pairs(const struct event_log *event_log)
 {
     const struct check_linearizable *result = event_log->result;
-    for (size_t i = 0; i < result->core_count; i++)
-        if (explain_early(event_log, result->core[i]) ||
-            (told(event_log, result->core[i])->function == KV_APPEND &&
-             role_of(event_log, result->core[i])->shown_by != KV_NOBODY &&
-             explain_early(event_log, role_of(event_log, result->core[i])->shown_by)))
+    for (size_t i = 0; i < result->counterexample_count; i++)
+        if (explain_early(event_log, result->counterexample[i]) ||
+            (operation_at(event_log, result->counterexample[i])->function == KV_APPEND &&
+             role_of(event_log, result->counterexample[i])->shown_by != KV_NOBODY &&
+             explain_early(event_log, role_of(event_log, result->counterexample[i])->shown_by)))
             return true;
-    for (size_t i = 0; i < result->core_count; i++)
-        for (size_t j = 0; j < result->core_count; j++)
-            if (i != j && (explain_pair(event_log, result->core[i], result->core[j]) ||
-                           explain_fewer(event_log, result->core[i], result->core[j])))
+    for (size_t i = 0; i < result->counterexample_count; i++)
+        for (size_t j = 0; j < result->counterexample_count; j++)
+            if (i != j &&
+                (explain_pair(event_log, result->counterexample[i], result->counterexample[j]) ||
+                 explain_fewer(event_log, result->counterexample[i], result->counterexample[j])))
                 return true;
-    for (size_t i = 0; i < result->core_count; i++)
+    for (size_t i = 0; i < result->counterexample_count; i++)
         for (size_t j = 0; j < i; j++)
-            if (explain_fork(event_log, result->core[j], result->core[i]))
+            if (explain_fork(event_log, result->counterexample[j], result->counterexample[i]))
                 return true;
     return false;
 }
@@ -311,27 +319,28 @@ static bool explain_short(const struct event_log *event_log)
     return true;
 }
 
-/* What the gets say of the core, where that is known. Pairs are looked for among few only. */
+/* Explains what the gets show about the counterexample, if that is known. It looks for pairs only
+ * in a small one. */
 static bool explain_roles(const struct event_log *event_log)
 {
     const struct check_linearizable *result = event_log->result;
     if (!event_log->registers->roles)
         return false;
-    for (size_t i = 0; i < result->core_count; i++)
-        if (explain_strange(event_log, result->core[i]))
+    for (size_t i = 0; i < result->counterexample_count; i++)
+        if (explain_strange(event_log, result->counterexample[i]))
             return true;
-    return result->core_count <= REPORTED_MAX && explain_pairs(event_log);
+    return result->counterexample_count <= REPORTED_MAX && explain_pairs(event_log);
 }
 
 void kv_explain(const struct kv_history *history, const struct kv_registers *registers,
                 const struct check_linearizable *result, struct text *out)
 {
     struct event_log event_log = {history, registers, result, false, false, out};
-    if (result->core_count > REPORTED_MAX)
-        text_append(out, "  %zu operations have no valid order\n", result->core_count);
+    if (result->counterexample_count > REPORTED_MAX)
+        text_append(out, "  %zu operations have no valid order\n", result->counterexample_count);
     else
-        for (size_t i = 0; i < result->core_count; i++)
-            explain_operation(&event_log, result->core[i]);
+        for (size_t i = 0; i < result->counterexample_count; i++)
+            explain_operation(&event_log, result->counterexample[i]);
     text_append(out, "  why: ");
     find_puts(&event_log);
     if (!explain_roles(&event_log) && !explain_short(&event_log))

@@ -10,7 +10,7 @@
  *
  * If a piece was seen in more places than it was appended, the extra places have no writer. Two
  * puts of the same text are one value with two writers. An empty append changes nothing and is left
- * out. kv_makers.c decides which of several appends created a place. */
+ * out. makers.c decides which of several appends created a place. */
 #include "chaos/check/kv/key.h"
 
 #include <assert.h>

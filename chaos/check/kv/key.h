@@ -1,5 +1,5 @@
 /* Represents one key of a store of strings as a register whose values are the strings that were
- * seen (see kv_key.c). This header is internal to chaos/check. */
+ * seen (see key.c). This header is internal to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_KV_KEY_H
 #define SEVER_CHAOS_CHECK_KV_KEY_H
 
@@ -14,7 +14,8 @@ void kv_key_free(struct kv_key *key);
 /* Where appends are alike: the operations become such that they can be ordered if the key can be,
  * whoever made which place. */
 void kv_key_loosen(struct kv_key *key);
-/* The operations can't be ordered: fills in the core, for which there is room, and the roles. */
+/* Fills in the roles and the counterexample, which must be allocated, for a key that is not
+ * linearizable. */
 void kv_key_blame(struct kv_key *key, const struct check_linearizable_limits *limits,
                   struct kv_registers *registers, struct check_linearizable *result);
 

@@ -143,7 +143,7 @@ static void check_all(struct check *check, unsigned lanes)
 /* ---- what they say together --------------------------------------------------------------------
  */
 
-/* The search doesn't tell which of the operations matter. */
+/* The search does not report which of the operations matter. */
 static void set_fail(struct check *check, const struct kv_part *part,
                      struct kv_registers *registers, struct check_linearizable *result)
 {
@@ -153,7 +153,7 @@ static void set_fail(struct check *check, const struct kv_part *part,
     check->each = *check->all;
     check->each.memory_bytes -= check->keys.bytes;
     result->verdict = CHECK_FAIL;
-    result->core = memory_allocate(part->count * sizeof(result->core[0]));
+    result->counterexample = memory_allocate(part->count * sizeof(result->counterexample[0]));
     snprintf(result->key, sizeof(result->key), "%s", part->name);
     if (kv_key_create(&key, check->history, members, part->count, check->each.memory_bytes)) {
         check->each.memory_bytes -= key.bytes;
@@ -163,11 +163,11 @@ static void set_fail(struct check *check, const struct kv_part *part,
         kv_key_free(&key);
     }
     for (uint32_t i = 0; i < part->count && !registers->roles; i++)
-        result->core[result->core_count++] = members[i];
+        result->counterexample[result->counterexample_count++] = members[i];
     snprintf(result->reason, sizeof(result->reason),
              "no order of the operations of key '%s' explains their results; the counterexample "
              "has %zu operations",
-             result->key, result->core_count);
+             result->key, result->counterexample_count);
 }
 
 static void set_unknown(const struct check *check, const struct kv_part *part,

@@ -1,5 +1,5 @@
 /* Checks whether a store of strings is linearizable. Each key is checked separately, as a register
- * whose values are strings (see kv_key.c). */
+ * whose values are strings (see key.c). */
 #ifndef SEVER_CHAOS_CHECK_KV_KV_H
 #define SEVER_CHAOS_CHECK_KV_KV_H
 
@@ -29,11 +29,11 @@ struct kv_registers {
 
 void kv_registers_free(struct kv_registers *registers);
 
-/* As check_linearizable; *registers is made here, for kv_explain. The core's indexes are those of
- * history->operations. */
+/* Works like check_linearizable, and creates *registers for kv_explain. The counterexample's
+ * indexes refer to history->operations. */
 void check_kv(const struct kv_history *history, const struct check_linearizable_limits *limits,
               struct kv_registers *registers, struct check_linearizable *result);
-/* Tells the core of a failure: a line for each operation, and one why no order fits. */
+/* Prints the counterexample: a line for each operation, and one that says why no order fits. */
 void kv_explain(const struct kv_history *history, const struct kv_registers *registers,
                 const struct check_linearizable *result, struct text *out);
 

@@ -13,7 +13,7 @@ enum { STEPS_MAX = 200000000 };
 
 struct entry {
     const struct kv_operation *operation;
-    bool known;  /* it tells the string's length, and no put called before it can come after it */
+    bool known;  /* It shows the string's length, and no put called before it can follow it. */
     size_t next; /* the first entry that was called after it had returned */
     size_t puts; /* among the entries before it */
     size_t appends, bytes; /* from it on, that returned before the get which looks back */

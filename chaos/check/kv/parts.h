@@ -1,4 +1,4 @@
-/* Declares the parts of a key (kv_key.h) and the steps that compute them. This header is internal
+/* Declares the parts of a key (key.h) and the steps that compute them. This header is internal
  * to chaos/check. */
 #ifndef SEVER_CHAOS_CHECK_KV_PARTS_H
 #define SEVER_CHAOS_CHECK_KV_PARTS_H
@@ -9,7 +9,7 @@
 #define KV_NONE UINT32_MAX
 
 struct kv_piece {  /* what an operation put or appended */
-    uint64_t word; /* its first bytes, which tell most apart */
+    uint64_t word; /* The first bytes, which distinguish most pieces. */
     const char *bytes;
     size_t length;
     uint32_t member;

@@ -24,14 +24,14 @@ enum {
 struct event_log {
     const struct history *history;
     const struct check_linearizable *result;
-    struct register_operation *core; /* as the search saw them, in invocation order */
+    struct register_operation *counterexample; /* These are in invocation order. */
     size_t count;
     struct text *out;
 };
 
-static const struct history_operation *told(const struct event_log *event_log, size_t at)
+static const struct history_operation *operation_at(const struct event_log *event_log, size_t at)
 {
-    return &event_log->history->operations[event_log->core[at].index];
+    return &event_log->history->operations[event_log->counterexample[at].index];
 }
 
 static const char *actor_of(const struct history_operation *operation, char *buffer)
@@ -45,7 +45,7 @@ static const char *actor_of(const struct history_operation *operation, char *buf
 
 static const char *actor(const struct event_log *event_log, size_t at, char *buffer)
 {
-    return actor_of(told(event_log, at), buffer);
+    return actor_of(operation_at(event_log, at), buffer);
 }
 
 static const char *value_text(const struct event_log *event_log, int64_t value, char *buffer)
@@ -64,7 +64,7 @@ static const char *value_text(const struct event_log *event_log, int64_t value, 
 static void label(const struct event_log *event_log, size_t at, char *buffer)
 {
     static const char *const outcomes[] = {"ok", "fail", "mismatch", "unknown"};
-    const struct history_operation *operation = told(event_log, at);
+    const struct history_operation *operation = operation_at(event_log, at);
     char value[VALUE_SIZE], expected[VALUE_SIZE + 2] = "";
     if (operation->function == HISTORY_CAS) {
         value_text(event_log, operation->expected, expected);
@@ -80,10 +80,10 @@ static void label(const struct event_log *event_log, size_t at, char *buffer)
 /* The times that the axis spans: from the first call to the last return that is known. */
 static void find_span(const struct event_log *event_log, uint64_t *begin_ns, uint64_t *end_ns)
 {
-    *begin_ns = told(event_log, 0)->invoke_ns;
+    *begin_ns = operation_at(event_log, 0)->invoke_ns;
     *end_ns = *begin_ns;
     for (size_t i = 0; i < event_log->count; i++) {
-        const struct history_operation *operation = told(event_log, i);
+        const struct history_operation *operation = operation_at(event_log, i);
         uint64_t last =
             operation->return_ns != HISTORY_NEVER ? operation->return_ns : operation->invoke_ns;
         *end_ns = last > *end_ns ? last : *end_ns;
@@ -104,7 +104,7 @@ static void append_bar(const struct history_operation *operation, uint64_t begin
     text_append_bytes(out, "|\n", 2);
 }
 
-/* The time as the axis shows it: no more digits than a column can tell. */
+/* Formats a time for the axis, with no more digits than a column can resolve. */
 static const char *axis_time(const struct event_log *event_log, uint64_t at_ns, uint64_t origin_ns,
                              uint64_t span_ns, char *buffer)
 {
@@ -130,7 +130,7 @@ static void explain_bars(const struct event_log *event_log, uint64_t origin_ns, 
     for (size_t i = 0; i < event_log->count; i++) {
         label(event_log, i, text);
         text_append(event_log->out, "  %-*s ", (int)widest, text);
-        append_bar(told(event_log, i), begin_ns, end_ns, columns, event_log->out);
+        append_bar(operation_at(event_log, i), begin_ns, end_ns, columns, event_log->out);
     }
     axis_time(event_log, begin_ns, origin_ns, end_ns - begin_ns, begin);
     axis_time(event_log, end_ns, origin_ns, end_ns - begin_ns, end);
@@ -160,12 +160,12 @@ static void append_saw(const struct event_log *event_log, size_t at)
 {
     char name[NAME_SIZE], value[VALUE_SIZE];
     int64_t seen;
-    saw(&event_log->core[at], &seen);
-    bool read = told(event_log, at)->function == HISTORY_READ;
+    saw(&event_log->counterexample[at], &seen);
+    bool read = operation_at(event_log, at)->function == HISTORY_READ;
     text_append(event_log->out, "%s%s %s", actor(event_log, at, name),
                 read ? " read" : "'s cas found", value_text(event_log, seen, value));
-    if (told(event_log, at)->reason[0])
-        text_append(event_log->out, " (%s)", told(event_log, at)->reason);
+    if (operation_at(event_log, at)->reason[0])
+        text_append(event_log->out, " (%s)", operation_at(event_log, at)->reason);
 }
 
 /* "n2's write of 17", "n2's cas to 17" */
@@ -173,8 +173,8 @@ static void append_change(const struct event_log *event_log, size_t at)
 {
     char name[NAME_SIZE], value[VALUE_SIZE];
     text_append(event_log->out, "%s's %s %s", actor(event_log, at, name),
-                told(event_log, at)->function == HISTORY_CAS ? "cas to" : "write of",
-                value_text(event_log, told(event_log, at)->value, value));
+                operation_at(event_log, at)->function == HISTORY_CAS ? "cas to" : "write of",
+                value_text(event_log, operation_at(event_log, at)->value, value));
 }
 
 static bool same_key(const struct event_log *event_log, const struct history_operation *operation)
@@ -182,7 +182,7 @@ static bool same_key(const struct event_log *event_log, const struct history_ope
     return strcmp(operation->key, event_log->result->key) == 0;
 }
 
-/* A write that failed, as its client was told, and yet may be why the value was there between the
+/* Finds a write that was reported as failed, but may explain why the value was present between the
  * two times. A cas fails too often to mean anything. */
 static const struct history_operation *find_failed(const struct event_log *event_log, int64_t value,
                                                    uint64_t from_ns, uint64_t until_ns)
@@ -204,16 +204,16 @@ static bool explain_never_written(const struct event_log *event_log)
         int64_t value;
         bool later = false, before = false;
         char text[VALUE_SIZE], name[NAME_SIZE];
-        if (!saw(&event_log->core[i], &value) || value == HISTORY_NIL)
+        if (!saw(&event_log->counterexample[i], &value) || value == HISTORY_NIL)
             continue;
         for (size_t j = 0; j < event_log->history->count && !before; j++) {
             const struct history_operation *operation = &event_log->history->operations[j];
             struct register_operation change;
-            if (!same_key(event_log, operation) || j == event_log->core[i].index ||
+            if (!same_key(event_log, operation) || j == event_log->counterexample[i].index ||
                 !register_operation_of(operation, j, &change) || !is_change(&change) ||
                 change.value != value)
                 continue;
-            before = change.invoke_ns <= event_log->core[i].return_ns;
+            before = change.invoke_ns <= event_log->counterexample[i].return_ns;
             later = true;
         }
         if (before)
@@ -221,7 +221,7 @@ static bool explain_never_written(const struct event_log *event_log)
         append_saw(event_log, i);
         value_text(event_log, value, text);
         const struct history_operation *failed =
-            find_failed(event_log, value, 0, event_log->core[i].return_ns);
+            find_failed(event_log, value, 0, event_log->counterexample[i].return_ns);
         if (failed)
             text_append(event_log->out, ", but the only write of that value, on %s, had failed.\n",
                         actor_of(failed, name));
@@ -240,7 +240,7 @@ static bool none_between(const struct event_log *event_log, int64_t value, uint6
                          uint64_t until_ns)
 {
     for (size_t i = 0; i < event_log->count; i++) {
-        const struct register_operation *operation = &event_log->core[i];
+        const struct register_operation *operation = &event_log->counterexample[i];
         if (is_change(operation) && operation->value == value && operation->return_ns >= time_ns &&
             operation->invoke_ns <= until_ns)
             return false;
@@ -267,9 +267,9 @@ static bool is_seen(const struct event_log *event_log, int64_t value, uint64_t f
 static void append_meaning(const struct event_log *event_log, size_t at, int64_t newer)
 {
     char value[VALUE_SIZE];
-    bool read = told(event_log, at)->function == HISTORY_READ;
+    bool read = operation_at(event_log, at)->function == HISTORY_READ;
     value_text(event_log, newer, value);
-    if (read && is_seen(event_log, newer, event_log->core[at].return_ns))
+    if (read && is_seen(event_log, newer, event_log->counterexample[at].return_ns))
         text_append(event_log->out, "; %s was seen later, so this is a stale read", value);
     else if (!is_seen(event_log, newer, 0))
         text_append(event_log->out, "; nobody ever saw %s, so %s", value,
@@ -282,7 +282,7 @@ static void append_between(const struct event_log *event_log, size_t at, int64_t
 {
     char text[VALUE_SIZE], name[NAME_SIZE];
     const struct history_operation *failed =
-        find_failed(event_log, value, newer->invoke_ns, event_log->core[at].return_ns);
+        find_failed(event_log, value, newer->invoke_ns, event_log->counterexample[at].return_ns);
     if (value == HISTORY_NIL)
         text_append(event_log->out, ", as if nothing had been written");
     else
@@ -298,12 +298,13 @@ static void append_between(const struct event_log *event_log, size_t at, int64_t
  * saw its value and had returned. SIZE_MAX: nobody. */
 static size_t witness(const struct event_log *event_log, size_t change, uint64_t time_ns)
 {
-    if (event_log->core[change].return_ns < time_ns)
+    if (event_log->counterexample[change].return_ns < time_ns)
         return change;
     for (size_t i = 0; i < event_log->count; i++) {
         int64_t value;
-        if (saw(&event_log->core[i], &value) && value == event_log->core[change].value &&
-            event_log->core[i].return_ns < time_ns)
+        if (saw(&event_log->counterexample[i], &value) &&
+            value == event_log->counterexample[change].value &&
+            event_log->counterexample[i].return_ns < time_ns)
             return i;
     }
     return SIZE_MAX;
@@ -314,14 +315,15 @@ static bool explain_stale(const struct event_log *event_log)
 {
     for (size_t i = 0; i < event_log->count; i++) {
         int64_t value;
-        if (!saw(&event_log->core[i], &value))
+        if (!saw(&event_log->counterexample[i], &value))
             continue;
         for (size_t j = 0; j < event_log->count; j++) {
-            const struct register_operation *change = &event_log->core[j];
+            const struct register_operation *change = &event_log->counterexample[j];
             if (!is_change(change) || change->value == value || i == j ||
-                !none_between(event_log, value, change->invoke_ns, event_log->core[i].return_ns))
+                !none_between(event_log, value, change->invoke_ns,
+                              event_log->counterexample[i].return_ns))
                 continue;
-            size_t by = witness(event_log, j, event_log->core[i].invoke_ns);
+            size_t by = witness(event_log, j, event_log->counterexample[i].invoke_ns);
             if (by == SIZE_MAX)
                 continue;
             append_saw(event_log, i);
@@ -343,12 +345,12 @@ static bool explain_stale(const struct event_log *event_log)
 static bool explain_double_cas(const struct event_log *event_log)
 {
     for (size_t i = 0; i < event_log->count; i++) {
-        const struct register_operation *first = &event_log->core[i];
+        const struct register_operation *first = &event_log->counterexample[i];
         if (first->kind != REGISTER_CAS || first->optional)
             continue;
         size_t swaps = 0, writes = first->expected == HISTORY_NIL, second = i;
         for (size_t j = 0; j < event_log->count; j++) {
-            const struct register_operation *other = &event_log->core[j];
+            const struct register_operation *other = &event_log->counterexample[j];
             bool swap = other->kind == REGISTER_CAS && !other->optional &&
                         other->expected == first->expected;
             swaps += swap;
@@ -373,20 +375,22 @@ static bool explain_double_cas(const struct event_log *event_log)
 static bool explain_false_mismatch(const struct event_log *event_log)
 {
     for (size_t i = 0; i < event_log->count; i++) {
-        const struct register_operation *cas = &event_log->core[i];
+        const struct register_operation *cas = &event_log->counterexample[i];
         if (cas->kind != REGISTER_MISMATCH)
             continue;
         size_t source = SIZE_MAX; /* the latest change to the expected value */
         for (size_t j = 0; j < event_log->count; j++)
-            if (is_change(&event_log->core[j]) && event_log->core[j].value == cas->expected &&
-                event_log->core[j].return_ns < cas->invoke_ns)
+            if (is_change(&event_log->counterexample[j]) &&
+                event_log->counterexample[j].value == cas->expected &&
+                event_log->counterexample[j].return_ns < cas->invoke_ns)
                 source = j;
-        uint64_t since_ns = source == SIZE_MAX ? 0 : event_log->core[source].invoke_ns;
+        uint64_t since_ns = source == SIZE_MAX ? 0 : event_log->counterexample[source].invoke_ns;
         bool alone = source != SIZE_MAX || cas->expected == HISTORY_NIL;
         for (size_t j = 0; j < event_log->count; j++)
-            if (is_change(&event_log->core[j]) && event_log->core[j].value != cas->expected &&
-                event_log->core[j].return_ns >= since_ns &&
-                event_log->core[j].invoke_ns <= cas->return_ns)
+            if (is_change(&event_log->counterexample[j]) &&
+                event_log->counterexample[j].value != cas->expected &&
+                event_log->counterexample[j].return_ns >= since_ns &&
+                event_log->counterexample[j].invoke_ns <= cas->return_ns)
                 alone = false;
         if (!alone)
             continue;
@@ -418,26 +422,28 @@ void check_linearizable_explain(const struct history *history,
                                 const struct check_linearizable *result, uint64_t origin_ns,
                                 unsigned width, struct text *out)
 {
-    if (result->verdict != CHECK_FAIL || result->core_count == 0) {
+    if (result->verdict != CHECK_FAIL || result->counterexample_count == 0) {
         text_append(out, "%s%s%s\n", check_verdict_name(result->verdict),
                     result->reason[0] ? ": " : "", result->reason);
         return;
     }
-    if (result->core_count > REPORTED_MAX) {
+    if (result->counterexample_count > REPORTED_MAX) {
         text_append(
-            out, "  %zu operations have no valid order%s\n", result->core_count,
+            out, "  %zu operations have no valid order%s\n", result->counterexample_count,
             result->smallest ? "" : "; the search for a smaller counterexample reached its limit");
         return;
     }
     struct event_log event_log = {.history = history, .result = result, .out = out};
-    event_log.core = memory_allocate_zeroed(result->core_count, sizeof(*event_log.core));
-    for (size_t i = 0; i < result->core_count; i++)
-        event_log.count += register_operation_of(&history->operations[result->core[i]],
-                                                 result->core[i], &event_log.core[event_log.count]);
+    event_log.counterexample =
+        memory_allocate_zeroed(result->counterexample_count, sizeof(*event_log.counterexample));
+    for (size_t i = 0; i < result->counterexample_count; i++)
+        event_log.count += register_operation_of(&history->operations[result->counterexample[i]],
+                                                 result->counterexample[i],
+                                                 &event_log.counterexample[event_log.count]);
     explain_bars(&event_log, origin_ns, width);
     text_append(out, "  why: ");
     if (!explain_never_written(&event_log) && !explain_stale(&event_log) &&
         !explain_double_cas(&event_log) && !explain_false_mismatch(&event_log))
         explain_generic(&event_log);
-    free(event_log.core);
+    free(event_log.counterexample);
 }

@@ -54,18 +54,19 @@ static void set_fail(struct check_linearizable *result, const struct part *part,
     const char *key = part->key;
     uint64_t steps = limits.steps;
     limits.memory_bytes = check->memory_bytes;
-    size_t core = register_shrink(operations, part->count, &limits, &steps);
+    size_t counterexample = register_shrink(operations, part->count, &limits, &steps);
     result->verdict = CHECK_FAIL;
     snprintf(result->key, sizeof(result->key), "%s", key);
     snprintf(result->reason, sizeof(result->reason),
              "no order of the operations of key '%s' explains their results; the counterexample "
              "has %zu operations",
-             key, core);
-    result->core = memory_allocate_zeroed(core, sizeof(result->core[0]));
-    result->core_count = core;
+             key, counterexample);
+    result->counterexample =
+        memory_allocate_zeroed(counterexample, sizeof(result->counterexample[0]));
+    result->counterexample_count = counterexample;
     result->smallest = steps > 0;
-    for (size_t i = 0; i < core; i++)
-        result->core[i] = operations[i].index;
+    for (size_t i = 0; i < counterexample; i++)
+        result->counterexample[i] = operations[i].index;
 }
 
 static void set_untested(struct check_linearizable *result)
@@ -212,16 +213,16 @@ void check_linearizable(const struct history *history,
 
 void check_linearizable_free(struct check_linearizable *result)
 {
-    free(result->core);
+    free(result->counterexample);
     *result = (struct check_linearizable){0};
 }
 
-void checker_linearizable(struct judge *judge)
+void checker_linearizable(struct checker *checker)
 {
-    checker_conclude(judge, CHECK_UNKNOWN, "not judged here: check_linearizable does it");
+    checker_conclude(checker, CHECK_UNKNOWN, "not judged here: check_linearizable does it");
 }
 
-void checker_transactions(struct judge *judge)
+void checker_transactions(struct checker *checker)
 {
-    checker_conclude(judge, CHECK_UNKNOWN, "not judged here: txn_check does it");
+    checker_conclude(checker, CHECK_UNKNOWN, "not judged here: txn_check does it");
 }

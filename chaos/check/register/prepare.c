@@ -43,8 +43,8 @@ static int compare_values(const void *left, const void *right)
     return COMPARE(a, b);
 }
 
-/* The values that some operation can tell from others, sorted, each once. HISTORY_NIL, the smallest
- * number, is always the first. */
+/* Collects the distinct values that some operation can observe, in sorted order. HISTORY_NIL is the
+ * smallest number, so it always comes first. */
 static size_t tracked_values(const struct register_operation *operations, size_t count,
                              int64_t *values)
 {

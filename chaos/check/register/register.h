@@ -46,22 +46,24 @@ void register_solve(const struct register_operation *operations, size_t count,
 void register_search(const struct register_operation *operations, size_t count,
                      const struct check_linearizable_limits *limits, unsigned attempt,
                      struct register_result *result);
-/* By the times at which each value must be there alone: see zones_decide.c. Unknown: it can't tell.
- * shows: NULL, or a flag for each operation, all 0: where it fails without its mismatches, they are
- * set for few that show it. */
+/* Decides by the intervals in which each value must be present (see zones_decide.c), or returns
+ * unknown if they do not decide it. `shows` is NULL or has a zeroed flag for each operation. If the
+ * history fails even without its mismatches, the flags of a few operations that show this are
+ * set. */
 void register_zones(const struct register_operation *operations, size_t count,
                     const struct check_linearizable_limits *limits, uint8_t *shows,
                     struct register_result *result);
 
-/* Takes away all that can go while the rest can't be ordered. operations: a failing set in
- * invocation order; the core is moved to its front, still in order; returns its size.
- * steps: of all searches together; when they or the time run out they are 0, and the core is valid,
- * but maybe not minimal. */
+/* Shrinks a failing set of operations, given in invocation order, to a minimal counterexample. It
+ * moves that to the front in the same order, and returns its size. `steps` limits all searches
+ * together. If they or the time run out, *steps is 0 and the counterexample is valid but may not be
+ * minimal. */
 size_t register_shrink(struct register_operation *operations, size_t count,
                        const struct check_linearizable_limits *limits, uint64_t *steps);
 
-/* Where the zones tell that it fails: moves few operations that show it to the front, still in
- * order, and returns how many; count: it can't. *failed_ns: when it first did; else left alone. */
+/* If the zones show a failure, moves a few operations that prove it to the front in the same order,
+ * sets *failed_ns to the time of the first failure, and returns their number. Otherwise it returns
+ * `count`. */
 size_t register_narrow(struct register_operation *operations, size_t count,
                        const struct check_linearizable_limits *limits, uint64_t *steps,
                        uint64_t *failed_ns);

@@ -1,5 +1,5 @@
 /* Declares the state of the search for one register, and its setup. This header is internal to
- * register.c, register_prepare.c and register_stock.c. */
+ * register.c, prepare.c and stock.c. */
 #ifndef SEVER_CHAOS_CHECK_REGISTER_SEARCH_H
 #define SEVER_CHAOS_CHECK_REGISTER_SEARCH_H
 

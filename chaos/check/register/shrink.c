@@ -1,4 +1,4 @@
-/* Shrinks a failing history to a minimal counterexample (the "core"). The counterexample must fail
+/* Shrinks a failing history to a minimal counterexample. The counterexample must fail
  * because of the history, not because of what was left out: removing the only write of 7 makes
  * every read of 7 wrong, which proves nothing. Operations are therefore removed together with all
  * that may depend on them.

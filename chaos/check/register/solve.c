@@ -31,9 +31,9 @@ static void search(const struct register_operation *operations, size_t count,
     result->steps = steps;
 }
 
-/* Unknown writes make mismatches costly to the search: each may have been the one that explains
- * them. A history that fails without its mismatches fails with them, and is told from the others in
- * far fewer steps. True: it does. */
+/* Writes with unknown outcomes make mismatches costly to search, because any of them may explain
+ * one. A history that fails without its mismatches also fails with them, and that takes far fewer
+ * steps to find. Returns true if it does. */
 static bool fails_without_mismatches(const struct register_operation *operations, size_t count,
                                      const struct check_linearizable_limits *limits,
                                      struct register_result *result)

@@ -70,8 +70,8 @@ static uint32_t best_between(const struct zones *zones, uint32_t root, uint32_t 
     return best;
 }
 
-/* A change after those that the last operation of the block rests on is the least to look at. Else
- * another of the block must tell that its value was there before. */
+/* The shortest evidence is a change after those on which the last operation of the block depends.
+ * Without one, another operation of the block must show that its value was present before. */
 bool zones_show_between(struct zones *zones, uint32_t root)
 {
     uint32_t until = zones->zones[root].until, by = zones->zones[root].by;

@@ -1,3 +1,4 @@
+/* Quotes the end of a log in an error message. */
 #ifndef SEVER_CHAOS_CLUSTER_PROCESS_LOG_TAIL_H
 #define SEVER_CHAOS_CLUSTER_PROCESS_LOG_TAIL_H
 

@@ -134,8 +134,8 @@ static void reaper_finish_log(int output, bool visits)
             reaper_wait(&output, -1);
 }
 
-/* The descendants of the roots, home only while home_fd tells that it lives: nobody else's number.
- */
+/* Reads the descendants of the roots. `home` counts only while home_fd shows that it is alive,
+ * because its number may be reused. */
 static void read_tree(pid_t reaper, pid_t home, int home_fd, struct proc_tree *tree)
 {
     struct pollfd ended = {.fd = home_fd, .events = POLLIN};
@@ -436,9 +436,10 @@ void process_end(struct process *process, uint64_t patience_ns)
     process_kill(process);
 }
 
-/* Signals what is not yet as wanted: parents before their children to stop them, so that a shell
- * does not see its job stop, and the other way round to continue. How many there were, of all.
- * State t does not tell a pause from a halt for a tracer: there the signal is sent, and trusted. */
+/* Signals the processes that are not yet in the wanted state, and returns how many there were.
+ * Parents are stopped before their children and continued after them, so that a shell does not see
+ * its job stop. State t may be a pause or a stop for a tracer, so such a process is signalled and
+ * assumed to obey. */
 static size_t push_towards(const struct proc_tree *tree, bool stopped)
 {
     size_t wrong = 0;
@@ -502,18 +503,19 @@ const char *process_describe_status(int status, char *buffer, size_t size)
 
 /* ---- finding --------------------------------------------------------------------------------- */
 
-/* Only the folder is resolved: a program may act on the name it is called by. */
+/* Only the directory is resolved, because a program may depend on the name by which it is
+ * called. */
 static char *executable_in(const char *directory, size_t length, const char *name)
 {
-    char *folder = strndup(directory, length);
-    char *absolute = folder ? realpath(folder, NULL) : NULL;
+    char *parent = strndup(directory, length);
+    char *absolute = parent ? realpath(parent, NULL) : NULL;
     struct text path = {0};
     text_append(&path, "%s/%s", absolute ? absolute : "", name);
     char *found =
         absolute && access(text_get(&path), X_OK) == 0 ? memory_copy_text(text_get(&path)) : NULL;
     text_free(&path);
     free(absolute);
-    free(folder);
+    free(parent);
     return found;
 }
 

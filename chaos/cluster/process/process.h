@@ -25,7 +25,7 @@ struct process {
     pid_t pid;      /* 0: never started, or killed. Also its group's id */
     pid_t reaper;   /* everything that it started is below this one, or below `home` */
     pid_t home;     /* of the setup */
-    int home_fd;    /* pidfd of home, -1 without: tells that the number means home yet */
+    int home_fd;    /* A pidfd that shows whether `home` is still alive, or -1. */
     bool running;   /* it, or something that it started */
     int status;     /* wait status of pid, once it does not run */
     bool went_back; /* it ended well and left something running, as what goes to the background */

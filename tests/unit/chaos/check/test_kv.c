@@ -101,7 +101,7 @@ static void what_is_alike_is_told_together(void **state)
     check_kv(&history, NULL, &registers, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
     assert_int_equal(registers.searched, 0);
-    assert_int_equal(result.core_count, 3);
+    assert_int_equal(result.counterexample_count, 3);
     kv_explain(&history, &registers, &result, &why);
     assert_non_null(
         strstr(text_get(&why), "line 6 read \"x\" 1 times, but 2 appends of it had returned.\n"));

@@ -55,7 +55,7 @@ static void recorded_histories(void **state)
         if (strcmp(check_verdict_name(result.verdict), word) != 0)
             print_message("%s is %s\n", name, check_verdict_name(result.verdict));
         assert_string_equal(check_verdict_name(result.verdict), word);
-        largest = result.core_count > largest ? result.core_count : largest;
+        largest = result.counterexample_count > largest ? result.counterexample_count : largest;
         check_linearizable_free(&result);
         history_free(&history);
         free(text);
@@ -107,10 +107,10 @@ static void generated(unsigned clients, unsigned operations, unsigned values, un
         check_linearizable(&history, NULL, &result);
         print_message("  with one stale read: %s in %.1f ms, core of %zu\n",
                       check_verdict_name(result.verdict),
-                      (double)(monotonic_now_ns() - begin_ns) / 1e6, result.core_count);
+                      (double)(monotonic_now_ns() - begin_ns) / 1e6, result.counterexample_count);
         assert_int_equal(result.verdict, CHECK_FAIL);
-        assert_compare(result.core_count, >=, 2);
-        assert_compare(result.core_count, <=, 4);
+        assert_compare(result.counterexample_count, >=, 2);
+        assert_compare(result.counterexample_count, <=, 4);
         assert_true(result.smallest);
         check_linearizable_free(&result);
     }
@@ -135,7 +135,7 @@ static void a_failure_without_its_core(void **state)
 
     check_linearizable(&history, &limits, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
-    assert_compare(result.core_count, >, 1000);
+    assert_compare(result.counterexample_count, >, 1000);
     assert_true(!result.smallest);
     check_linearizable_explain(&history, &result, 0, 80, &text);
     assert_non_null(
@@ -241,7 +241,7 @@ static void unknown_at_its_limits(void **state)
     assert_non_null(strstr(result.reason, "ran out of steps"));
     assert_non_null(strstr(result.reason, "of 45 operations"));
     assert_compare(result.steps, <, 11000);
-    assert_int_equal(result.core_count, 0);
+    assert_int_equal(result.counterexample_count, 0);
     check_linearizable_free(&result);
 
     limits = (struct check_linearizable_limits){.memory_bytes = 1 << 20};
@@ -265,8 +265,8 @@ static void unknown_at_its_limits(void **state)
     check_linearizable(&history, &limits, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
     assert_string_equal(result.key, "z");
-    assert_int_equal(result.core_count, 1);
-    assert_int_equal(result.core[0], history.count - 1);
+    assert_int_equal(result.counterexample_count, 1);
+    assert_int_equal(result.counterexample[0], history.count - 1);
     check_linearizable_free(&result);
 
     limits = (struct check_linearizable_limits){.steps = 10000};

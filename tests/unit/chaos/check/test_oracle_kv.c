@@ -181,10 +181,10 @@ static bool core_has_order(struct kv_history *history, const struct kv_registers
                            const struct check_linearizable *result)
 {
     uint32_t told = 0, shown = 0;
-    for (size_t i = 0; i < result->core_count; i++) {
-        const struct kv_role *role = &registers->roles[result->core[i]];
-        told |= UINT32_C(1) << result->core[i];
-        if (history->operations[result->core[i]].function == KV_APPEND &&
+    for (size_t i = 0; i < result->counterexample_count; i++) {
+        const struct kv_role *role = &registers->roles[result->counterexample[i]];
+        told |= UINT32_C(1) << result->counterexample[i];
+        if (history->operations[result->counterexample[i]].function == KV_APPEND &&
             role->shown_by != KV_NOBODY)
             shown |= UINT32_C(1) << role->shown_by;
     }

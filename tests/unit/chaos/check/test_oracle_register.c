@@ -92,19 +92,19 @@ static bool is_orphan(const struct history *history, size_t operation, uint64_t 
 static void check_core(const struct history *history, const struct check_linearizable *result)
 {
     uint64_t core = 0;
-    assert_compare(result->core_count, >, 0);
-    for (size_t i = 0; i < result->core_count; i++) {
-        assert_compare(result->core[i], <, history->count);
-        assert_true(i == 0 || history->operations[result->core[i - 1]].invoke_ns <=
-                                  history->operations[result->core[i]].invoke_ns);
-        core |= UINT64_C(1) << result->core[i];
+    assert_compare(result->counterexample_count, >, 0);
+    for (size_t i = 0; i < result->counterexample_count; i++) {
+        assert_compare(result->counterexample[i], <, history->count);
+        assert_true(i == 0 || history->operations[result->counterexample[i - 1]].invoke_ns <=
+                                  history->operations[result->counterexample[i]].invoke_ns);
+        core |= UINT64_C(1) << result->counterexample[i];
     }
     assert_false(oracle(history, core));
-    for (size_t i = 0; i < result->core_count; i++)
-        assert_false(is_orphan(history, result->core[i], ~core));
+    for (size_t i = 0; i < result->counterexample_count; i++)
+        assert_false(is_orphan(history, result->counterexample[i], ~core));
     struct history piece = {0};
-    for (size_t i = 0; i < result->core_count; i++)
-        history_add(&piece, &history->operations[result->core[i]]);
+    for (size_t i = 0; i < result->counterexample_count; i++)
+        history_add(&piece, &history->operations[result->counterexample[i]]);
     for (size_t i = 0; i < piece.count; i++) {
         uint64_t gone = UINT64_C(1) << i;
         for (bool more = true; more;) { /* with what may have seen it, and so on */

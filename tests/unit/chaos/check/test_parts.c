@@ -27,9 +27,9 @@ static void expect_same(const struct check_linearizable *one, const struct check
     assert_int_equal(one->checked, two->checked);
     assert_int_equal(one->tested, two->tested);
     assert_int_equal(one->steps, two->steps);
-    assert_int_equal(one->core_count, two->core_count);
-    for (size_t i = 0; i < one->core_count; i++)
-        assert_int_equal(one->core[i], two->core[i]);
+    assert_int_equal(one->counterexample_count, two->counterexample_count);
+    for (size_t i = 0; i < one->counterexample_count; i++)
+        assert_int_equal(one->counterexample[i], two->counterexample[i]);
 }
 
 static void several_at_once_say_the_same(void **state)

@@ -100,10 +100,10 @@ static void expect(const struct history *history, enum check_verdict verdict, si
     uint64_t begin_ns = monotonic_now_ns();
     check_linearizable(history, NULL, &result);
     print_message("%s in %.1f ms, core of %zu\n", check_verdict_name(result.verdict),
-                  (double)(monotonic_now_ns() - begin_ns) / 1e6, result.core_count);
+                  (double)(monotonic_now_ns() - begin_ns) / 1e6, result.counterexample_count);
     assert_int_equal(result.verdict, verdict);
     assert_compare(result.steps, <, 5 * history->count);
-    assert_compare(result.core_count, <=, core);
+    assert_compare(result.counterexample_count, <=, core);
     assert_compare(result.smallest, ==, (verdict == CHECK_FAIL));
     check_linearizable_free(&result);
 }

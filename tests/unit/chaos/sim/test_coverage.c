@@ -324,12 +324,12 @@ static void one_prober_waits_as_long_as_the_clients(void **state)
                            "timeline: [{at: 1s, pause: n1}, {at: 4500ms, resume: n1}]\n" RECOVERS,
                     kinds[k]);
         play(text_get(&text), 1, &played);
-        struct judge judge = {.history = &played.result.history};
+        struct checker checker = {.history = &played.result.history};
         for (size_t i = 0; i < played.result.history.count; i++) {
             const struct history_operation *operation = &played.result.history.operations[i];
             if (operation->client < 6)
                 continue;
-            assert_true(checker_reads(&judge, operation));
+            assert_true(checker_reads(&checker, operation));
             patient += operation->settled_ns - operation->invoke_ns > 2 * NS_PER_S;
         }
         assert_compare(patient, >=, 1);
@@ -377,12 +377,12 @@ static void readers_only_read_and_nobody_probes_a_healthy_cluster(void **state)
                     RAFTKV "workload: {kind: %s, clients: 3, readers: 2, rate: 30}\n" RECOVERS,
                     kinds[k]);
         play(text_get(&text), 1, &played);
-        struct judge judge = {.history = &played.result.history};
+        struct checker checker = {.history = &played.result.history};
         for (size_t i = 0; i < played.result.history.count; i++) {
             const struct history_operation *operation = &played.result.history.operations[i];
             assert_compare(operation->client, <, 5);
             operations[operation->client]++;
-            writes[operation->client] += !checker_reads(&judge, operation);
+            writes[operation->client] += !checker_reads(&checker, operation);
         }
         assert_compare(writes[0] + writes[1] + writes[2], >, 0);
         assert_int_equal(writes[3] + writes[4], 0);
