@@ -1,4 +1,4 @@
-/* What everybody may ask of a lab. */
+/* Provides read-only information about a cluster. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What severd tells of adopted nodes. */
+/* Reads severd's reports about adopted nodes. */
 #include "chaos/cluster/adopted.h"
 
 #include <errno.h>
@@ -12,19 +12,20 @@ static const char *text_of(const json_t *object, const char *key)
 
 int adopted_refresh(struct real_cluster *lab, struct error *error)
 {
-    json_decref(lab->adopted->told);
-    lab->adopted->told = NULL;
-    return wire_client_request(lab->client, "GET", "/v1/adopted", NULL, &lab->adopted->told, error);
+    json_decref(lab->adopted->status);
+    lab->adopted->status = NULL;
+    return wire_client_request(lab->client, "GET", "/v1/adopted", NULL, &lab->adopted->status,
+                               error);
 }
 
 json_t *adopted_reported(const struct real_cluster *lab, size_t node)
 {
-    json_t *told;
+    json_t *entry;
     size_t i;
-    json_array_foreach(json_object_get(lab->adopted->told, "nodes"), i, told)
+    json_array_foreach(json_object_get(lab->adopted->status, "nodes"), i, entry)
     {
-        if (strcmp(text_of(told, "name"), cluster_node_name(lab, node)) == 0)
-            return told;
+        if (strcmp(text_of(entry, "name"), cluster_node_name(lab, node)) == 0)
+            return entry;
     }
     return NULL;
 }

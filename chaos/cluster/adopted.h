@@ -1,4 +1,4 @@
-/* What the files of `network: adopt` share. */
+/* Declares what the files that implement `network: adopt` share. */
 #ifndef SEVER_CHAOS_CLUSTER_ADOPTED_H
 #define SEVER_CHAOS_CLUSTER_ADOPTED_H
 
@@ -13,22 +13,23 @@ struct adopted_node {
 
 struct adopted {
     int cleanup_process; /* negative: none */
-    json_t *told;        /* by severd, last: GET /v1/adopted */
-    json_int_t lapses;   /* of that, as far as they are judged */
+    json_t *status;      /* This is the last response to GET /v1/adopted. */
+    json_int_t lapses;   /* Counts the fail-open intervals that were already checked. */
     struct adopted_node nodes[EXPERIMENT_NODES_MAX];
 };
 
 /* adopted.c. Asks severd anew. */
 int adopted_refresh(struct real_cluster *lab, struct error *error);
-/* What it has told of a node, borrowed; and of that a text, "" when there is none, and the pid. */
+/* These return severd's report about a node (borrowed), a string in it ("" if absent) and its
+ * PID. */
 json_t *adopted_reported(const struct real_cluster *lab, size_t node);
 const char *adopted_text(const struct real_cluster *lab, size_t node, const char *key);
 pid_t adopted_pid(const struct real_cluster *lab, size_t node);
 /* -ECHILD, for a node that is down and runs. */
 int adopted_blame_restart(const struct real_cluster *lab, size_t node, struct error *error);
 
-/* site.c. The node is where severd has told from now on. The first call needs a process of one
- * thread, which may change its user namespace. */
+/* site.c. Moves the node to the location that severd reported. The first call needs a
+ * single-threaded process, because it may change the user namespace. */
 int site_take(struct real_cluster *lab, size_t node, struct error *error);
 /* As cluster_go_to_node. */
 int site_enter(const struct real_cluster *lab, size_t node, struct error *error);

@@ -1,11 +1,10 @@
-/* Theory of operation
+/* Theory of operation. The cleanup process is a fork of sever in its own session. It is not a child
+ * of sever, because sever kills all its descendants, and podman leaves a container below the
+ * process that started it. It also stays in the namespaces in which sever began, as podman
+ * requires.
  *
- * The steward is a fork of sever in a session of its own, and no child of it: sever ends all that
- * is below it, and podman leaves a container below whoever has started it. It also stays in the
- * namespaces in which sever began, as podman has to.
- *
- * It serves orders from a socket until that ends, which it does however sever ends. A container is
- * noted before anything is done to it, and an order that was begun is finished. */
+ * It serves requests from a socket until that closes, which happens however sever exits. It records
+ * a container before it changes it, and always finishes a request that it has begun. */
 #include "chaos/cluster/cleanup_process.h"
 
 #include <errno.h>
@@ -50,10 +49,10 @@ static bool transmit(int fd, const void *message, size_t size)
     return TEMP_FAILURE_RETRY(send(fd, message, size, MSG_NOSIGNAL)) == (ssize_t)size;
 }
 
-/* ---- the steward ----------------------------------------------------------------------------- */
+/* ---- the cleanup process --------------------------------------------------------------------- */
 
-/* An engine's yes counts only when the container is so. Some answer a kill as soon as the signal is
- * sent: a start would then do nothing. */
+/* A runtime's success counts only once the container is in the requested state. Some respond to a
+ * kill as soon as the signal is sent, and a start would then do nothing. */
 static int carry_out(const struct order *order, struct runtime_state *state, struct error *error)
 {
     int code = runtime_do(&order->container, order->verb, state, error);
@@ -116,7 +115,7 @@ static void serve(void)
         dprintf(STDERR_FILENO, "sever: %s\n", plain_copy(last.error.message, PLAIN_LINE));
 }
 
-/* The whole life of the process between sever and the steward, and then of the steward. */
+/* Runs the intermediate process, and then the cleanup process. */
 static void __attribute__((noreturn)) detach(int orders)
 {
     sigset_t all;

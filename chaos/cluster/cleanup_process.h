@@ -1,5 +1,5 @@
-/* The process that does to containers what a run wants, and undoes it when the run is over, also
- * after kill -9: what it has paused goes on, and what it has killed is started. */
+/* The cleanup process acts on containers for a run. When the run ends, even by kill -9, it resumes
+ * the containers that it paused and starts those that it killed. */
 #ifndef SEVER_CHAOS_CLUSTER_CLEANUP_PROCESS_H
 #define SEVER_CHAOS_CLUSTER_CLEANUP_PROCESS_H
 
@@ -16,7 +16,7 @@ int cleanup_process_start(struct error *error);
 int cleanup_process_ask(int cleanup_process, int abort_fd, size_t node,
                         const struct runtime_container *container, enum runtime_verb verb,
                         struct runtime_state *state, struct error *error);
-/* Waits until all is undone, and closes the descriptor. Of what can't be, one error is told. */
+/* Waits until all changes are undone, and closes the descriptor. Only one failure is reported. */
 int cleanup_process_end(int cleanup_process, struct error *error);
 
 #endif

@@ -1,13 +1,11 @@
-/* Theory of operation
+/* Theory of operation. This file configures the client programs of `system: client`
+ * (chaos/driver/external). Each node has two sets of placeholder values, one for clients that reach
+ * it through severd, and one for direct queries. The programs are clients and not part of the node,
+ * so they run as sever's user, with its whole environment, in the experiment's directory, where
+ * their files are. Their output goes to NODE/clients.log.
  *
- * The programs that answer for `system: client` (chaos/driver/external), as this cluster wants
- * them: each node has two sets of words, one for clients, who reach it through severd, and one for
- * who asks it directly. They run in the folder of the experiment, beside which their files are, as
- * the user who runs sever, with all of its environment: they are clients, not the node's. What they
- * write is in NODE/clients.log.
- *
- * Where the questions are commands or requests, the program is sever itself, which finds them in
- * its environment (chaos/driver/external/answer.h). */
+ * If operations are given as commands or HTTP requests, the program is sever itself, which reads
+ * them from its environment (chaos/driver/external/answer.h). */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -68,7 +66,7 @@ static int expand_command(const struct real_cluster *lab, const struct template_
     return 0;
 }
 
-/* sever, which answers by the questions in its environment. */
+/* Uses sever itself as the client program, with the operations in its environment. */
 static int add_answerer(const struct real_cluster *lab, const struct template_place *places,
                         size_t node, char ***words, char ***environment, struct error *error)
 {

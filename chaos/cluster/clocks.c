@@ -1,4 +1,4 @@
-/* Whose clock the processes of a node read, by what the kernel says of each. */
+/* Determines from the kernel which clock each process of a node reads. */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>

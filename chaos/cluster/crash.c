@@ -1,9 +1,7 @@
-/* Theory of operation
- *
- * Only a parent is told how a process ended, and a supervisor, a shell or a PostgreSQL that starts
- * its server again keeps it to itself. But who holds a descriptor of a process (pidfd) may ask the
- * kernel afterwards, from Linux 6.15 on. So each second the nodes' processes are looked through,
- * and each gets a descriptor. Older kernels don't know the question: there nothing is found. */
+/* Theory of operation. Only a parent learns how a process ended, and a supervisor, a shell or a
+ * PostgreSQL that restarts its server does not pass that on. Since Linux 6.15, however, a pidfd
+ * gives the exit status afterwards. The nodes' processes are therefore scanned every second, and a
+ * pidfd is opened for each. On older kernels, no crash is detected. */
 #include "chaos/cluster/crash.h"
 
 #include <linux/types.h>
@@ -62,9 +60,9 @@ void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree, c
     }
 }
 
-/* False while its parent has not taken note of its end. The kernel looks for the status, then for
- * the process: when that goes between the two there is no answer (ESRCH), but one to the next
- * question. */
+/* Returns false until the parent has reaped the process. The kernel looks up the status and then
+ * the process. If that disappears in between, this request fails with ESRCH and the next
+ * succeeds. */
 static bool read_status(int fd, int *status)
 {
     struct pidfd_response answer = {.mask = PIDFD_EXIT};
@@ -72,7 +70,7 @@ static bool read_status(int fd, int *status)
     if (code < 0)
         code = ioctl(fd, PIDFD_ASK, &answer);
     *status = code < 0 ? 0 : answer.exit_code;
-    return code < 0 || (answer.mask & PIDFD_EXIT); /* or a kernel that can't tell */
+    return code < 0 || (answer.mask & PIDFD_EXIT); /* The kernel may be too old. */
 }
 
 bool crash_watch_poll(struct crash_watch *watch, struct crash_process *found, int *status)
@@ -131,7 +129,7 @@ static void look_through(struct real_cluster *lab)
     free(roots);
 }
 
-/* Whose end cluster_poll_exit tells. */
+/* Returns whether cluster_poll_exit reports the exit of this process. */
 static bool is_command(const struct cluster_node *node, pid_t pid)
 {
     bool is = node->process.pid == pid;

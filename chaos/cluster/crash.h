@@ -1,5 +1,5 @@
-/* Notices processes that crash where nobody tells us: below a command that goes on, or says nothing
- * of it. */
+/* Detects crashes of processes below a node's command, which may keep running or not report
+ * them. */
 #ifndef SEVER_CHAOS_CLUSTER_CRASH_H
 #define SEVER_CHAOS_CLUSTER_CRASH_H
 
@@ -23,7 +23,8 @@ struct crash_watch {
     uint64_t next_look_ns;
 };
 
-/* Whether a wait status tells of a crash: a signal that a program gets for a fault of its own. */
+/* Returns whether a wait status shows a crash, which is a signal caused by the program's own
+ * fault. */
 bool crash_is_one(int status);
 /* Takes over who is there now: those of the tree, whose owners are owners[root]. */
 void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree,

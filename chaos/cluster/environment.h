@@ -1,4 +1,4 @@
-/* What environment the processes of a node have. */
+/* Builds the environment of a node's processes. */
 #ifndef SEVER_CHAOS_CLUSTER_ENVIRONMENT_H
 #define SEVER_CHAOS_CLUSTER_ENVIRONMENT_H
 

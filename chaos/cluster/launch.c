@@ -1,12 +1,9 @@
-/* Theory of operation
+/* Theory of operation. Besides its command, a node has files that are made from templates, an init
+ * command that completes before the first start, and additional processes. The timeline treats it
+ * as one machine: a step acts on all its processes, and the node has exited when any of them exits.
  *
- * A node is more than its command: files that are made from templates, an init that runs to its end
- * before the first start, and further processes beside the command. To the timeline it is one
- * machine: what is done to it is done to all of its processes, and when one of them ends by itself,
- * the node has.
- *
- * Files and init belong to the first start only. A node that is started again finds what it left,
- * as a machine does. */
+ * The files and the init command belong to the first start only. A restarted node finds what it
+ * left behind, as a machine does. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

@@ -1,5 +1,5 @@
-/* Many clients need many descriptors: here, and two each in severd where it stands between them and
- * the nodes. Nodes inherit what is allowed here, so it is raised for a crowd only. */
+/* Many clients need many descriptors, both here and, at two each, in a severd that relays them.
+ * Nodes inherit this process's limit, so it is raised only for a large number of clients. */
 #include <errno.h>
 #include <sys/resource.h>
 

@@ -1,4 +1,4 @@
-/* Warnings about logs that have exceeded their size limit. */
+/* Warns about logs that have exceeded their size limit. */
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"

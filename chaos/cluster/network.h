@@ -1,11 +1,11 @@
-/* What is between the nodes: the one place where networks differ for a run.
+/* This interface hides the differences between the kinds of network that a run can use.
  *
- * routes: each node has a loopback address of its own and severd listens in front of it; a client
- * is known by its address. lab: each node and each client is in network namespaces of severd's lab.
- * adopt: nodes keep the network that they have, and their clients are inside of them.
+ * With `routes`, each node has its own loopback address, severd listens in front of it, and clients
+ * are identified by address. With `lab`, nodes and clients are in the network namespaces of
+ * severd's lab. With `adopt`, nodes keep their network, and their clients run inside them.
  *
- * Elsewhere clients are nodes too, and stand on the side of the one node that they talk to: routes
- * give them no way to another, in a lab a partition names them beside their node. */
+ * With `routes` and `lab`, clients are nodes too, on the side of the node that they talk to. Routes
+ * give them no path to another node, and a lab's partitions list them with their node. */
 #ifndef SEVER_CHAOS_CLUSTER_NETWORK_H
 #define SEVER_CHAOS_CLUSTER_NETWORK_H
 
@@ -20,8 +20,8 @@ struct network {
     const struct nodes *nodes;
     /* Before severd is started. */
     int (*take)(struct real_cluster *lab, struct error *error);
-    /* severd is there, nodes are not: puts nodes, clients and what connects them in force. Fills
-     * the places, homes and addresses of all. */
+    /* Configures the nodes, the clients and their network, after severd has started and before the
+     * nodes do. It fills in all their places, homes and addresses. */
     int (*build)(struct real_cluster *lab, struct error *error);
     /* After everything has ended, or after take or build failed. */
     void (*give_back)(struct real_cluster *lab);

@@ -1,13 +1,12 @@
-/* Theory of operation
+/* Theory of operation. The run's severd adopts the targets that the experiment names (POST
+ * /v1/adopted), and only then are the nodes known. Connectivity is restored when severd exits, so
+ * nothing needs to be released.
  *
- * The run's severd adopts what the file names (POST /v1/adopted), and only then is it known which
- * nodes there are. When severd ends their cables are whole, so nothing is released.
+ * Clients run in their node's network namespace (site.c). They need no route from the host and no
+ * published port, and are on their node's side of every cut.
  *
- * Clients are in the network namespace of their node (site.c). That needs no route from the host
- * and no published port, and they are on their node's side of every cut.
- *
- * Unlike in a lab, packets have a way around severd: the kernel lets them pass when severd stands
- * still, or has lost hold of a device. severd tells of both, and then the run can't go on. */
+ * Unlike in a lab, packets can bypass severd, because the kernel lets them pass if severd stalls or
+ * loses a device. severd reports both cases, and the run then cannot continue. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,7 +45,7 @@ static void give_back(struct real_cluster *lab)
     for (size_t i = 0; i < lab->node_count; i++)
         site_free(lab->nodes[i].site);
     if (lab->adopted)
-        json_decref(lab->adopted->told);
+        json_decref(lab->adopted->status);
     free(lab->adopted);
 }
 
@@ -57,7 +56,7 @@ static int ask_to_adopt(struct real_cluster *lab, struct error *error)
     for (size_t i = 0; i < targets->count; i++)
         json_array_append_new(list, json_string(targets->items[i]));
     int code = cluster_ask_patiently(lab, "adopting", "POST", "/v1/adopted", body,
-                                     &lab->adopted->told, error);
+                                     &lab->adopted->status, error);
     if (code < 0 && code != -ECANCELED)
         text_file_name(error, "cluster.adopt");
     json_decref(body);
@@ -67,7 +66,7 @@ static int ask_to_adopt(struct real_cluster *lab, struct error *error)
 /* The prefix is not by the seed: a run that is repeated must not find its own keys. */
 static int name_nodes(struct real_cluster *lab, struct error *error)
 {
-    json_t *nodes = json_object_get(lab->adopted->told, "nodes");
+    json_t *nodes = json_object_get(lab->adopted->status, "nodes");
     struct experiment_adoption adoption = {.node_count = json_array_size(nodes)};
     uint64_t bits;
     if (adoption.node_count == 0 || adoption.node_count > EXPERIMENT_NODES_MAX)
@@ -107,7 +106,7 @@ static void describe(const struct real_cluster *lab, struct text *out)
     for (size_t i = 0; i < lab->node_count; i++)
         text_append(out, "%s%s %s", i ? ", " : "", cluster_node_name(lab, i),
                     cluster_node_address(lab, i));
-    json_t *notes = json_object_get(lab->adopted->told, "notes");
+    json_t *notes = json_object_get(lab->adopted->status, "notes");
     for (size_t i = 0; i < json_array_size(notes); i++)
         text_append(out, "; %s", json_string_value(json_array_get(notes, i)));
     text_append(out, ")");
@@ -150,7 +149,7 @@ int cluster_check_hold(struct real_cluster *lab, bool faulty, struct error *erro
     if (!lab->adopted)
         return 0;
     int code = adopted_refresh(lab, error);
-    json_int_t lapses = json_integer_value(json_object_get(lab->adopted->told, "lapses"));
+    json_int_t lapses = json_integer_value(json_object_get(lab->adopted->status, "lapses"));
     if (code == 0 && faulty && lapses > lab->adopted->lapses)
         return error_set(error, -EREMOTE,
                          "packets may have bypassed an active fault, which happens when severd "
@@ -177,16 +176,16 @@ static int check_connection(const struct real_cluster *lab, size_t node, json_t 
                             struct error *error)
 {
     const char *owner, *remote, *to, *bypass = adopted_text(lab, node, "bypass");
-    json_t *told = adopted_reported(lab, node);
+    json_t *entry = adopted_reported(lab, node);
     if (!*bypass ||
         json_unpack(connection, "{s:s, s:s, s:s}", "node", &owner, "remote", &remote, "to", &to))
         return 0;
     const char *colon = strrchr(remote, ':');
     bool own = strcmp(owner, cluster_node_name(lab, node)) == 0;
     bool suspect =
-        own ? json_is_false(json_object_get(told, "conntrack")) && strcmp(to, "host") == 0
+        own ? json_is_false(json_object_get(entry, "conntrack")) && strcmp(to, "host") == 0
             : (strcmp(to, "world") == 0 || strcmp(to, "peers") == 0) && colon &&
-                  publishes(told, strtoul(colon + 1, NULL, 10));
+                  publishes(entry, strtoul(colon + 1, NULL, 10));
     if (!suspect)
         return 0;
     return error_set(error, -EREMOTE,

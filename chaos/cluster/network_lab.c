@@ -1,16 +1,13 @@
-/* Theory of operation
+/* Theory of operation. severd creates the lab on request (PUT /v1/lab), with a node for each member
+ * and for each client of the workload. Above a limit, clients of the same member share a node. A
+ * node's processes are started in its namespaces, by the PID of its init (process/process.c).
  *
- * severd makes the lab when it is asked to (PUT /v1/lab): a node for each member, and one for each
- * client of the workload, up to a bound; then several share one, always clients of the same member.
- * A node's processes are started in its namespaces (process.c), by the pid of its first process.
+ * This process stays outside, with two exceptions. It joins the user namespace of an ordinary
+ * user's lab, once, while it has one thread. And because network namespaces are per thread, a
+ * thread enters a node's or client's namespace before it opens a socket there. A request from the
+ * node's own namespace reaches the node whatever is cut.
  *
- * This process itself stays outside, but for two things. An ordinary user's lab is in a user
- * namespace, which the whole process joins, once, while it has one thread. And the network is one
- * of each thread: before a thread opens a socket it goes to the node, or the client, whose socket
- * it is to be. A question that is asked in the node's own namespace reaches the node whatever is
- * cut.
- *
- * Nothing goes around severd: the only device leads to it. */
+ * No traffic can bypass severd, because a node's only device leads to it. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * The run's subnet is locked by this process and by the guards, so it stays taken until the last
- * process of the run is dead. The routes are in force before the first node starts, so that no
- * connection of the cluster ever exists that does not cross severd. */
+/* Theory of operation. This process and the reapers lock the run's subnet, so it stays reserved
+ * until the run's last process has exited. The routes are active before the first node starts, so
+ * every connection of the cluster crosses severd. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

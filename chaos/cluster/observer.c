@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * A thread for each node, each with a client of its own (driver.h) and a round every 50 ms: the
- * node is asked, and its answer taken. A node that does not answer (paused, dead, slow) delays
- * nobody else; after a second the question is given up, and asked anew. */
+/* Theory of operation. Each node has a thread with its own client (driver.h), which queries the
+ * node every 50 ms. A paused, dead or slow node therefore delays no other. A request is abandoned
+ * after a second, and then repeated. */
 #include "chaos/cluster/observer.h"
 
 #include <errno.h>
@@ -33,7 +31,7 @@ struct observer {
     observer_fn fn;
     void *context;
     int stop_fd;
-    pthread_mutex_t lock; /* one change is told at a time */
+    pthread_mutex_t lock; /* Changes are reported one at a time. */
     struct watched *nodes;
     size_t started;
 };

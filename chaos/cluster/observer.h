@@ -1,5 +1,5 @@
-/* Watches what each node says of itself, directly and not through severd: who is in which role and
- * term, even while the node is cut off from everybody. */
+/* Polls each node for its role and term. The requests bypass severd, so they work even while the
+ * node is isolated. */
 #ifndef SEVER_CHAOS_CLUSTER_OBSERVER_H
 #define SEVER_CHAOS_CLUSTER_OBSERVER_H
 
@@ -22,7 +22,7 @@ struct observer_change {
  * differs from what it said last. */
 typedef void (*observer_fn)(void *context, const struct observer_change *change);
 
-/* What an INFO answer says. Pure. */
+/* Parses a response to INFO. This function is pure. */
 void observer_parse(const char *info, size_t length, struct observer_state *state);
 
 struct observer;

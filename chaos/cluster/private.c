@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * `private` covers a directory with an empty one in each node of a lab, and in its clients. The
- * run's directory and the experiment's directory stay visible below it. A program that would be
- * hidden is refused before anything starts, because retrying could never find it. */
+/* Theory of operation. `private` covers a directory with an empty one in each node of a lab, and in
+ * its clients. The run's directory and the experiment's directory stay visible below it. A program
+ * that would be hidden is refused before anything starts, because retrying could never find it. */
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>

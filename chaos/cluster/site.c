@@ -1,4 +1,4 @@
-/* Where an adopted node is: its network namespace, its address there, its process. */
+/* Locates an adopted node's network namespace, its address there, and its process. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/nsfs.h>
@@ -16,8 +16,9 @@
 
 #define CONNECT_TIMEOUT_NS (500 * NS_PER_MS)
 
-/* Of the user namespaces above a network the one just below ours, which has all rootless containers
- * of a user, also those with one of their own. The kernel tells no parent of ours. */
+/* Joins the user namespace above the network that is directly below ours. It contains all of a
+ * user's rootless containers, even those with their own. The kernel hides our namespace's
+ * parent. */
 static void join_owner(int network)
 {
     int below = -1, at = ioctl(network, NS_GET_USERNS);

@@ -1,7 +1,7 @@
-/* The first start of a cluster: `init`, the nodes in their order, `once`, and the wait until all
- * are ready.
+/* Starts a cluster for the first time. It runs `init`, starts the nodes in order, runs `once`, and
+ * waits until all nodes are ready.
  *
- * Ready is what clients need, not what a log says: each node answers PING, directly. */
+ * Readiness does not depend on logs: each node must respond to a direct PING, as clients need. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -18,11 +18,11 @@
 #define ASK_TIMEOUT_NS (500 * NS_PER_MS)
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
-static int await_end(struct real_cluster *lab, struct process *process, struct cluster_wait *told,
-                     uint64_t deadline_ns, struct error *error)
+static int await_end(struct real_cluster *lab, struct process *process,
+                     struct cluster_wait *progress, uint64_t deadline_ns, struct error *error)
 {
     while (process_poll(process)) {
-        cluster_report_wait(lab, told);
+        cluster_report_wait(lab, progress);
         struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
         if (poll(&wait, 1, INIT_PAUSE_MS) == 1)
             return error_set(error, -ECANCELED, "interrupted");
@@ -42,8 +42,8 @@ static int run_init(struct real_cluster *lab, size_t i, uint64_t deadline_ns, st
     int code = cluster_launch_beside(lab, node, node->init, node->init_log, false, &process, error);
     if (code < 0)
         return code;
-    struct cluster_wait told = {.what = "'init'"};
-    code = await_end(lab, &process, &told, deadline_ns, error);
+    struct cluster_wait progress = {.what = "'init'"};
+    code = await_end(lab, &process, &progress, deadline_ns, error);
     process_kill(&process);
     if (code == 0 && process.status != 0) {
         struct text tail = {0};
@@ -67,14 +67,14 @@ static int run_once(struct real_cluster *lab, char *const *arguments, const char
                     uint64_t deadline_ns, struct error *error)
 {
     char status[64] = "it is still running"; /* or how the last try ended that did */
-    struct cluster_wait told = {.what = "'once'"};
+    struct cluster_wait progress = {.what = "'once'"};
     for (;;) {
         struct process process = {0};
         int code =
             cluster_launch_beside(lab, &lab->nodes[0], arguments, log, true, &process, error);
         if (code < 0)
             return code;
-        code = await_end(lab, &process, &told, deadline_ns, error);
+        code = await_end(lab, &process, &progress, deadline_ns, error);
         process_kill(&process);
         if (code == -ECANCELED || (code == 0 && process.status == 0))
             return code;
@@ -167,7 +167,7 @@ static int pause_between(const struct real_cluster *lab, struct error *error)
     return poll(&wait, 1, READY_PAUSE_MS) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
-/* What node `i` still waits for, as far as it tells, and the end of its log. */
+/* Reports what node `i` is still waiting for, if that is known, and its log tail. */
 static int blame_node(struct real_cluster *lab, size_t i, struct error *error)
 {
     char waiting[ERROR_MESSAGE_MAX / 2] = "";
@@ -198,8 +198,8 @@ static int blame_node(struct real_cluster *lab, size_t i, struct error *error)
     return -ETIMEDOUT;
 }
 
-/* Whether its ports tell that a node is so far that others may join it. What a client says of a
- * whole cluster can't be true yet; most servers open their port when they are at work. */
+/* Returns whether its ports show that a node is ready for others to join. A client's check of the
+ * whole cluster cannot pass yet, and most servers open their port once they work. */
 static bool starts_by_port(const struct real_cluster *lab)
 {
     const struct experiment_cluster *cluster = &lab->experiment->cluster;

@@ -1,8 +1,8 @@
-/* The loopback addresses of a run: one 127.A.B.0/24 that no other run on this machine has.
+/* Reserves a run's loopback addresses, one 127.A.B.0/24 that no other run on this machine has.
  *
- *   .1   ... .63    private: where node i binds, and what it dials from
- *   .101 ... .163   public: where severd listens for node i
- *   .200 ... .254   clients; when there are more, several share one */
+ *   .1   ... .63    Node i binds to and connects from its private address.
+ *   .101 ... .163   severd listens for node i on its public address.
+ *   .200 ... .254   Clients use these, and share them if there are too few. */
 #ifndef SEVER_CHAOS_CLUSTER_SUBNET_H
 #define SEVER_CHAOS_CLUSTER_SUBNET_H
 
@@ -41,9 +41,9 @@ enum subnet_role subnet_role_of(const struct subnet *subnet, uint32_t address, s
 enum subnet_bypass {
     SUBNET_NO_BYPASS,
     SUBNET_DIRECT,         /* from one node's private address to another's */
-    SUBNET_UNKNOWN_SOURCE, /* to a route, from an address that tells nobody */
-    /* To a node or its route, from an address that is no node's. That is right for severd, clients
-     * and our own questions, and a bypass when another node's process has the socket. */
+    SUBNET_UNKNOWN_SOURCE, /* An unknown address connected to a route. */
+    /* An address that is not a node's connected to a node or its route. That is right for severd,
+     * clients and sever's own requests, but a bypass if another node's process has the socket. */
     SUBNET_ASK_OWNER,
 };
 /* *from, *to: the nodes, as far as they are known. */

@@ -1,4 +1,4 @@
-/* Telling of a wait that takes long. */
+/* Reports the progress of a long wait. */
 #include <poll.h>
 
 #include "chaos/cluster/internal.h"

@@ -224,7 +224,7 @@ static void search_id(struct follow *follow, bool hurried, uint64_t now_ns)
     json_decref(answer);
 }
 
-/* Anybody can mount a file of any name in namespaces of his own: their owner must be as before. */
+/* Any user can mount a file of any name in private namespaces, so their owner must be unchanged. */
 static bool is_first_process(const struct follow *follow, pid_t pid)
 {
     char path[SPACE_PATH_MAX];

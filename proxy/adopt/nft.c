@@ -44,7 +44,7 @@ static void begin(struct nft *nft, int type, int flags)
     nla_put_string(nft->message, TABLE_ATTRIBUTE, nft->table);
 }
 
-/* The kernel has done it when the call returns, and answers only what has failed. */
+/* The transaction is complete when the call returns. The kernel responds only to failures. */
 int nft_commit(struct nft *nft, int fd)
 {
     struct {

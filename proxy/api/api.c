@@ -37,7 +37,7 @@ log_library(void *server, const char *format, va_list args)
 {
     char line[256];
     bool no_tcp = errno == EOPNOTSUPP && ((const struct api_server *)server)->unix_socket;
-    if (!log_shows(LOG_LEVEL_DEBUG) || no_tcp) /* whose options it asks for with each answer */
+    if (!log_shows(LOG_LEVEL_DEBUG) || no_tcp) /* whose options it asks for with each response */
         return;
     vsnprintf(line, sizeof(line), format, args);
     line[strcspn(line, "\n")] = '\0';

@@ -80,8 +80,8 @@ void api_end_overdue(const struct api *api)
             end_connection(c);
 }
 
-/* Answers and events leave at once: libmicrohttpd hands them over whole, and Nagle's algorithm
- * would hold the next event until the peer's delayed ACK, for 40 ms. */
+/* Disables Nagle's algorithm. libmicrohttpd writes responses and events whole, and the algorithm
+ * would hold the next event for 40 ms, until the peer's delayed ACK. */
 static void set_nodelay(struct MHD_Connection *connection)
 {
     int on = 1;

@@ -58,7 +58,7 @@ struct api {
     struct api_connection *connections;
     uint64_t now_ns;   /* of this api_run */
     size_t body_bytes; /* of all requests that are being handed in; at most API_BODIES_MAX */
-    bool was_large;    /* a body or an answer, whose values have left holes in the heap */
+    bool was_large;    /* A large body or response has left holes in the heap. */
     bool resumed;      /* libmicrohttpd has to run for a wait that is over */
     struct api_ends ends;
     struct api_listeners listeners;
@@ -81,12 +81,13 @@ struct api_call {
     char by[RULESET_NAME_MAX];
     json_t *body;                  /* POST, PUT, PATCH: an object; NULL otherwise */
     json_t *answer;                /* set by the handler; NULL for none */
-    struct text text;              /* instead of answer, unless it is empty: JSON as it goes out */
+    struct text text;              /* If not empty, this encoded JSON replaces `answer`. */
     struct MHD_Response *response; /* instead of both: the handler's own */
     struct api_wait *wait;         /* what it waits, or has waited, for; NULL: nothing */
 };
 
-/* Answers the call: an HTTP status of success, or a negative errno with *error; or API_LATER. */
+/* Handles the call. Returns a successful HTTP status, a negative errno with *error, or
+ * API_LATER. */
 typedef int (*api_handler)(struct api_call *call, struct error *error);
 
 struct api_query {

@@ -274,7 +274,7 @@ static void take_body(struct api_request *request, const char *bytes, size_t len
     api->was_large |= request->body.length > LARGE_BYTES;
 }
 
-/* Everything between the last byte of a request and the answer's first. */
+/* Does all the work between the last byte of a request and the first byte of its response. */
 static int decide(struct api_request *request)
 {
     struct api_call *call = &request->call;
@@ -333,7 +333,7 @@ static json_t *encode_error(const struct error *error)
                      "place", api_json_text(error->place), "code", name ? name : "EIO");
 }
 
-/* Of call->text, which goes with it, or else of call->answer. */
+/* Creates the response from call->text, which it takes over, or else from call->answer. */
 static struct MHD_Response *create_json_response(struct api_call *call)
 {
     struct text *text = &call->text;
@@ -351,7 +351,7 @@ static struct MHD_Response *create_json_response(struct api_call *call)
     return response;
 }
 
-/* What both APIs' answers have; the response is used up. */
+/* Adds the headers that both APIs share, sends the response and frees it. */
 static enum MHD_Result send_response(struct api_call *call, unsigned status,
                                      struct MHD_Response *response)
 {

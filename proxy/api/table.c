@@ -129,7 +129,7 @@ static bool too_long(const struct segments *path)
     return false;
 }
 
-/* The methods that a path answers to, as Allow has them. */
+/* Lists the methods that a path supports, in the form of the Allow header. */
 static const char *methods_of(const struct api_path *path)
 {
     bool endless = path->handler == api_get_events || path->handler == api_get_capture;

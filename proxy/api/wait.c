@@ -5,7 +5,7 @@
 #include "proxy/api/internal.h"
 #include "proxy/base/monotonic.h"
 
-/* To take the answer. */
+/* The client has this long to read the response. */
 #define RESPONSE_NS (30 * NS_PER_S)
 
 bool api_wait_begin(struct api_wait *wait)

@@ -20,7 +20,7 @@ struct api_wait {
     bool over, suspended;
 };
 
-/* From within the handler. False: it is over already, and the handler may answer. */
+/* The handler calls this. It returns false if the work is done and the handler may respond. */
 bool api_wait_begin(struct api_wait *wait);
 /* Also before it has begun to wait. */
 void api_wait_end(struct api *api, struct api_wait *wait);

@@ -28,7 +28,7 @@ bool kernel_lacks(int code)
     return code == ENOSYS || code == EPERM;
 }
 
-/* Of two filters that answer with an errno, the later one's counts. */
+/* If two filters return an errno, the later filter wins. */
 static void fail_with_enosys(unsigned call)
 {
     struct sock_filter instructions[] = {

@@ -65,7 +65,7 @@ struct capture_packet {
     uint64_t arrived_ns, left_ns;             /* monotonic; left_ns also of a drop */
     enum capture_fate fate;
     enum fault_cause cause; /* of a drop */
-    uint16_t fault_slot;    /* that dropped it, or answers; or UINT16_MAX */
+    uint16_t fault_slot;    /* This fault dropped or replied, or UINT16_MAX. */
 };
 
 /* The set of active captures is published to the workers like a plan. NULL is an empty set. */

@@ -4,7 +4,7 @@
 
 #include "proxy/capture/internal.h"
 
-/* What is said of a drop or an answer: which fault, or which partition. */
+/* Returns the name of the fault or partition that caused a drop or a reply. */
 static const char *blame_of(const struct capture_set *set, const struct capture_packet *packet,
                             uint16_t *more)
 {

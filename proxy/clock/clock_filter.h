@@ -9,7 +9,7 @@
  * -EBUSY below another filter that has a listener, -ENOSYS on this processor or kernel. */
 int clock_filter_install(void);
 
-/* Whether a call whose notification has been read waits for the answer in spite of signals. */
+/* Returns whether a call ignores signals between the read of its notification and the response. */
 bool clock_filter_holds_calls(void);
 
 /* Whether it is a system call that the filter reports when it has a deadline of the wall clock. */

@@ -178,8 +178,8 @@ static void take_wait(struct clock_worker *self, pid_t pid)
     answer(self, stops ? -CLOCK_INJECT_RESTART : 0);
 }
 
-/* An interrupt after the answer can hit the call that follows a failed exec. One before it ends
- * the exec itself, unless the kernel holds that. */
+/* An interrupt after the response can hit the call that follows a failed exec. One before the
+ * response ends the exec itself, unless the kernel holds that call. */
 static void take_exec(struct clock_worker *self, pid_t pid)
 {
     bool visited = visit(self, pid), held = clock_filter_holds_calls();

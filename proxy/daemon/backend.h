@@ -17,7 +17,7 @@ struct backend_options {
     bool keep_pages;           /* they stay there, with true time, for the next backend */
     const char *clock_library; /* path of the preload library, "" when not known; borrowed */
     const char *adopt_by;      /* "ebpf", "nftables"; NULL: what works here */
-    struct applied_mechanisms mechanisms; /* what answers about faults say severd can do */
+    struct applied_mechanisms mechanisms; /* Responses about faults report these abilities. */
 };
 
 /* Starts the workers under the initial ruleset (copied; version becomes at least 1). */
@@ -28,7 +28,7 @@ void backend_destroy(struct backend *backend); /* NULL is fine */
 /* The functions that the API calls; valid as long as the backend. */
 struct api_backend backend_api(struct backend *backend);
 
-/* How long the newest change stood between workers_publish and the last worker's answer. */
+/* Returns how long the last change took from workers_publish until every worker confirmed it. */
 uint64_t backend_publish_ns(const struct backend *backend);
 
 #endif

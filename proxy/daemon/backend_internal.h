@@ -51,7 +51,7 @@ struct backend {
     struct api_route_state route_baseline[RULESET_ROUTES_MAX];
     uint32_t route_generation[RULESET_ROUTES_MAX];
     struct applied_refusals refusals;
-    char applied[APPLIED_TEXT_MAX]; /* the last answer */
+    char applied[APPLIED_TEXT_MAX]; /* This holds the last response. */
     char cut[APPLIED_TEXT_MAX];     /* the same, of what a cut is */
 };
 

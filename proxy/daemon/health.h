@@ -4,7 +4,7 @@
 
 #include "proxy/base/error.h"
 
-/* Whether a control API answers at this address, be it that it wants a token. 0 or -errno. */
+/* Returns 0 if a control API responds at this address, even to ask for a token, or else -errno. */
 int health_check(const char *listen, struct error *error);
 
 #endif

@@ -250,7 +250,7 @@ int main(int argc, char **argv)
         log_error("LOG_LEVEL is '%.32s', but must be one of panic, fatal, error, warn, info, "
                   "debug, trace, disabled",
                   getenv("LOG_LEVEL"));
-    json_set_alloc_funcs(memory_allocate, free); /* no answer with half of it missing */
+    json_set_alloc_funcs(memory_allocate, free); /* A response is never left incomplete. */
     raise_file_limit();
     kernel_let_libc_fall_back();
     clock_program_find_library(daemon.clock_library, sizeof(daemon.clock_library));

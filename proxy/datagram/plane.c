@@ -206,7 +206,7 @@ static void listener_on_event(struct loop_watch *watch, uint32_t events)
 {
     (void)events;
     if (listener_read(loop_container(watch, struct datagram_listener, watch)) == 0)
-        socket_take_error(watch->fd); /* an ICMP error of an answer: not to spin on it */
+        socket_take_error(watch->fd); /* Clears a reply's ICMP error, which would spin. */
 }
 
 static void listener_watch(struct datagram_listener *listener)

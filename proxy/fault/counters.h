@@ -13,7 +13,7 @@
 
 typedef _Atomic uint64_t fault_counter;
 
-/* What a reject answers to a packet of a lab, in the receiver's place. */
+/* A reject fault sends one of these replies to a lab's packet, on behalf of the receiver. */
 enum fault_answer { FAULT_ANSWER_RESET, FAULT_ANSWER_UNREACHABLE, FAULT_ANSWERS };
 
 struct fault_link_counters {

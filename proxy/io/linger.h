@@ -13,8 +13,8 @@
 #define LINGER_NS UINT64_C(100000)
 /* At first, and from then on after so long, others get the core if they want it. */
 #define LINGER_YIELD_NS UINT64_C(5000)
-/* Who keeps the core for longer at one go is not about to answer: the try has failed. A thread that
- * is woken has more claim to the core than one that looks. */
+/* A thread that keeps the core for longer is not about to reply, so the attempt has failed. A woken
+ * thread has a better claim to the core than one that polls. */
 #define LINGER_OTHER_NS UINT64_C(30000)
 /* Who keeps it for this long would keep it in the next tries, too: the round has failed. */
 #define LINGER_BUSY_NS UINT64_C(500000)

@@ -342,8 +342,7 @@ static int wait_by_timerfd(struct loop *loop, uint64_t deadline_ns)
     return take_events(loop, deadline_ns == 0 ? 0 : -1);
 }
 
-/* Without a sleep. Who was just sent something, and is to answer it, may be waiting for this core.
- */
+/* Polls without sleeping. The peer that is about to reply may be waiting for this core. */
 static int look_for_events(struct loop *loop)
 {
     uint64_t begin_ns = monotonic_now_ns(), now_ns = begin_ns, yield_ns = begin_ns, gap_ns;

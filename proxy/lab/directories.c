@@ -74,7 +74,7 @@ int directories_check(const struct directories *directories, struct error *error
     return result;
 }
 
-/* With the owner where it can be given one: an ordinary user's lab knows only his own id. */
+/* Copies the owner too where possible. An ordinary user's lab knows only that user's ID. */
 static int make_like(int parent, const char *name, const struct stat *like)
 {
     if (mkdirat(parent, name, 0700))

@@ -39,8 +39,9 @@ struct supervisor_request {
     struct directories directories;
 };
 
-/* Descriptors with the answer to SUPERVISOR_ADD: the port's sockets, then the diagnosis socket; to
- * SUPERVISOR_GATEWAY: the socket to the gateway (gateway.h); to SUPERVISOR_LISTEN: the socket. */
+/* A response to SUPERVISOR_ADD carries the port's sockets and then the diagnosis socket. One to
+ * SUPERVISOR_GATEWAY carries the gateway's socket (gateway.h), and one to SUPERVISOR_LISTEN the
+ * listening socket. */
 enum { SUPERVISOR_NODE_FDS = PACKET_RINGS + 1, SUPERVISOR_GATEWAY_FDS = 1 };
 
 struct supervisor_reply {

@@ -71,11 +71,11 @@ static void take_claim(struct packet_node *node, const struct packet_frame *fram
 
 struct query {
     struct packet_node *node; /* who asks */
-    unsigned char *mac;       /* room for the answer */
+    unsigned char *mac;       /* This has room for the result. */
 };
 
-/* Whether the one who asks would believe the other, and not the node whose address it is: him he
- * has heard last, cuts considered. */
+/* Returns whether the querying node would believe the other node instead of the address's owner,
+ * because it has heard that node last, given the cuts. */
 static bool is_others(const struct packet_plane *plane, const struct learned_claims *claims,
                       const struct packet_node *other, const struct packet_port_spec *owner,
                       const struct packet_node *asking)

@@ -17,8 +17,8 @@
 
 enum { RESPONSE_BYTES_MAX = FRAME_HEADER + FRAME_TAGS_MAX * FRAME_TAG + 1280 };
 
-/* Writes the frame for the sender of this one, complete with its checksums. Returns its length; 0:
- * there is no answer. frame: what frame_parse says of the bytes. */
+/* Writes the reply for this frame's sender, including its checksums. Returns its length, or 0 if
+ * there is no reply. `frame` is the result of frame_parse for the bytes. */
 uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
                         unsigned char answer[RESPONSE_BYTES_MAX]);
 /* Writes the RST that the receiver of this TCP segment gets in its place. */

@@ -24,7 +24,7 @@ struct packet_view {
     uint32_t segments;   /* packets of wire size that it stands for, at least 1 */
     uint32_t wire_bytes; /* of these, without their Ethernet headers */
     bool can_be_cut;     /* into these, which are several */
-    bool searching;      /* a copy for who may have the address: nobody refuses in his place */
+    bool searching;      /* This copy goes to a possible owner, so no reject replies to it. */
     const struct packet_tap *tap; /* where it goes on; NULL in a lab */
 };
 
@@ -213,7 +213,7 @@ void packet_switch_frames(struct packet_reader *reader, unsigned count);
 /* Ends what `next` has no more (NULL: all); and begins what is new. */
 void packet_cables_close(struct packet_plane *plane, const struct packet_cables *next);
 void packet_cables_open(struct packet_plane *plane, const struct packet_cables *cables);
-/* Where to send the answer to a frame of this tap, which is addressed for that way. */
+/* Returns the port for the reply to a frame of this tap, and addresses the reply accordingly. */
 const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsigned char *answer,
                                               uint32_t length);
 
@@ -268,8 +268,8 @@ void packet_leave(struct packet_link *link, const struct packet_view *view);
 void packet_leave_unit(struct packet_link *link, struct packet_unit *unit);
 /* Sends all that leaves. */
 void packet_leave_flush(struct packet_plane *plane);
-/* Sends what severd says itself, in the place of the node in slot `from`, to the one in slot `to`.
- * fault_slot: whose answer it is, or UINT16_MAX. */
+/* Sends a frame of severd's own from the node in slot `from` to the one in slot `to`. fault_slot is
+ * the fault that caused the reply, or UINT16_MAX. */
 void packet_send_reply(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
                        uint16_t to, const struct packet_view *view, uint16_t fault_slot);
 /* Counts the current frame as dropped, and notifies the captures. */

@@ -20,10 +20,10 @@ enum {
 /* So long after it was seen last an address is where it was: as bridges have it. */
 #define LEARNED_AGE_NS (300 * NS_PER_S)
 
-/* Who has said that he has an IP address which is a port's own. Any thread writes it. */
+/* Records which nodes have claimed the IP address of a port. Any thread may write it. */
 struct learned_claims {
-    _Atomic uint64_t own_ns;          /* the port itself, the last time */
-    _Atomic uint64_t other, other_ns; /* and who else, by his Ethernet address */
+    _Atomic uint64_t own_ns;          /* The port itself last claimed it then. */
+    _Atomic uint64_t other, other_ns; /* Another claimant has this Ethernet address. */
 };
 
 struct learned {

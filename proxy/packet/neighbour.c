@@ -82,7 +82,7 @@ bool neighbour_is_chatter(const unsigned char *bytes, uint32_t length)
     return (type >= GROUPS_QUERY && type <= ROUTER_SOLICITATION) || type == GROUPS_REPORT;
 }
 
-/* The node to answer for; NULL also when it is the one who asks. */
+/* Returns the node on whose behalf to reply, or NULL if there is none or it sent the query. */
 static const unsigned char *look_up(const unsigned char *bytes, neighbour_lookup *lookup,
                                     const void *context, const unsigned char *address,
                                     uint32_t size)

@@ -17,7 +17,7 @@ enum { NEIGHBOUR_RESPONSE_MAX = FRAME_HEADER + 40 + 32 };
 /* Whether a frame, with its Ethernet header at least, may say or ask who has an address; fast for
  * what does not. */
 bool neighbour_is_concerned(const unsigned char *bytes, uint32_t length);
-/* Whether it asks that, or answers; an announcement does neither. */
+/* Returns whether the frame is such a query or its reply. An announcement is neither. */
 bool neighbour_is_resolution(const unsigned char *bytes, uint32_t length);
 /* Whether it is what kernels say to a group all by themselves: IGMP, MLD, router solicitations. */
 bool neighbour_is_chatter(const unsigned char *bytes, uint32_t length);

@@ -66,8 +66,8 @@ static struct packet_mac *find_bucket(struct packet_plane *plane, uint64_t numbe
     return &plane->macs[i];
 }
 
-/* Two may send from one address, each taking himself for the only one, while a cut is between them:
- * whom `from` does not hear is looked at when nobody else has it. */
+/* Two nodes may use one address while a cut separates them. A node that `from` cannot hear is
+ * therefore chosen only if no other has the address. */
 struct packet_node *packet_node_find(struct packet_plane *plane, const unsigned char *mac,
                                      const struct packet_node *from)
 {

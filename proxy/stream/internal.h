@@ -233,7 +233,7 @@ void stream_connection_dial(struct stream_connection *connection);
 /* The plan has cut the link of a connection that is DIALLING: HELD again, unless the upstream has
  * answered already. True: it is HELD. */
 bool stream_connection_put_off(struct stream_connection *connection);
-/* The socket of an attempt has an answer. The connection may be gone afterwards. */
+/* Handles the result of a connection attempt. The connection may be gone afterwards. */
 void stream_end_dialled(struct stream_end *end);
 /* Cancels the lookup and closes all attempts except the one in the server end. */
 void stream_connection_stop_dialling(struct stream_connection *connection);

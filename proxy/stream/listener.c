@@ -40,9 +40,8 @@ void stream_plane_resume_accept(struct stream_plane *plane)
     set_accepting(plane, true);
 }
 
-/* Clients that have gone while they were held: nothing else would find them before the heal, and
- * while there is room for all that does no harm (one that has only closed its half may still want
- * an answer). */
+/* Ends held connections whose clients have left, which nothing else would notice before the heal.
+ * They are harmless while there is room, and a half-closed client may still want a response. */
 static void end_held_that_left(struct stream_plane *plane)
 {
     struct stream_connection *next;
@@ -165,8 +164,8 @@ static void listener_revive(struct stream_listener *listener)
     listener_watch(listener);
 }
 
-/* Whether a reject fault meets all connections of the route for sure: one on the route itself, or
- * on the link when there is only one. What is cut refuses nothing: it answers nothing. */
+/* Returns whether a reject fault certainly applies to all connections of the route. It must be on
+ * the route itself, or on its only link. A cut route is silent and refuses nothing. */
 static bool listener_must_refuse(const struct stream_listener *listener)
 {
     const struct fault_plan *plan = listener->plane->plan;

@@ -286,7 +286,7 @@ int wire_client_refusal(const struct wire_client *client, long status, struct er
     return code;
 }
 
-/* The answer at hand as JSON; NULL for an empty one. */
+/* Parses the current response as JSON. An empty response gives NULL. */
 static int take_response(struct wire_client *client, json_t **answer, struct error *error)
 {
     struct error why;

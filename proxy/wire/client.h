@@ -27,12 +27,11 @@ int wire_client_create_second(const struct wire_client *client, struct wire_clie
 void wire_client_destroy(struct wire_client *client);          /* NULL is fine */
 const char *wire_client_url(const struct wire_client *client); /* without the token */
 
-/* One request. method: "GET", ...; path: from "/v1"; body: borrowed, NULL for none; answer: new
- * reference, NULL for an empty one (204); may be NULL when not wanted. timeout_ns: for the whole
- * exchange, 10 s. 0 on 2xx; otherwise the API's error (code: -EINVAL for 400, -ENOKEY 401, -ENOENT
- * 404, -EEXIST 409, -ESTALE 412, -EIO other) with its message and place, or the transport's:
- * -ECONNREFUSED ("severd does not answer at URL: start it, or set SEVER_URL"), -ETIMEDOUT, -EPROTO.
- */
+/* Sends one request. `path` starts with "/v1", and `body` is borrowed or NULL. *answer gets a new
+ * reference, or NULL for an empty response (204); pass NULL to discard it. The exchange times out
+ * after 10 s by default. Returns 0 on 2xx. An API error keeps its message and place, with -EINVAL
+ * for 400, -ENOKEY for 401, -ENOENT for 404, -EEXIST for 409, -ESTALE for 412 and otherwise -EIO.
+ * A transport error is -ECONNREFUSED (severd is not running), -ETIMEDOUT or -EPROTO. */
 int wire_client_request(struct wire_client *client, const char *method, const char *path,
                         json_t *body, json_t **answer, struct error *error);
 
@@ -44,8 +43,8 @@ int wire_client_request_matching(struct wire_client *client, const char *method,
 /* Of the requests that follow, for the whole exchange; 0: 10 s again. */
 void wire_client_set_timeout(struct wire_client *client, uint64_t timeout_ns);
 
-/* Asked about once a second while a request waits for its answer, of the requests that follow;
- * false gives it up: -ECANCELED. NULL: requests wait. */
+/* Later requests call this about once a second while they wait for a response. Returning false
+ * cancels the request with -ECANCELED. With NULL, requests keep waiting. */
 typedef bool (*wire_wait_fn)(void *context);
 void wire_client_set_wait(struct wire_client *client, wire_wait_fn fn, void *context);
 
@@ -64,10 +63,10 @@ typedef bool (*wire_event_fn)(void *context, const char *event, json_t *data);
 int wire_client_events(struct wire_client *client, wire_event_fn fn, void *context,
                        struct error *error);
 
-/* Reads the answer to GET path, piece by piece, until the callback returns false or the answer
- * ends: 0 both times, and -ECONNRESET when it is broken off. Other errors as wire_client_request.
- * The callback also gets NULL bytes every 200 ms or so, so that it can end the wait. silence_ns:
- * -ETIMEDOUT when nothing has come for so long; 0: any time. Blocks. */
+/* Blocks and reads the response to GET path in pieces. Returns 0 when the callback returns false or
+ * the response ends, -ECONNRESET if it breaks off, -ETIMEDOUT after silence_ns (unless 0) without
+ * data, and other errors as wire_client_request does. The callback also gets NULL bytes about every
+ * 200 ms, so that it can end the wait. */
 typedef bool (*wire_bytes_fn)(void *context, const char *bytes, size_t length);
 int wire_client_stream(struct wire_client *client, const char *path, uint64_t silence_ns,
                        wire_bytes_fn fn, void *context, struct error *error);

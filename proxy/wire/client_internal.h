@@ -19,7 +19,7 @@ struct wire_client {
     uint64_t timeout_ns;
     wire_wait_fn wait; /* NULL: none */
     void *wait_context;
-    struct text received; /* body of the answer at hand */
+    struct text received; /* This is the body of the current response. */
 };
 
 /* Resets the handle and sets what every request has: address, protocol, no proxy, no signals. The
@@ -28,7 +28,7 @@ int wire_client_prepare(struct wire_client *client, const char *path, struct cur
                         struct error *error);
 /* A failed exchange as an error that says what to do next. Returns its code. */
 int wire_client_explain(const struct wire_client *client, CURLcode result, struct error *error);
-/* An answer above 299, its body in client->received, as an error. Returns its code. */
+/* Turns a status above 299 and the body in client->received into an error, and returns its code. */
 int wire_client_refusal(const struct wire_client *client, long status, struct error *error);
 
 #endif

@@ -52,7 +52,7 @@ static void read_number(struct reader *reader, const char *key, bool required, u
     *value = number;
 }
 
-/* What severd answers: any key may be there. */
+/* Opens a response from severd, in which unknown keys are allowed. */
 static void open_response(struct reader *reader, json_t *json, struct error *error)
 {
     *reader = (struct reader){.object = json, .error = error};

@@ -204,8 +204,8 @@ static int make_ambient(uint64_t capabilities)
     return 0;
 }
 
-/* The bounding set of a user's process stays whole: in his own user namespace it reaches nothing
- * outside, and a program whose file asks for what is not in it could not be executed. */
+/* An ordinary user's bounding set stays complete. It grants nothing outside the user namespace, and
+ * a program whose file capabilities exceed it could not be executed. */
 int lab_entry_limit(bool privileged)
 {
     struct sets sets = {0};

@@ -6,7 +6,8 @@
 
 #include "proxy/base/error.h"
 
-/* wire_parse_object with another limit in bytes: answers may be larger than bodies. */
+/* Works like wire_parse_object with another byte limit, as responses may be larger than
+ * requests. */
 json_t *wire_parse_bounded(const char *body, size_t length, size_t limit, struct error *error);
 
 #endif

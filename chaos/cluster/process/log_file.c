@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * A shortened log consists of its first LOG_FILE_KEPT_BYTES, a marker of fixed length,
- * and the most recent output. The marker holds the count of dropped bytes, so the file is the only
- * state, and flock lets the writers take turns. The end of the file is always current. */
+/* Theory of operation. A shortened log consists of its first LOG_FILE_KEPT_BYTES, a marker of fixed
+ * length, and the most recent output. The marker holds the count of dropped bytes, so the file is
+ * the only state, and flock lets the writers take turns. The end of the file is always current. */
 #include "chaos/cluster/process/log_file.h"
 
 #include <fcntl.h>

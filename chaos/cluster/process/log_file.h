@@ -1,4 +1,4 @@
-/* Log files of bounded size. Several processes may append to the same file. */
+/* Writes log files of bounded size. Several processes may append to the same file. */
 #ifndef SEVER_CHAOS_CLUSTER_PROCESS_LOG_FILE_H
 #define SEVER_CHAOS_CLUSTER_PROCESS_LOG_FILE_H
 

@@ -1,40 +1,37 @@
-/* Theory of operation
+/* Theory of operation. No process may outlive the run, however sever exits. Everything that a node
+ * starts belongs to it, even after it leaves its group, session and parent. Each process therefore
+ * has a reaper:
  *
- * Nothing may be left behind, whatever happens to this process, and whatever a node started belongs
- * to it, even when it left its group, its session and its parent. So above each process is a guard:
+ *     sever -> reaper -> process -> its descendants
  *
- *     sever -> guard -> process -> whatever that starts
+ * The reaper is a fork of sever that never calls exec. It is a subreaper, so orphans become its
+ * children and all descendants stay below it. It copies the process's output from a pipe to a log
+ * of bounded size (log_file.h), and it handles these signals:
  *
- * The guard is a fork of this process that never execs. It is a subreaper: what loses its parent
- * becomes its child, so everything that the process ever started stays below it in the tree of
- * parents. It copies the output of the process from a pipe to its log, which has a size limit
- * (log_file.h), and it waits for signals:
+ *   SIGTERM  is forwarded to the process.
+ *   SIGUSR1  kills all descendants. It comes from process_kill, or from the kernel when sever dies,
+ *            even by kill -9.
+ *   SIGCHLD  reaps a child. Once the process has exited, the other descendants are killed.
  *
- *   SIGTERM  to pass on to the process
- *   SIGUSR1  to kill all that is below: from process_kill, or from the kernel when this process
- *            dies, kill -9 included
- *   SIGCHLD  to reap; once the process has ended, what is left below is killed too
+ * The reaper exits when it has no descendants, so waiting for it waits for all of them. SIGKILL
+ * cannot end the init of a PID namespace while a stopped outside parent has yet to reap a process
+ * in it (`severctl lab exec` after Ctrl-Z). After half a minute the reaper leaves that init to the
+ * kernel, which ends it when the parent continues.
  *
- * and ends when nothing is below it any more. To wait for the guard is to wait for all of it. There
- * is one thing that SIGKILL does not end: the first process of a pid namespace, while somebody
- * outside who started a process in there does not take note of its end, because he is stopped (a
- * severctl lab exec, with Ctrl-Z). After half a minute the guard leaves that to the kernel: it dies
- * when he goes on.
+ * For a lab node, the reaper stays outside, where it sees all processes:
  *
- * In a node of a lab the guard stays outside, where it sees all processes, and the way in is
+ *     reaper -> entrant, which enters the node's namespaces -> process, in its PID namespace
  *
- *     guard -> entrant, which goes into the node's namespaces -> process, in its pid namespace
+ * The entrant makes the process a child of the reaper (CLONE_PARENT) and exits, so no parent stands
+ * between the two. Orphans in the node become children of the node init, its *home*, which runs
+ * nothing else. The descendants of home therefore count like those of the reaper, and the kernel
+ * kills them all when home exits.
  *
- * The entrant makes the process a child of the guard (CLONE_PARENT) and ends: there is no parent
- * between the two whose death would mean anything. What loses its parent in there becomes a child
- * of the node's first process, its *home*, which runs nothing else: so home's descendants are ours
- * as the guard's are. When home ends, the kernel ends all of it.
+ * The tracer that gives a node its clock is not below the reaper. It is not paused with the node,
+ * and exits by itself afterwards.
  *
- * The tracer that gives a node its clock is not below the guard: it is not paused with the node,
- * and ends by itself after it.
- *
- * Should somebody kill a guard, the parent-death signal ends its process, and the rest becomes a
- * child of this process, also a subreaper, for proc_kill_children to find. */
+ * If a reaper is killed, the parent-death signal kills its process. The remaining descendants
+ * become children of sever, which is also a subreaper, and proc_kill_children finds them. */
 #include "chaos/cluster/process/process.h"
 
 #include <errno.h>
@@ -65,7 +62,7 @@
 #define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
 enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = 64 * 1024 };
 
-/* The descriptors of a guard. The one after them is kept_fd. */
+/* These are the descriptors of a reaper. kept_fd follows them. */
 enum { REAPER_OUTPUT = 3, REAPER_LOG, REAPER_SIGNALS, REAPER_FILES_END };
 
 struct process_shared {
@@ -85,7 +82,7 @@ int process_init(int keep_fd, struct error *error)
     return 0;
 }
 
-/* ---- the guard ------------------------------------------------------------------------------- */
+/* ---- the reaper ------------------------------------------------------------------------------ */
 
 /* files: those from REAPER_OUTPUT on. All others are closed. */
 static void reaper_arrange_files(int files[4])
@@ -121,8 +118,8 @@ static int reaper_wait(int *output, int timeout_ms)
                : 0;
 }
 
-/* Copies what is still in the pipe. A visitor may have left processes in the node that write to it.
- * They must not die of SIGPIPE, so a child of the guard goes on copying until they have ended. */
+/* Copies what is still in the pipe. Other processes in the node may still write to it. They must
+ * not die of SIGPIPE, so a child of the reaper keeps copying until they have exited. */
 static void reaper_finish_log(int output, bool visits)
 {
     int unread = 0;
@@ -167,7 +164,7 @@ static bool something_lives(pid_t home, int home_fd)
     return lives;
 }
 
-/* Returns when nothing is below the guard. */
+/* Returns when the reaper has no descendants left. */
 static void reaper_watch(struct process_shared *shared, pid_t home, int *output)
 {
     uint64_t killed_ns = 0; /* when that was begun */
@@ -220,7 +217,7 @@ static int become(const struct process_setup *setup, pid_t parent)
     return done && getppid() == parent ? 0 : -1;
 }
 
-/* In the child of the guard, up to the exec. parent: the guard, 0 when it is out of sight. */
+/* Runs in the reaper's child until the exec. `parent` is the reaper, or 0 if it is not visible. */
 static void child_main(const struct process_setup *setup, pid_t parent, int log_fd, int report_fd)
 {
     setpgid(0, 0);

@@ -1,10 +1,9 @@
-/* Processes that can't outlive the run, with everything they start, wherever that went: each below
- * a guard of its own, which ends when nothing is left below it. One that runs in a node of a lab
- * leaves what loses its parent to the node's first process, so that counts too; what others start
- * in the node (severctl lab exec) does not, as long as its parents live.
+/* Runs processes that cannot outlive the run, and neither can their descendants. Each has its own
+ * reaper, which exits when no descendant is left. In a lab node, orphans go to the node init and
+ * count too. Processes that others start there (`severctl lab exec`) count only once orphaned.
  *
- * All of it is for one thread: a guard's parent-death signal is bound to the thread that started
- * it. */
+ * Use these functions from one thread, because a reaper's parent-death signal is bound to the
+ * thread that started it. */
 #ifndef SEVER_CHAOS_CLUSTER_PROCESS_PROCESS_H
 #define SEVER_CHAOS_CLUSTER_PROCESS_PROCESS_H
 
@@ -16,8 +15,8 @@
 #include "chaos/cluster/process/proc.h"
 #include "proxy/base/error.h"
 
-/* Makes this process a subreaper. keep_fd (or -1): a descriptor that guards hold as long as they
- * live. Call before anything is started. */
+/* Makes this process a subreaper. Reapers hold keep_fd (or -1) open while they live. Call this
+ * before starting any process. */
 int process_init(int keep_fd, struct error *error);
 
 struct process_shared;
@@ -29,10 +28,10 @@ struct process {
     bool running;   /* it, or something that it started */
     int status;     /* wait status of pid, once it does not run */
     bool went_back; /* it ended well and left something running, as what goes to the background */
-    struct process_shared *shared; /* with the guard; private */
+    struct process_shared *shared; /* This is private, and shared with the reaper. */
 };
 
-/* The clock whose replaced vDSO it and all that it starts get, where that can be done. */
+/* The process and its descendants get this clock's replacement vDSO, where that is possible. */
 struct process_clock {
     char *page;  /* NULL: none */
     bool insist; /* see clock_tracer_join */

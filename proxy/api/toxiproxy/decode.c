@@ -167,7 +167,7 @@ static int add_proxy(const json_t *item, const struct toxiproxy_proxy *proxy,
     return code;
 }
 
-/* What GET /proxies answers, {NAME: PROXY, ...}, as an array; all else as it is. */
+/* Converts a response of GET /proxies, {NAME: PROXY, ...}, to an array. Other values are kept. */
 static json_t *list_shown(json_t *json)
 {
     const char *name;

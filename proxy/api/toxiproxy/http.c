@@ -147,7 +147,7 @@ bool toxiproxy_wants_body(const struct toxiproxy_request *request)
             strcmp(request->path->method, "PATCH") == 0);
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 /* Twenty characters that no other request has, in the form that clients log. */
 static void format_request_id(struct api *api, char id[REQUEST_ID_SIZE])

@@ -14,20 +14,20 @@ struct toxiproxy_call {
     json_t *answer;   /* a new reference; NULL for none */
     struct text page; /* instead of answer */
     const char *page_type;
-    struct error error; /* its message is the answer to a refusal */
+    struct error error; /* Its message is the body of an error response. */
 };
 
-/* Returns the HTTP status. From 400 on call->error is the answer, unless there is another. */
+/* Returns the HTTP status. From 400 on, call->error is the response unless another was set. */
 typedef unsigned (*toxiproxy_handler)(struct toxiproxy_call *call);
 
 struct toxiproxy_path;
 
 /* What the headers decide. */
 struct toxiproxy_request {
-    const struct toxiproxy_path *path; /* NULL: `status` is the answer */
+    const struct toxiproxy_path *path; /* If this is NULL, `status` is the response. */
     unsigned status;
     char proxy[API_SEGMENT_MAX], toxic[API_SEGMENT_MAX];
-    struct text location; /* of 301; freed with the answer */
+    struct text location; /* This target of a 301 is freed with the response. */
 };
 
 /* Whether a path of this server is not the native API's. */
@@ -36,10 +36,10 @@ bool toxiproxy_has(const char *path);
 void toxiproxy_check(struct toxiproxy_request *request, struct MHD_Connection *connection,
                      const char *method, const char *path);
 bool toxiproxy_wants_body(const struct toxiproxy_request *request);
-/* Runs the handler, or answers what was decided before. */
+/* Runs the handler, or creates the response that was decided earlier. */
 struct MHD_Response *toxiproxy_respond(struct toxiproxy_request *request, struct api_call *call,
                                        const struct text *body, unsigned *status);
-/* The answer to a request that is refused for another reason. */
+/* Creates the response to a request that is refused for another reason. */
 struct MHD_Response *toxiproxy_refuse(struct toxiproxy_request *request, unsigned status,
                                       const char *message);
 

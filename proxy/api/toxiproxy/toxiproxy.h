@@ -62,10 +62,10 @@ int toxiproxy_check_loss(const struct ruleset_fault *toxic, bool segments, struc
 /* Attributes and toxicity that the JSON has replace those of *toxic, which toxiproxy_is_toxic. */
 int toxiproxy_update_toxic(const json_t *json, struct ruleset_fault *toxic, struct error *error);
 
-/* The proxies of a configuration file, an array or what GET /proxies answers. They are appended to
- * the ruleset with the toxics that an item may have in "toxics". Places are "proxy 2" or "proxy 2,
- * toxic 1". Each unknown key adds a line with its place to `warnings`. On failure the ruleset may
- * have some of the proxies. */
+/* Appends the proxies of a configuration file, which is an array or a response of GET /proxies, to
+ * the ruleset, each with its "toxics". Places have the form "proxy 2" or "proxy 2, toxic 1". Each
+ * unknown key adds a line with its place to `warnings`. On failure, the ruleset may have some of
+ * the proxies. */
 int toxiproxy_decode_config(const char *text, size_t length, struct ruleset *ruleset,
                             struct text *warnings, struct error *error);
 

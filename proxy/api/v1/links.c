@@ -146,7 +146,7 @@ static size_t count_cut_links(const struct ruleset *ruleset)
     return cut;
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 static json_t *count(uint64_t value)
 {

@@ -48,7 +48,7 @@ export async function remove(collection: string, name: string): Promise<void> {
   await request('DELETE', `${collection}/${encodeURIComponent(name)}`);
 }
 
-/** Hands over an answer without end piece by piece, until it ends or `signal` says so. */
+/** Passes on an endless response piece by piece, until it ends or `signal` aborts it. */
 export async function stream(
   path: string, signal: AbortSignal, take: (piece: Uint8Array) => void,
 ): Promise<void> {

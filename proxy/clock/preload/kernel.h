@@ -13,7 +13,7 @@
 #define KERNEL_CALLS_OURSELVES 0
 #endif
 
-/* What the kernel answers: a result, or a negative errno. errno itself stays as it is. */
+/* Returns the kernel's result or a negative errno, and leaves errno unchanged. */
 static inline long kernel_call(long number, long a, long b, long c, long d, long e, long f)
 {
 #if defined(__x86_64__)

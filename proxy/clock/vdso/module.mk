@@ -1,5 +1,5 @@
-# The replaced vDSO, where there is an entry for the processor: without libc, and with integer
-# registers only, which is all that its entry saves. It becomes part of the archive of proxy/clock.
+# The replacement vDSO is built for processors that have an entry file. It uses no libc, and only
+# the integer registers that its entry saves. It becomes part of the archive of proxy/clock.
 # It ignores the user's flags, because hardening options insert calls to libc.
 CLOCK_ENTRY := $(wildcard proxy/clock/vdso/entry_$(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null))).S)
 CLOCK_IMAGE := $(BUILD)/obj/proxy/clock/vdso/image.so
