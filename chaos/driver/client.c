@@ -1,8 +1,6 @@
-/* Theory of operation
- *
- * The driver of systems that sever has none for: programs that are not ours (chaos/driver/external)
- * do the talking. Each client of the workload asks its program; what is asked of a node itself goes
- * to the program beside it. */
+/* This driver serves systems that have no built-in one, through external client programs
+ * (chaos/driver/external). Each workload client sends its requests to its own program. Status
+ * queries about a node go to that node's separate program. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,13 +59,13 @@ static int await(void *client, uint64_t deadline_ns, struct error *error)
 }
 
 /* 0 with the answer, which the caller frees. */
-static int ask_program(struct client *self, json_t *question, uint64_t deadline_ns, json_t **answer,
+static int ask_program(struct client *self, json_t *request, uint64_t deadline_ns, json_t **answer,
                        bool *sent, struct error *error)
 {
     *error = self->error;
     if (self->program)
-        return program_ask(self->program, &self->asker, question, deadline_ns, answer, sent, error);
-    json_decref(question);
+        return program_ask(self->program, &self->asker, request, deadline_ns, answer, sent, error);
+    json_decref(request);
     return error->code;
 }
 
@@ -118,29 +116,29 @@ static int tell(void *client, uint64_t deadline_ns, struct text *out)
 
 static bool ping(void *client, uint64_t deadline_ns)
 {
-    struct text told = {0};
-    bool ready = tell(client, deadline_ns, &told) == 0 &&
-                 resp_info_has_line(text_get(&told), told.length, "ready:1");
-    text_free(&told);
+    struct text status = {0};
+    bool ready = tell(client, deadline_ns, &status) == 0 &&
+                 resp_info_has_line(text_get(&status), status.length, "ready:1");
+    text_free(&status);
     return ready;
 }
 
 /* ---- before and after ------------------------------------------------------------------------ */
 
 /* 0 with the answer; an answer that is an error is -EAGAIN, and told. */
-static int ask(struct client *self, const char *question, uint64_t deadline_ns, json_t **answer,
+static int ask(struct client *self, const char *request, uint64_t deadline_ns, json_t **answer,
                struct error *error)
 {
     int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
-                                 json_pack("{s:s}", "type", question), deadline_ns, answer, error);
+                                 json_pack("{s:s}", "type", request), deadline_ns, answer, error);
     const char *type = json_string_value(json_object_get(*answer, "type"));
     const char *text = json_string_value(json_object_get(*answer, "text"));
     if (code < 0 || !type || strcmp(type, "error") != 0)
         return code;
     json_int_t number = json_integer_value(json_object_get(*answer, "code"));
     const char *node = programs_node_name(self->place.programs, self->place.node);
-    return text && *text ? error_set(error, -EAGAIN, "'%s' failed on %s: %s", question, node, text)
-                         : error_set(error, -EAGAIN, "'%s' failed on %s with error %lld", question,
+    return text && *text ? error_set(error, -EAGAIN, "'%s' failed on %s: %s", request, node, text)
+                         : error_set(error, -EAGAIN, "'%s' failed on %s with error %lld", request,
                                      node, (long long)number);
 }
 
@@ -206,13 +204,13 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     struct client *self = client;
     json_t *answer = NULL;
     bool final = programs_client(self->place.programs)->answers[EXPERIMENT_REQUEST_FINAL];
-    const char *question = final ? "final" : "read";
+    const char *request = final ? "final" : "read";
     if (!final && self->place.workload->kind == EXPERIMENT_QUEUE)
         return drain(self, deadline_ns, values, count, error);
-    int code = ask(self, question, deadline_ns, &answer, error);
+    int code = ask(self, request, deadline_ns, &answer, error);
     if (code == 0 && driver_read_elements(answer, values, count) < 0)
         code = error_set(error, -EPROTO, "the response of %s to '%s' is not a list of numbers",
-                         programs_node_name(self->place.programs, self->place.node), question);
+                         programs_node_name(self->place.programs, self->place.node), request);
     json_decref(answer);
     return code;
 }

@@ -1,20 +1,17 @@
-/* Theory of operation
+/* A set is a table of unique rows in the database "postgres". Each list is a row with an array,
+ * registers and accounts are lists of one element, and strings are rows too. Transactions use the
+ * server's default_transaction_isolation. A transaction whose COMMIT was never sent did not happen.
  *
- * A set is a table of unique rows in the database "postgres"; lists are arrays, a row for each, and
- * registers and accounts lists of one. Strings are rows, too. Transactions have the isolation level
- * that the server gives them (default_transaction_isolation). One whose COMMIT was never sent did
- * not happen.
+ * libpq is used without blocking. Every wait polls its socket and the descriptor that ends the run,
+ * so deadlines are exact. Each INSERT is its own transaction (autocommit), and was rolled back if
+ * the server responds with an ERROR. If the session ends instead (FATAL, or a lost connection), the
+ * commit may have come first. With synchronous replication it then exists locally, but maybe
+ * nowhere else. The same holds if the wait for the standby is cancelled: the server then reports
+ * success with a warning.
  *
- * libpq without blocking: every wait is a poll() on its socket and on the descriptor that ends the
- * run, so deadlines are exact. Each INSERT is a transaction of its own (autocommit). One that the
- * server answers with an ERROR was rolled back; when the session ends instead (FATAL, or the
- * connection), the commit may have come first: with synchronous replication it is then there
- * locally, and nobody knows where else. So it is when somebody cancels the wait for the standby:
- * the server answers that it is done, and warns.
- *
- * A session that was given up stays at the server as long as its commit waits, a client's place
- * among max_connections with it. Each client's sessions have a name of its own (application_name):
- * the next one ends those before it, and before the set is read all clients' are ended. */
+ * An abandoned session stays on the server, and counts towards max_connections, as long as its
+ * commit waits. Each client's sessions have their own application_name. A new session terminates
+ * the client's earlier ones, and those of all clients are terminated before the set is read. */
 #include <errno.h>
 #include <libpq-fe.h>
 #include <poll.h>

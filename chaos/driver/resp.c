@@ -1,12 +1,10 @@
-/* Theory of operation
+/* Sockets are non-blocking. Every wait polls the socket and a descriptor that tells the caller's
+ * thread to give up. Deadlines are therefore exact, and a run that ends early does not wait for
+ * servers that have stopped responding.
  *
- * Sockets are non-blocking; every wait is a poll() on the socket and, beside it, on a descriptor
- * that tells the caller's thread to give up. So a deadline is exact and a run that ends early does
- * not wait for servers that no longer answer.
- *
- * Whether anything of a command left (`sent`) decides between "did not happen" and "nobody knows",
- * which is why resp_call tells it and why a connection that the server has closed meanwhile is
- * found before the next command is written to it (resp_is_usable). */
+ * Whether any part of a command was sent decides between a failed and an unknown outcome. For that
+ * reason resp_call reports it in `sent`, and resp_is_usable detects a connection that the server
+ * has closed before the next command is written to it. */
 #include "chaos/driver/resp.h"
 
 #include <errno.h>

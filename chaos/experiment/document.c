@@ -1,9 +1,9 @@
-/* Theory of operation. The text is first checked to be UTF-8 without control characters (libfyaml
- * stops in silence at bytes that it does not know). Then libfyaml's events are folded into a tree:
- * a stack holds the lists and maps that are open, each new value is attached to the top, and a map
- * takes keys and values in turn. Every value carries its weight (values in it) and height, and an
- * alias adds the weight of what it stands for to all that contain it: the limits therefore hold
- * for the tree as a reader walks it, although an alias shares its target and costs nothing. */
+/* The text must be UTF-8 without control characters, because libfyaml stops silently at bytes that
+ * it does not know. Its events are then folded into a tree. A stack holds the open lists and maps,
+ * each new value is attached to the top one, and a map takes keys and values alternately. Every
+ * value records its weight (the number of values in it) and height, and an alias adds its target's
+ * weight to everything that contains it. The limits therefore apply to the tree as a reader walks
+ * it, although an alias shares its target and takes no memory. */
 #include "chaos/experiment/document.h"
 
 #include <errno.h>

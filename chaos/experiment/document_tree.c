@@ -1,4 +1,4 @@
-/* The tree itself, which needs no YAML library: the simulator's page builds one without a text. */
+/* The tree needs no YAML library, so the simulator's web UI can build one without a text. */
 #include <stdlib.h>
 #include <string.h>
 

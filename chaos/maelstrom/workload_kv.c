@@ -1,11 +1,11 @@
-/* lin-kv: each key must be a linearizable register.
+/* In lin-kv, each key must be a linearizable register.
  *
- * Two clients a node share a key; the first of each only reads, so that reads go on while writes
- * hang. They move on to a new key before its search gets long.
+ * Two clients per node share a key. The first of them only reads, so that reads continue while
+ * writes hang. The clients move on to a new key before the checker's search becomes long.
  *
- * To Maelstrom "no such key" and "not the expected value" are refusals like any other, and say
- * nothing of the register. The verdict follows that; if they were untrue, a warning tells. A
- * strict test believes them: they are how a store tells that it has lost a key. */
+ * Maelstrom treats "no such key" and "not the expected value" as refusals that say nothing about
+ * the register. The verdict does the same, and warns if they were untrue. A strict test takes them
+ * as observations, because they are how a store reveals that it has lost a key. */
 #include "chaos/check/finding.h"
 #include "chaos/maelstrom/world.h"
 
