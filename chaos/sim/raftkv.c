@@ -9,7 +9,7 @@
 #include "chaos/sim/raft_disk.h"
 #include "chaos/sim/system.h"
 #include "examples/raftkv/node/client.h"
-#include "examples/raftkv/node/frame.h"
+#include "examples/raftkv/node/message.h"
 #include "proxy/base/random.h"
 
 /* ------------------------------------------------------------------ what the node asks for --- */
@@ -74,7 +74,7 @@ static bool send_message(void *context, const struct raft_message *message)
     struct raftkv *raftkv = context;
     if (get_link(context, message->to) != NODE_LINK_UP)
         return false;
-    frame_write_message(&raftkv->frame, message);
+    message_write_frame(&raftkv->frame, message);
     raftkv->outlet.send(raftkv->outlet.context, raftkv->places[message->to], label_of(message),
                         bytes_get(&raftkv->frame), bytes_length(&raftkv->frame));
     bytes_consume(&raftkv->frame, bytes_length(&raftkv->frame));
@@ -203,6 +203,7 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     struct raftkv *raftkv = context;
     struct node *node = &raftkv->node;
     struct frame frame;
+    struct raft_message message;
     const char *problem = "an unexpected frame";
     size_t used;
     uint8_t peer = 0;
@@ -211,9 +212,10 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     if (peer == raftkv->options.common.node_count)
         return; /* it has other peers */
     set_time(raftkv, time);
-    if (frame_read(bytes, length, &frame, &used, &problem) == 1 && frame.kind == FRAME_MESSAGE) {
-        node_receive(node, peer, &frame.message);
-        raft_message_release(&frame.message);
+    if (frame_read(bytes, length, &frame, &used, &problem) == 1 &&
+        !(problem = message_read_frame(&frame, &message))) {
+        node_receive(node, peer, &message);
+        raft_message_release(&message);
     } else {
         node_log(node, LOG_LEVEL_WARN, "%s: a message from %s is dropped: %s",
                  raftkv->options.common.id, node_name(node, peer), problem);
@@ -248,7 +250,7 @@ static void ask(void *context, unsigned client, const void *bytes, size_t length
         (*link)->number = client;
         client_open(&(*link)->client, &raftkv->node);
     }
-    bytes_append(&(*link)->client.in, bytes, length);
+    bytes_append(&(*link)->client.session.in, bytes, length);
     client_take(&(*link)->client);
 }
 
@@ -264,11 +266,11 @@ static bool advance(const struct raftkv *raftkv, struct connection *connection)
 {
     struct client *client = &connection->client;
     client_advance(client);
-    bool was_full = !client_may_take_more(client);
-    if (bytes_length(&client->out))
-        raftkv->outlet.answer(raftkv->outlet.context, connection->number, bytes_get(&client->out),
-                              bytes_length(&client->out));
-    bytes_consume(&client->out, bytes_length(&client->out));
+    bool was_full = !client_may_take_more(&client->session);
+    if (bytes_length(&client->session.out))
+        raftkv->outlet.answer(raftkv->outlet.context, connection->number,
+                              bytes_get(&client->session.out), bytes_length(&client->session.out));
+    bytes_consume(&client->session.out, bytes_length(&client->session.out));
     return client_can_go_on(client, was_full);
 }
 
@@ -279,10 +281,10 @@ static bool respond_clients(struct raftkv *raftkv)
     bool again = false;
     for (struct connection **link = &raftkv->connections; *link;) {
         struct client *client = &(*link)->client;
-        if (client->dirty)
-            client->dirty = advance(raftkv, *link);
-        again = again || client->dirty;
-        if (client->closing && !client->first)
+        if (client->session.dirty)
+            client->session.dirty = advance(raftkv, *link);
+        again = again || client->session.dirty;
+        if (client->session.closing && !client->first)
             drop_connection(link); /* it said QUIT, or nonsense */
         else
             link = &(*link)->next;

@@ -6,17 +6,18 @@
 #include <string.h>
 
 #include "examples/raftkv/core/raft.h"
-#include "examples/raftkv/node/frame.h"
+#include "examples/raftkv/node/message.h"
 #include "proxy/base/crc32c.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct frame frame;
+static struct raft_message decoded;
 
 static void check_round_trip(const uint8_t *bytes, size_t length)
 {
     struct bytes again = {0};
-    frame_write_message(&again, &frame.message);
+    message_write_frame(&again, &decoded);
     if (bytes_length(&again) != length || memcmp(bytes_get(&again), bytes, length) != 0)
         abort();
     bytes_free(&again);
@@ -35,16 +36,16 @@ static void read_all(const uint8_t *data, size_t size, struct raft *raft,
                 abort();
             return;
         }
-        if (frame.kind == FRAME_MESSAGE) {
+        if (!message_read_frame(&frame, &decoded)) {
             check_round_trip(data + at, used);
-            frame.message.from = 1;
-            struct raft_event receive = {.type = RAFT_EVENT_RECEIVE, .message = &frame.message};
+            decoded.from = 1;
+            struct raft_event receive = {.type = RAFT_EVENT_RECEIVE, .message = &decoded};
             struct raft_event tick = {.type = RAFT_EVENT_TICK};
             raft_step(raft, &receive, now_ns, actions);
             now_ns += UINT64_C(40000000);
             raft_step(raft, &tick, now_ns, actions);
             raft_actions_clear(actions);
-            raft_message_release(&frame.message);
+            raft_message_release(&decoded);
         }
         at += used;
     }

@@ -3,8 +3,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "examples/common/resp.h"
 #include "examples/raftkv/node/kv.h"
-#include "examples/raftkv/node/resp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,9 +6,9 @@ SIM_PAGE := $(BUILD)/share/sever/page.html
 
 # chaos/sim and all that it may use, but for what reads files, needs a kernel or checks strings.
 WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register experiment) proxy/fault \
-    examples/apkv/core examples/raftkv/core examples/raftkv/node
+    examples/common examples/apkv/core examples/raftkv/core examples/raftkv/node
 WASM_SOURCES := $(filter-out chaos/experiment/document.c,$(wildcard $(WASM_DIRECTORIES:=/*.c))) \
-    $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c error log plain random text units) \
+    $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c error log option plain random text units) \
     $(patsubst %,chaos/history/%.c,history reads tally txn) chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
 WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto
@@ -17,7 +17,7 @@ OBJECTS += $(WASM_OBJECTS) $(BUILD)/obj/chaos/web/wasm/examples.o
 # Small, but for the files that each message passes through.
 WASM_OPT := -Oz
 $(patsubst %,$(WASM)/%.o,$(addprefix chaos/sim/,events network connection node recording) chaos/web/wasm/sort \
-    examples/raftkv/node/frame examples/raftkv/node/bytes proxy/base/crc32c): WASM_OPT := -Os
+    examples/common/frame examples/common/bytes examples/raftkv/node/message proxy/base/crc32c): WASM_OPT := -Os
 
 $(WASM)/%.o: %.c $(STAMP)
 	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) $(WASM_OPT) -std=c11 -Wall $(WERROR_FLAG) \

@@ -1,7 +1,8 @@
-/* Commands on data. Each reads the table, and changes it by items, as a peer would.
+/* Implements the commands that read and write data. A command changes the table by merging
+ * items, just as a message from a peer does.
  *
- * A key is a string, a set or a hash. Two sides of a split can make it two of these at once: then
- * each command sees its own, until somebody deletes the key. */
+ * A key holds a string, a set or a hash. The two sides of a partition can give one key different
+ * types. Each command then sees the value of its own type, until the key is deleted. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

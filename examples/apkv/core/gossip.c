@@ -1,25 +1,23 @@
-/* How replicas find out what they lack.
+/* Implements anti-entropy, by which replicas find and fetch the data that they lack.
  *
- * Theory of operation
+ * A client's change is sent to all peers at once as NEWS, which is fast but may be lost. So each
+ * replica also sends its 9-byte digest periodically. A peer with a different digest walks down
+ * the branches of the digest tree that differ, and fetches what it lacks.
  *
- * What a client changes goes to all peers at once (NEWS). That is quick and may be lost. So each
- * replica tells its digest from time to time, 9 bytes; a peer with another one walks down the tree
- * of digests, along the branches that differ, and fetches what it lacks:
- *
- *   DIGEST  digest u64                                  of the whole table
+ *   DIGEST  digest u64                            announces the digest of the whole table
  *   NEWS    items
- *   ASK     question u32, nodes u32 each                what are the digests of their children?
- *   TELL    question u32, 16 digests u64 for each node
- *   FETCH   question u32, leaves: number u16, cell count u32, (hash u64, digest u64) of each cell
- *                                                       what do you have besides?
- *   GIVE    question u32, complete u8, items            with complete 0 there is more
+ *   ASK     request u32, nodes u32 each           requests the digests of the nodes' children
+ *   TELL    request u32, 16 digests u64 for each node
+ *   FETCH   request u32, leaves: number u16, cell count u32, (hash u64, digest u64) of each cell
+ *                                                 requests the cells that are not listed
+ *   GIVE    request u32, complete u8, items       has more to follow if complete is 0
  *
- * Each side walks for itself, and what it answers needs no memory of what was asked before. One
- * question is out at a time, and an answer has some 256 KiB, or one large item: that is all that
- * can stand in the way of news on a slow link. An answer that doesn't come ends the walk, and the
- * next digest begins another.
+ * Each side runs its own walk, and responding needs no state. Only one request is outstanding at
+ * a time, and a response holds about 256 KiB or one large item, which bounds how long NEWS can
+ * be delayed on a slow link. A lost response ends the walk, and the next digest starts another.
  *
- * While clients write, digests differ by what is on its way. So walks have a pause between them. */
+ * While clients write, digests always differ by the changes in flight, so there is a pause
+ * between walks. */
 #include <assert.h>
 
 #include "examples/apkv/core/replica_state.h"
@@ -77,7 +75,7 @@ static void end_walk(struct walk *walk)
     walk->count = walk->asked = 0;
 }
 
-/* How many of the last nodes go into one question: all of one kind, leaves or others. */
+/* How many of the last nodes go into one request: all of one kind, leaves or others. */
 static uint32_t choose_nodes(const struct walk *walk)
 {
     uint32_t chosen = 1;
@@ -112,7 +110,7 @@ static void ask_next(struct replica *replica, uint8_t number, uint64_t now_ns,
     uint32_t chosen = choose_nodes(walk), last = walk->count - 1;
     bool leaves = level_of(walk->nodes[last]) == LEAF_LEVEL;
     struct bytes *out = begin_message(output, number, leaves ? MESSAGE_FETCH : MESSAGE_ASK);
-    bytes_append_number(out, ++walk->question, 4);
+    bytes_append_number(out, ++walk->request, 4);
     walk->asked = 0;
     while (walk->asked < chosen && bytes_length(out) < PORTION_BYTES) {
         uint32_t node = walk->nodes[last - walk->asked++];
@@ -218,11 +216,11 @@ static const char *respond_ask(struct arrival *arrival)
     return NULL;
 }
 
-/* True when this is the answer to the question that is out. */
+/* True when this is the answer to the request that is out. */
 static bool take_request(struct arrival *arrival)
 {
     struct walk *walk = &arrival->peer->walk;
-    if (take_number(arrival, 4) != walk->question || walk->asked == 0)
+    if (take_number(arrival, 4) != walk->request || walk->asked == 0)
         return false;
     walk->patience_ns = 0;
     return true;

@@ -1,3 +1,4 @@
+/* Encodes and decodes items in the format that item.h describes. */
 #include "examples/apkv/core/item.h"
 
 #include <assert.h>

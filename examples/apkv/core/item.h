@@ -1,16 +1,15 @@
-/* The unit of everything that replicas tell each other and write down: what is known of one cell,
- * or a part of that. It is given to table_merge, as often and in whatever order it comes.
+/* An item holds all or part of the state of one cell. Replicas send and store nothing but items,
+ * and table_merge accepts them in any order and any number of times.
  *
  *   item    kind u8, key length u16, name length u16, key, name,
  *           stamp u64, and unless that is 0: writer u64, deleted u8, value length u32, value,
- *           share count u16, shares                                    (little endian)
+ *           share count u16, shares                                    (little-endian)
  *   share   replica u64, added u64, taken u64, added_gone u64, taken_gone u64
  *
- * A cell has two parts. The register is the last write: the one with the highest stamp, or with the
- * higher writer or value where stamps are equal. Of a member it only tells when that was added
- * last: it has no value, and is never deleted; members of earlier versions have none. The shares
- * are what each replica has counted: numbers that only grow, and of two that are told the larger
- * one is right. */
+ * A cell has two parts. The register holds the write with the highest timestamp, and ties are
+ * broken by the writer and then by the value. For a set member it only records when the member
+ * was last added: it has no value and is never deleted, and older versions omit it. The shares
+ * hold what each replica has counted. These numbers only grow, so a merge keeps the larger one. */
 #ifndef APKV_CORE_ITEM_H
 #define APKV_CORE_ITEM_H
 
@@ -18,8 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "examples/raftkv/node/bytes.h"
-#include "examples/raftkv/node/resp.h"
+#include "examples/common/bytes.h"
+#include "examples/common/resp.h"
 
 enum {
     ITEM_KEY_MAX = 1024,  /* bytes of a key */

@@ -1,12 +1,12 @@
-/* The command line of apkv. */
+/* Parses the command line of apkv. */
 #ifndef APKV_CORE_OPTIONS_H
 #define APKV_CORE_OPTIONS_H
 
 #include "examples/apkv/core/replica.h"
-#include "examples/raftkv/node/command_line.h"
+#include "examples/common/options.h"
 
 struct apkv_options {
-    struct common_options common;
+    struct common_options common;                /* This must be the first member. */
     struct node_option peers[REPLICA_PEERS_MAX]; /* without this node */
     uint8_t peer_count;
     uint64_t gossip_ns;

@@ -1,3 +1,4 @@
+/* Creates a replica, applies changes to it, and reports its status. */
 #include "examples/apkv/core/replica.h"
 
 #include <assert.h>
@@ -17,7 +18,7 @@ struct replica *replica_create(const struct replica_config *config, uint64_t now
     for (uint8_t i = 0; i < config->peer_count; i++) {
         struct walk *walk = &replica->peers[i].walk;
         walk->nodes = memory_allocate(WALK_MAX * sizeof(*walk->nodes));
-        walk->question = (uint32_t)config->identity; /* not what an earlier life has asked */
+        walk->request = (uint32_t)config->identity; /* not what an earlier life has asked */
     }
     table_create(&replica->table);
     return replica;

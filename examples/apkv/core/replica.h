@@ -1,21 +1,20 @@
-/* A replica that always answers, as a pure core: input are commands, messages and the time, output
- * are answers, messages and what has to be written down.
+/* A replica is an always-available store, written as a pure state machine. Its inputs are
+ * commands, messages and the time. Its outputs are responses, messages and changes to persist.
  *
- * The core reads no clock, opens no file or socket and draws no randomness: the same code runs in
- * the server and under virtual time.
+ * It uses no clock, file, socket or randomness, so the same code runs in the server and in the
+ * simulator. Use it as follows.
  *
- * How to drive it
- *   1. replica_create with an identity that no replica ever had, then replica_load for all that was
- *      written down.
- *   2. For each input: replica_execute or replica_receive, into the same struct replica_output.
- *   3. At the end of a turn, and when replica_next_due_ns is reached: replica_tick.
- *   4. Send the messages. Losing, delaying, repeating and reordering them is allowed.
- *   5. Write `changes` down. With `promised`, answers of this turn wait until that is durable;
- *      without, it may wait: what is lost of it is still with the peer that sent it.
+ *   1. Call replica_create with an identity that has never been used, and then replica_load for
+ *      everything that was persisted.
+ *   2. Pass each input to replica_execute or replica_receive, with the same struct replica_output.
+ *   3. Call replica_tick at the end of a turn, and at replica_next_due_ns.
+ *   4. Send the messages. They may be lost, delayed, duplicated or reordered.
+ *   5. Persist `changes`. If `promised` is set, this turn's responses must wait until they are
+ *      durable. Otherwise the write can be delayed, because the sending peer still has the data.
  *
- * Whoever starts again is a new replica: it goes on from what was written down, which may be an old
- * copy, and numbers what it counts anew. That is why nothing can be counted under a number that
- * somebody has seen already, whatever happened to the folder. */
+ * A restarted node is a new replica. It continues from the persisted state, which may be an old
+ * copy, but counts under its new identity. So it never reuses a count that a peer has already
+ * seen, whatever has happened to the data directory. */
 #ifndef APKV_CORE_REPLICA_H
 #define APKV_CORE_REPLICA_H
 
@@ -23,8 +22,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "examples/raftkv/node/bytes.h"
-#include "examples/raftkv/node/resp.h"
+#include "examples/common/bytes.h"
+#include "examples/common/resp.h"
 
 enum {
     REPLICA_PEERS_MAX = 8,

@@ -1,4 +1,4 @@
-/* The state of a replica. Inside the core. */
+/* Defines the state of a replica. This header is internal to the core. */
 #ifndef APKV_CORE_REPLICA_STATE_H
 #define APKV_CORE_REPLICA_STATE_H
 
@@ -11,13 +11,13 @@ enum {
     PORTION_BYTES = 256 << 10 /* a message of items ends after passing this */
 };
 
-/* A comparison with a peer: one question is out at a time. */
+/* A comparison with a peer: one request is out at a time. */
 struct walk {
     uint32_t *nodes; /* WALK_MAX; level in the highest byte; the next ones are the last */
     uint32_t count;
-    uint32_t asked;    /* of them, the last ones: the question that is out; 0: none is */
-    uint32_t question; /* its number */
-    bool repaired;     /* it has brought something */
+    uint32_t asked;   /* of them, the last ones: the request that is out; 0: none is */
+    uint32_t request; /* its number */
+    bool repaired;    /* it has brought something */
     uint64_t begun_ns, asked_ns, patience_ns;
 };
 
@@ -56,7 +56,7 @@ bool replica_is_full(const struct replica *replica);
 /* Begins a message: to be filled by the caller at once. */
 struct bytes *replica_send(struct replica_output *output, uint8_t peer);
 
-/* Tells the peers what is new, compares with them when it is time, and gives up questions. */
+/* Tells the peers what is new, compares with them when it is time, and gives up requests. */
 void gossip_tick(struct replica *replica, uint64_t now_ns, struct replica_output *output);
 bool gossip_is_reached(const struct replica *replica, const struct peer *peer, uint64_t now_ns);
 

@@ -1,3 +1,4 @@
+/* Implements the table of cells and its tree of digests. */
 #include "examples/apkv/core/table.h"
 
 #include <assert.h>

@@ -1,16 +1,16 @@
-/* Cells, how two states of one become one, and digests by which tables are compared.
+/* The table holds the cells, merges their states, and maintains digests for comparing tables.
  *
- * The merge is commutative, associative and idempotent, because each part of a cell is a maximum:
- * the register that of an order in which no two writes are equal, and each number of a share that
- * of two numbers. So tables that were given the same items are equal, whatever the order was.
+ * The merge is commutative, associative and idempotent, because it takes a maximum of each part
+ * of a cell: of the registers under a total order, and of each number in a share. Tables that
+ * have received the same items are therefore equal, whatever the order was.
  *
- * Digests form a tree. The hash of a cell's key and name says in which of 65536 leaves it is, by
- * its highest 16 bits; the digest of a leaf is the sum of those of its cells, and that of any other
- * node the sum of its 16 children. Cells without a state, which only hold members together, count
- * nothing.
+ * The digests form a Merkle tree. The highest 16 bits of the hash of a cell's key and name
+ * select one of 65536 leaves. The digest of a leaf is the sum of its cells' digests, and that of
+ * any other node is the sum of its 16 children. Cells that only group members have no state and
+ * add nothing.
  *
- * Nothing is ever removed: what was deleted has to be remembered, or a replica that has not heard
- * of it would bring it back. */
+ * Cells are never removed. A deletion must be remembered as a tombstone, or a replica that
+ * missed it would restore the value. */
 #ifndef APKV_CORE_TABLE_H
 #define APKV_CORE_TABLE_H
 

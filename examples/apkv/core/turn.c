@@ -1,3 +1,4 @@
+/* Sends the messages of a turn, and decides when its changes are synced. */
 #include "examples/apkv/core/turn.h"
 
 #include "proxy/base/monotonic.h"

@@ -1,8 +1,8 @@
-/* How a replica's turn ends, in the server and in the simulator (steps 3 to 5 of replica.h).
+/* Ends a replica's turn, in both the server and the simulator (steps 3 to 5 in replica.h).
  *
- * Messages go first: what a peer hears need not be durable here, as nobody is promised anything
- * yet. Changes are synced at once if a client waits for them; what peers have sent can wait a
- * second, for they still have it. */
+ * Messages are sent before the changes are durable, because no client has been acknowledged yet.
+ * Changes are synced at once if a client waits for them. Changes from peers can wait for a
+ * second, because the peers still have them. */
 #ifndef APKV_CORE_TURN_H
 #define APKV_CORE_TURN_H
 

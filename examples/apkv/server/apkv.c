@@ -1,13 +1,11 @@
-/* The server: one turn after the other.
+/* Runs the event loop of the apkv server.
  *
- * Theory of operation
+ * During a turn, messages and commands go to the replica as they arrive, and the responses are
+ * buffered. Then replica_end_turn (turn.h) sends messages and persists the changes with one
+ * fdatasync. The responses are sent only after that.
  *
- * In a turn of the loop, messages from peers and commands of clients go to the replica as they
- * come, and answers gather with each client. Then replica_end_turn (turn.h) sends and writes
- * down, with one fdatasync for the whole turn, and only then clients are answered.
- *
- * No answer waits for another node. When fdatasync fails, what is on the disk is unknown, and the
- * process exits. */
+ * A response never waits for another node. If fdatasync fails, the state of the disk is unknown,
+ * and the process exits. */
 #include "examples/apkv/server/apkv.h"
 
 #include <errno.h>
@@ -19,20 +17,6 @@
 #include "proxy/base/monotonic.h"
 
 enum { RENEW_PAUSE_MS = 5 };
-
-static int limit_clients(struct apkv *apkv, struct error *error)
-{
-    long descriptors = listener_raise_limit();
-    if (descriptors < 0)
-        return error_set(error, (int)descriptors, "can't raise the open file limit: %s",
-                         strerror((int)-descriptors));
-    long left = descriptors - APKV_DESCRIPTORS_RESERVED;
-    if (left < APKV_CLIENTS_MIN)
-        return error_set(error, -EMFILE, "the open file limit is %ld: raise it to at least %d",
-                         descriptors, APKV_DESCRIPTORS_RESERVED + APKV_CLIENTS_MIN);
-    apkv->clients_max = left < APKV_CLIENTS_MAX ? (uint32_t)left : APKV_CLIENTS_MAX;
-    return 0;
-}
 
 static int open_replica(struct apkv *apkv, struct error *error)
 {
@@ -61,7 +45,9 @@ int apkv_open(struct apkv *apkv, const struct apkv_options *options, struct erro
 {
     memset(apkv, 0, sizeof(*apkv));
     apkv->options = options;
-    int code = limit_clients(apkv, error);
+    apkv->clients = (struct connection_list){.handler = &apkv_clients_handler, .context = apkv};
+    int code =
+        connections_set_limit(&apkv->clients, APKV_DESCRIPTORS_RESERVED, APKV_CLIENTS_MAX, error);
     if (!code)
         code = loop_create(&apkv->loop, error);
     if (!code)
@@ -69,7 +55,8 @@ int apkv_open(struct apkv *apkv, const struct apkv_options *options, struct erro
     if (!code)
         code = apkv_peers_open(apkv, error);
     if (!code)
-        code = apkv_clients_listen(apkv, error);
+        code =
+            connections_listen(&apkv->clients, apkv->loop, &options->common.client_address, error);
     if (code)
         apkv_close(apkv);
     apkv->started_ns = monotonic_now_ns();
@@ -78,8 +65,8 @@ int apkv_open(struct apkv *apkv, const struct apkv_options *options, struct erro
 
 void apkv_close(struct apkv *apkv)
 {
-    apkv_clients_close(apkv);
-    apkv_peers_close(apkv);
+    connections_close(&apkv->clients);
+    peers_close(&apkv->peers);
     replica_output_free(&apkv->output);
     replica_destroy(apkv->replica);
     journal_close(apkv->journal);
@@ -125,7 +112,7 @@ static bool finish_turn(struct apkv *apkv)
         fail(apkv, error_text(&error, text, sizeof(text)));
         return false;
     }
-    return apkv_clients_flush(apkv);
+    return connections_flush(&apkv->clients);
 }
 
 static uint64_t next_deadline(const struct apkv *apkv)

@@ -1,3 +1,4 @@
+/* Reads, appends to and compacts the logs of the journal. */
 #include "examples/apkv/server/journal.h"
 
 #include <dirent.h>
@@ -11,7 +12,7 @@
 #include <unistd.h>
 
 #include "examples/apkv/core/item.h"
-#include "examples/raftkv/store/store.h"
+#include "examples/common/store/store.h"
 #include "proxy/base/log.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -52,14 +53,14 @@ static int skip_hard_state(void *context, uint64_t term, uint8_t vote)
     return -EBADMSG; /* no journal has any */
 }
 
-static int load_entry(void *context, uint64_t index, const struct raft_entry *entry)
+static int load_entry(void *context, uint64_t index, const struct store_entry *entry)
 {
     struct journal *journal = context;
     journal->index = index;
-    if (!entry->payload)
+    if (!entry->bytes)
         return -EBADMSG;
-    journal->written += entry->payload->length;
-    return replica_load(journal->replica, entry->payload->bytes, entry->payload->length);
+    journal->written += entry->length;
+    return replica_load(journal->replica, entry->bytes, entry->length);
 }
 
 static int open_log(struct journal *journal, uint32_t number, struct store **store,
@@ -78,7 +79,7 @@ static int open_log(struct journal *journal, uint32_t number, struct store **sto
     return code;
 }
 
-/* Makes the folder; its name is on the disk then. */
+/* Creates the directory, and makes its name durable. */
 static int make_directory(const char *directory, struct error *error)
 {
     if (mkdir(directory, 0700))
@@ -171,10 +172,8 @@ void journal_close(struct journal *journal)
 
 static void add_entry(struct journal *journal, const uint8_t *bytes, size_t length)
 {
-    struct raft_entry entry = {.type = RAFT_ENTRY_COMMAND,
-                               .payload = raft_payload_create(bytes, length)};
-    store_add_entry(journal->store, ++journal->index, &entry);
-    raft_payload_release(entry.payload);
+    store_add_entry(journal->store, ++journal->index,
+                    &(struct store_entry){.bytes = bytes, .length = (uint32_t)length});
     journal->written += length;
     journal->waiting += length;
 }
@@ -184,9 +183,9 @@ void journal_add(struct journal *journal, const struct bytes *changes)
     const uint8_t *bytes = bytes_get(changes);
     size_t length = bytes_length(changes), begin = 0;
     struct item item;
-    for (size_t at = 0, used; length - begin > RAFT_PAYLOAD_MAX; at += used) {
+    for (size_t at = 0, used; length - begin > STORE_ENTRY_MAX; at += used) {
         used = item_read(bytes + at, length - at, &item);
-        if (at + used - begin <= RAFT_PAYLOAD_MAX)
+        if (at + used - begin <= STORE_ENTRY_MAX)
             continue;
         add_entry(journal, bytes + begin, at - begin);
         begin = at;
@@ -221,15 +220,15 @@ static int begin_next(struct journal *journal, struct error *error)
     return open_log(journal, number, &journal->store, error);
 }
 
-static void remove_files(const char *folder)
+static void remove_files(const char *directory)
 {
     static const char *const files[] = {"log", "identity"};
     char path[PATH_BYTES + 16];
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        snprintf(path, sizeof(path), "%s/%s", folder, files[i]);
+        snprintf(path, sizeof(path), "%s/%s", directory, files[i]);
         unlink(path);
     }
-    rmdir(folder);
+    rmdir(directory);
 }
 
 /* A log without one of its files would keep the node from starting: so it loses its name first. */

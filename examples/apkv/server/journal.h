@@ -1,9 +1,9 @@
-/* What a node has written down: everything that changed its replica, in raftkv's durable log.
+/* The journal stores every change of the replica in the durable log of examples/common/store.
  *
- * DIR/journal-N is one log. When it has grown to several times what it says, the next one is begun:
- * changes go there, and everything that is known is copied behind them, in portions. Then the older
- * one goes. Since merging doesn't mind order and repetition, whatever logs a start finds are read,
- * one after the other, and a crash at any moment needs no repair. */
+ * Each DIR/journal-N is one log. When it has grown to several times the size of the data, a new
+ * log is started. New changes go there, and the existing data is copied to it in portions. Then
+ * the old log is deleted. Merging tolerates reordering and duplicates, so a node reads all logs
+ * that it finds at startup, and a crash never needs a repair. */
 #ifndef APKV_SERVER_JOURNAL_H
 #define APKV_SERVER_JOURNAL_H
 

@@ -1,12 +1,10 @@
-/* The step function: what each event does in each role.
+/* Implements the step function, which handles each event according to the node's role.
  *
- * Theory of operation
- *
- * Every message first settles terms (paper 5.1): a newer term makes any node a follower of it, an
- * older one is answered with ours, so that its sender learns. Pre-votes are the exception: they
- * speak of a term that doesn't exist yet. RAFT_EVENT_TICK runs whichever timer is due and, on a
- * leader, makes the AppendEntries of the batch. Elections, replication and reads have their own
- * files. */
+ * A message's term is checked first (paper 5.1). A newer term makes the node a follower. A
+ * message with an older term gets a response with the current one, so that its sender catches
+ * up. Pre-votes are the exception, because they refer to a term that does not exist yet.
+ * RAFT_EVENT_TICK runs the timers that are due and, on a leader, creates the AppendEntries
+ * messages of the batch. Elections, replication and reads have their own files. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>

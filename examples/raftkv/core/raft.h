@@ -1,26 +1,24 @@
-/* Raft as a pure core: raft_step(state, event, now) -> actions.
+/* This is Raft as a pure state machine: raft_step(state, event, now) -> actions.
  *
- * The core reads no clock, opens no file or socket and draws no randomness of its own: time is an
- * argument, the seed of the election timeouts is in the configuration, and everything that has to
- * happen outside is an action. The same code runs in the server and under virtual time.
+ * The core uses no clock, file, socket or outside randomness. The time is an argument, the seed
+ * of the election timeouts is in the configuration, and every external effect is an action. The
+ * same code runs in the server and in the simulator.
  *
- * Section numbers are those of Ongaro and Ousterhout, "In Search of an Understandable Consensus
- * Algorithm (Extended Version)", 2014 [paper], and of Ongaro's dissertation "Consensus: Bridging
- * Theory and Practice", 2014 [thesis].
+ * Section numbers refer to Ongaro and Ousterhout, "In Search of an Understandable Consensus
+ * Algorithm (Extended Version)", 2014 [paper], and to Ongaro's dissertation "Consensus: Bridging
+ * Theory and Practice", 2014 [thesis]. Use the core as follows.
  *
- * How to drive it
- *   1. raft_create, raft_load_hard_state, raft_load_entry for each stored entry.
- *   2. For each input: raft_step into the same struct raft_actions, as often as there is input.
- *   3. raft_step with RAFT_EVENT_TICK: it runs the timers and makes the AppendEntries messages that
- *      the steps before it have made necessary, so that one turn sends one batch.
- *   4. Carry the actions out *in the order of the fields of struct raft_actions*, above all: what
- * is to be persisted must be durable before anything after it is done. raft_actions_clear.
- *   5. Call again with the next input, or with RAFT_EVENT_TICK at raft_next_due_ns.
+ *   1. Call raft_create, raft_load_hard_state, and raft_load_entry for each stored entry.
+ *   2. Pass each input to raft_step, with the same struct raft_actions.
+ *   3. Call raft_step with RAFT_EVENT_TICK. It runs the timers and creates the AppendEntries
+ *      messages for all earlier steps, so that one turn sends one batch.
+ *   4. Perform the actions *in the order of the fields of struct raft_actions*. Above all, state
+ *      must be durable before any later action is performed. Then call raft_actions_clear.
+ *   5. Repeat with the next input, or with RAFT_EVENT_TICK at raft_next_due_ns.
  *
- * Memory: the whole log stays in memory (this form has no snapshots). It is bounded by
- * RAFT_LOG_ENTRIES_MAX and RAFT_LOG_BYTES_MAX: at the bound the leader refuses proposals with
- * RAFT_PROPOSAL_FULL. Allocation failure aborts the process: a node that can't remember must not go
- * on. */
+ * There are no snapshots, so the whole log stays in memory. When it reaches RAFT_LOG_ENTRIES_MAX
+ * or RAFT_LOG_BYTES_MAX, the leader refuses proposals with RAFT_PROPOSAL_FULL. A failed
+ * allocation aborts the process, because a node must not continue with incomplete state. */
 #ifndef RAFTKV_CORE_RAFT_H
 #define RAFTKV_CORE_RAFT_H
 

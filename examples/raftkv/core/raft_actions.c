@@ -1,4 +1,4 @@
-/* The list of actions: growing arrays that are emptied and used again, and messages' ownership. */
+/* Manages the reusable arrays of actions, and copies and frees messages. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
-/* The names of the defects that can be switched on. Each is a condition on raft_has_bug at the
- * place where the mistake is made in practice. */
+/* Names the bugs that can be turned on. Each is a check of raft_has_bug at the place where real
+ * implementations make that mistake. */
 #include <string.h>
 
 #include "examples/raftkv/core/raft.h"

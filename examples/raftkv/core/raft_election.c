@@ -1,19 +1,19 @@
-/* Elections.
+/* Implements leader election.
  *
- * Theory of operation
+ *   follower -> pre-candidate -> candidate -> leader, and any role -> follower
  *
- * A follower that has not heard its leader for a randomized election timeout (1 to 2 times the
- * configured one, paper 5.2) becomes pre-candidate: it asks whether it would be elected
- * (thesis 9.6), changing nobody's term. A voter says yes when the asker's log is at least as up to
- * date as its own (paper 5.4.1) and it has itself not heard a leader within the election timeout
- * (thesis 4.2.3), so a node that was cut off can't disturb a working cluster when it comes back.
- * With a quorum of yes it becomes candidate: a new term, a vote for itself, both durable before the
- * requests go out.
+ * A follower becomes a pre-candidate when it has not heard from its leader for a randomized
+ * election timeout, which is 1 to 2 times the configured one (paper 5.2). It asks whether it
+ * would be elected, without changing any term (thesis 9.6). A voter agrees if the
+ * pre-candidate's log is at least as up to date as its own (paper 5.4.1), and it has not heard
+ * from a leader within the election timeout (thesis 4.2.3). An isolated node therefore cannot
+ * disrupt a working cluster when it returns. With a quorum of pre-votes the node becomes a
+ * candidate. It starts a new term and votes for itself, and both are durable before its requests
+ * are sent.
  *
- * Requests are repeated every heartbeat to those that have not answered, so that a lost message
- * costs a heartbeat and not an election. Votes are a flag per node: a repeated answer counts once.
- *
- * States:  follower -> pre-candidate -> candidate -> leader, and any of them -> follower. */
+ * Requests are repeated at every heartbeat to the nodes that have not responded, so a lost
+ * message costs a heartbeat and not an election. Votes are stored as one flag per node, so a
+ * duplicate response counts once. */
 #include <assert.h>
 
 #include "examples/raftkv/core/raft_state.h"

@@ -1,23 +1,22 @@
-/* Lease reads (thesis 6.4.1): a leader answers reads without asking, for as long as clocks say that
- * no other can have been elected.
+/* Implements lease reads (thesis 6.4.1). A leader serves reads without contacting its followers
+ * for as long as the clocks show that no other leader can have been elected.
  *
- * Theory of operation
+ * The leader timestamps each AppendEntries. A follower that accepts one promises not to vote,
+ * even for itself, for an election timeout T by its own clock. If no clock drifts by more than
+ * d, this lasts at least T / (1 + d) of real time, in which the leader's clock advances by at
+ * least T (1 - d) / (1 + d). The follower responds with the timestamp plus that amount, which is
+ * the end of the lease by the leader's clock. While a quorum's leases are valid, every quorum
+ * includes either a node that will not vote, or the leader, which steps down before it votes.
  *
- * The leader stamps each AppendEntries with its clock. A follower that takes one promises to vote
- * for nobody, itself included, for an election timeout T by its own clock. If no clock is faster or
- * slower than true time by more than d, that is at least T / (1 + d) of true time, in which the
- * leader's clock advances by at least T (1 - d) / (1 + d). The follower answers with the stamp plus
- * that: the end of the lease, by the leader's clock. While a quorum's leases run, each quorum has a
- * node that won't vote, or the leader, which steps down before it votes.
+ *   - Clock offsets are harmless, because readings of different clocks are never compared.
+ *   - Delays and pauses are harmless, because a lease starts when the message is sent, and every
+ *     read checks the clock.
+ *   - Promises are not persisted, so a starting node assumes that it has just made one.
+ *   - A node without lease reads, or of an older version, responds with 0 and grants no lease.
  *
- *   - Offsets between clocks don't matter: no reading is compared with one of another clock.
- *   - Delays and pauses don't: a lease counts from the sending, each read looks at the clock.
- *   - A promise is not on disk, so a node that starts takes it that it has just made one.
- *   - A node without lease reads, or of an earlier version, answers 0 and gives no lease.
- *
- * Leases and promises are measured by the wall clock, because that is the clock that Sever can make
- * drift. A server for real use would take a monotonic one, which nobody sets. Check-quorum waits
- * for the end of the lease: else the true monotonic clock would hide what a slow clock does. */
+ * Leases and promises use the wall clock, because Sever can make that clock drift. A production
+ * server would use a monotonic clock. Check-quorum waits for the end of the lease, because the
+ * correct monotonic clock would otherwise hide the effect of a slow wall clock. */
 #include "examples/raftkv/core/raft_state.h"
 
 #define PPB_ONE UINT64_C(1000000000)

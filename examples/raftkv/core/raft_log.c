@@ -1,4 +1,4 @@
-/* The log in memory, payloads by reference, and the memory helper of the core. */
+/* Keeps the log in memory, counts references to payloads, and allocates memory for the core. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* What a majority is, for elections, commitment, reads and leases. */
+/* Defines the quorum size for elections, commitment, reads and leases. */
 #include "examples/raftkv/core/raft_state.h"
 
 unsigned raft_quorum(const struct raft *raft)

@@ -1,18 +1,16 @@
-/* ReadIndex (thesis 6.4).
+/* Implements linearizable reads with ReadIndex (thesis 6.4).
  *
- * Theory of operation
+ * A read is linearizable if the leader was still the leader after the read arrived, and the
+ * state machine has applied everything that was committed at that time. So the leader (1) waits
+ * until an entry of its own term is committed, because only then does it know the commit index,
+ * (2) records the commit index, (3) starts a new heartbeat round, and (4) grants the index when
+ * a quorum has responded to that round or a later one. Reads of one batch share a round. A
+ * follower sends READ_INDEX to its leader, and applies entries up to the granted index itself. A
+ * leader that holds a lease (raft_lease.c) skips steps 3 and 4.
  *
- * A read is linearizable when the leader was still leader after the read arrived, and its state
- * machine has applied what was committed then. So a leader (1) waits until an entry of its own term
- * is committed, before which it can't know the commit index, (2) notes the commit index, (3) starts
- * a heartbeat round numbered after the read's arrival, and (4) grants the index when a quorum has
- * answered that round or a later one. Reads that arrive in one batch share a round. A follower asks
- * its leader with a READ_INDEX message and applies up to the granted index itself. A leader that
- * holds a lease (raft_lease.c) leaves out 3 and 4.
- *
- * An ask counts in its term only, at both ends: the leader refuses one of an older term, and the
- * follower takes an answer only from the leader it has now, in the term they share. So an answer
- * that was long on its way can't be taken for that to a later ask. */
+ * A request is valid only in its term. The leader refuses requests from older terms, and the
+ * follower accepts responses only from its current leader in the current term. A delayed
+ * response therefore cannot be mistaken for the response to a later request. */
 
 #include "examples/raftkv/core/raft_state.h"
 

@@ -1,27 +1,25 @@
-/* Log replication and commitment.
+/* Implements log replication and commitment.
  *
- * Theory of operation
+ * The leader keeps a next index and a match index for each follower (paper, figure 2). After an
+ * election the next index is a guess, so the leader probes the follower with one AppendEntries
+ * at a time. Each rejection moves the next index back to the follower's conflict hint (end of
+ * paper 5.3). After a match, entries are pipelined: the next index advances as they are sent, up
+ * to RAFT_WINDOW_ENTRIES beyond the match index. If a message is lost, the follower lacks the
+ * previous index of the next heartbeat and rejects it, and probing starts again. Probes may be
+ * repeated often, so they carry no large entries. A follower that rejects the match index itself
+ * has lost its log, so that index moves back too. The commit index never does.
  *
- * A leader keeps next and match index per follower (paper, figure 2). After an election next is a
- * guess: the follower is *probed*, one AppendEntries at a time, each refusal moving next back to
- * the follower's conflict hint (paper 5.3, end). Once one matches, entries are pipelined: next
- * moves on when they are sent, at most RAFT_WINDOW_ENTRIES beyond match. A lost message shows at
- * the next heartbeat, whose previous index the follower doesn't have; it refuses, and probing
- * starts again. A probe may be repeated often, so it carries no large entries. A follower that
- * refuses match itself has lost its log and begins anew, so match moves back, too; commitment never
- * does.
+ * On a slow link, a large entry can take longer than an election timeout. While much data is in
+ * flight to a follower, heartbeats and read rounds are sent as separate messages. Their previous
+ * index is the match index, which is valid whether or not the entries have arrived, so they may
+ * overtake the entries. The heartbeat that detects a loss is sent in order, after the entries.
  *
- * Over a slow link a large entry takes longer than an election timeout. While much is on its way to
- * a follower, it gets its heartbeats, and the rounds that confirm reads, in messages of their own:
- * their previous index is match, which fits whether the entries have arrived or not, so they may
- * overtake them. The heartbeat that shows a loss comes after the entries, in order.
+ * raft_replicate creates messages once per batch of steps, if there are new entries, a higher
+ * commit index, a read round to confirm, or a heartbeat that is due.
  *
- * Messages are made in raft_replicate, once per batch of steps, when there is something to say: new
- * entries, a higher commit index, a read round to confirm, or the heartbeat is due.
- *
- * Commitment: the highest index that a quorum has, only if it is of the current term (paper 5.4.2,
- * figure 8). The leader counts itself for its whole log: its actions say that entries are durable
- * before anything that follows from them leaves the node. */
+ * The leader commits the highest index that a quorum has, but only if that entry is from the
+ * current term (paper 5.4.2, figure 8). It counts its own whole log, because its actions make
+ * entries durable before any message that depends on them is sent. */
 #include <assert.h>
 
 #include "examples/raftkv/core/raft_state.h"

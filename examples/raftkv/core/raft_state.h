@@ -1,4 +1,5 @@
-/* Inside the core: the state and what its files call of each other. Not for users of the core. */
+/* Declares the state and the functions that the files of the core share. This header is internal
+ * to the core. */
 #ifndef RAFTKV_CORE_RAFT_STATE_H
 #define RAFTKV_CORE_RAFT_STATE_H
 

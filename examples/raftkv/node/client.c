@@ -1,24 +1,20 @@
-/* Clients, as a node sees them.
+/* Queues the requests of a client, and returns the responses in the order of the commands.
  *
- * Theory of operation
+ * Commands are pipelined, but a client's reads never overtake its writes, or the reverse. A
+ * command of the other kind waits until the earlier requests have left the queue.
  *
- * A client's answers come in the order of its commands: it has a queue of requests, and what is
- * done at the front of it is sent. Commands are pipelined, with one limit that makes a pipeline
- * mean what it says: reads never overtake writes of the same client or the other way round, so a
- * command of the other kind waits until the requests before it have left the queue.
- *
- * A client that does not read its answers, or that has too much queued, is not read from: that is
- * the back-pressure. What counts is everything between its commands and its socket: the queued
- * requests, in number and in bytes, and the output. Answers move from the queue to the output while
- * that is short; the answers of reads are made then, and not before. A client with nothing queued
- * is below every limit, so no client ever waits for another. */
+ * A client that has too much queued, or does not read its responses, is not read from. This
+ * backpressure counts the number and size of the queued requests, and the unsent output.
+ * Responses move from the queue to the output only while the output is short, and the response
+ * to a read is created only then. A client with nothing queued is below every limit, so one
+ * client never waits for another. */
 #include "examples/raftkv/node/client.h"
 
 #include <assert.h>
 
 void client_note_response(struct client *client)
 {
-    client->dirty = true;
+    client->session.dirty = true;
 }
 
 static void enqueue(struct client *client, struct request *request)
@@ -49,7 +45,7 @@ static void respond_now(struct client *client, const struct bytes *reply)
 {
     client_note_response(client);
     if (!client->first) {
-        bytes_append(&client->out, bytes_get(reply), bytes_length(reply));
+        bytes_append(&client->session.out, bytes_get(reply), bytes_length(reply));
         return;
     }
     enqueue(client, request_create_done(client, reply));
@@ -104,7 +100,7 @@ static bool run_data_command(struct client *client, const struct data_command *k
 /* The same, for an EXEC that has something to ask the log. */
 static bool run_transaction(struct client *client)
 {
-    struct transaction *transaction = &client->session.transaction;
+    struct transaction *transaction = &client->transaction;
     if (!may_submit(client, REQUEST_WRITE))
         return false;
     const struct resp_argument arguments[] = {
@@ -115,62 +111,46 @@ static bool run_transaction(struct client *client)
     return true;
 }
 
-/* The same. */
-static bool run_command(struct client *client, const struct resp_command *command)
+/* Returns false if the command has to wait. */
+static bool run_command(struct session *session, const struct resp_command *command)
 {
     struct bytes reply = {0};
-    struct session *session = &client->session;
+    struct client *client = (struct client *)session;
+    struct transaction *transaction = &client->transaction;
     const struct resp_argument *name = &command->arguments[0];
     const struct data_command *known = data_command_find(name);
-    if (transaction_is_complete(&session->transaction, command))
+    if (transaction_is_complete(transaction, command))
         return run_transaction(client);
-    if (known && !session->transaction.open)
+    if (known && !transaction->open)
         return run_data_command(client, known, command);
     if (client->first && resp_is_word(name, "WATCH"))
         return false; /* it is to see what the writes before it did */
-    if (session->transaction.open && !transaction_has_command(name))
-        transaction_queue(&session->transaction, known, command, &reply);
-    else if (!node_respond_local(client->node, session, command, &reply))
-        resp_write_error(&reply, "ERR unknown command '%.*s'",
-                         (int)(name->length < 64 ? name->length : 64), (const char *)name->bytes);
-    client->closing = client->closing || session->quits;
+    if (transaction->open && !transaction_has_command(name))
+        transaction_queue(transaction, known, command, &reply);
+    else
+        node_respond_local(client->node, session, transaction, command, &reply);
     respond_now(client, &reply);
     bytes_free(&reply);
     return true;
 }
 
-bool client_may_take_more(const struct client *client)
+bool client_may_take_more(const struct session *session)
 {
-    return !client->closing && client->queued_count < CLIENT_REQUESTS_MAX &&
-           client->queued_bytes + bytes_length(&client->out) < CLIENT_BYTES_MAX;
+    const struct client *client = (const struct client *)session;
+    return !session->closing && client->queued_count < CLIENT_REQUESTS_MAX &&
+           client->queued_bytes + bytes_length(&session->out) < CLIENT_BYTES_MAX;
 }
 
 void client_take(struct client *client)
 {
-    struct resp_command *command = &client->node->command;
-    client->blocked = false;
-    while (client_may_take_more(client) && bytes_length(&client->in)) {
-        size_t used = 0;
-        const char *problem = NULL;
-        int got =
-            resp_parse(bytes_get(&client->in), bytes_length(&client->in), command, &used, &problem);
-        if (got == 0)
-            return;
-        if (got < 0) {
-            struct bytes reply = {0};
-            resp_write_error(&reply, "ERR Protocol error: %s", problem);
-            respond_now(client, &reply);
-            bytes_free(&reply);
-            client->closing = true;
-            return;
-        }
-        if (command->count && !run_command(client, command)) {
-            client->blocked = true;
-            return;
-        }
-        bytes_consume(&client->in, used);
-    }
-    client->blocked = bytes_length(&client->in) > 0;
+    const char *problem =
+        session_take(&client->session, &client->node->command, client_may_take_more, run_command);
+    if (!problem)
+        return;
+    struct bytes reply = {0};
+    resp_write_error(&reply, "ERR Protocol error: %s", problem);
+    respond_now(client, &reply);
+    bytes_free(&reply);
 }
 
 void client_open(struct client *client, struct node *node)
@@ -190,9 +170,9 @@ void client_close(struct client *client)
             request_destroy(request);
     }
     client->node->client_count--;
-    bytes_free(&client->in);
-    bytes_free(&client->out);
-    transaction_end(&client->session.transaction);
+    bytes_free(&client->session.in);
+    bytes_free(&client->session.out);
+    transaction_end(&client->transaction);
 }
 
 static bool first_is_answered(const struct client *client)
@@ -202,17 +182,17 @@ static bool first_is_answered(const struct client *client)
 
 void client_advance(struct client *client)
 {
-    while (first_is_answered(client) && bytes_length(&client->out) < CLIENT_OUTPUT_MAX) {
+    while (first_is_answered(client) && bytes_length(&client->session.out) < CLIENT_OUTPUT_MAX) {
         struct request *request = dequeue(client);
-        request_append_response(client->node, request, &client->out);
+        request_append_response(client->node, request, &client->session.out);
         request_destroy(request);
     }
-    if (client->blocked)
+    if (client->session.blocked)
         client_take(client);
 }
 
 bool client_can_go_on(const struct client *client, bool was_full)
 {
     return first_is_answered(client) ||
-           (client->blocked && was_full && client_may_take_more(client));
+           (client->session.blocked && was_full && client_may_take_more(&client->session));
 }

@@ -1,5 +1,5 @@
-/* A client's side of a node: RESP comes in, and its answers go out in the order of the commands.
- * client.c tells how it is kept from taking more than it reads. */
+/* A client sends RESP commands to a node, and receives the responses in the same order. client.c
+ * explains how backpressure works. */
 #ifndef RAFTKV_NODE_CLIENT_H
 #define RAFTKV_NODE_CLIENT_H
 
@@ -12,22 +12,19 @@ enum {
 };
 
 struct client {
+    struct session session; /* This is first, so a pointer to it is a pointer to the client. */
     struct node *node;
-    struct session session;
-    struct bytes in, out;         /* what it has sent and is to be sent */
+    struct transaction transaction;
     struct request *first, *last; /* queued, in order of the commands */
     uint32_t queued_count;
     size_t queued_bytes;
     enum request_kind queued_kind; /* of the reads or writes among them: all are of one */
-    bool dirty;                    /* there is something for client_advance */
-    bool blocked;                  /* a buffered command waits */
-    bool closing;                  /* once everything is answered and sent */
 };
 
 void client_open(struct client *client, struct node *node); /* a zeroed one */
 void client_close(struct client *client);                   /* its open requests go on without it */
 void client_take(struct client *client);                    /* the commands that are in */
-bool client_may_take_more(const struct client *client);     /* false: better not read from it */
+bool client_may_take_more(const struct session *session);   /* Stop reading if this is false. */
 /* Answers are in out, as many as may be there, and commands that had to wait go on. */
 void client_advance(struct client *client);
 /* When all of out has been sent: there is more to do at once. was_full: client_may_take_more was

@@ -1,7 +1,8 @@
-/* What clients can say, and what a connection remembers of it. */
+/* Declares the commands that clients can send, and the transaction state of a connection. */
 #ifndef RAFTKV_NODE_COMMAND_H
 #define RAFTKV_NODE_COMMAND_H
 
+#include "examples/common/session.h"
 #include "examples/raftkv/node/request.h"
 
 /* A command that reads or writes keys. */
@@ -42,27 +43,12 @@ void transaction_queue(struct transaction *transaction, const struct data_comman
 void transaction_note_error(struct transaction *transaction);
 void transaction_end(struct transaction *transaction); /* and forgets what was watched */
 
-/* What a client has said of itself. */
-struct session {
-    uint64_t id;
-    unsigned protocol; /* RESP 2 or 3 */
-    char name[256];
-    bool quits; /* to be closed after the answer */
-    struct transaction transaction;
-};
+/* Responds to MULTI, EXEC, DISCARD, WATCH or UNWATCH. Returns false for any other command. */
+bool transaction_respond(struct node *node, struct transaction *transaction,
+                         const struct resp_command *command, struct bytes *reply);
 
-/* A command that needs no log. */
-struct local_command {
-    const char *name;
-    size_t minimum, maximum; /* arguments, without the name */
-    void (*answer)(struct node *node, struct session *session, const struct resp_command *command,
-                   struct bytes *reply);
-};
-
-extern const struct local_command session_commands[]; /* up to one without a name */
-extern const struct local_command transaction_commands[];
-/* Answers a command that needs no log: true when it was one. */
-bool node_respond_local(struct node *node, struct session *session,
+/* Responds to a command that does not need the log. An unknown command gets an error. */
+void node_respond_local(struct node *node, struct session *session, struct transaction *transaction,
                         const struct resp_command *command, struct bytes *reply);
 
 #endif

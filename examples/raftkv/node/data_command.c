@@ -1,4 +1,4 @@
-/* Commands that read and write keys: what they are called, and which arguments they take. */
+/* Lists the commands that read and write keys, and checks their arguments. */
 #include "examples/raftkv/node/command.h"
 
 static const struct data_command data_commands[] = {

@@ -1,20 +1,20 @@
-/* Theory of operation
+/* The hash table uses separate chaining and FNV-1a, and doubles at a load factor of 1. Rehashing
+ * is incremental: each new key moves a few buckets, and a bucket of the old table stays in use
+ * until it has been moved.
  *
- * Separate chaining, doubled at load factor 1, FNV-1a over the key. Doubling moves a few buckets
- * with each new key, so that no command waits for a million of them: until a bucket of the old
- * table has been moved, it is the one in use. Commands are encoded as
- * operation u8, argument count u16, then length u32 and bytes of each argument. CAS answers 1 when
- * the key was there with exactly the expected bytes and has been replaced, 0 otherwise: a missing
- * key never matches. INCR is Redis's: a missing key counts as 0, 64 bits, an error at overflow.
+ * A command is encoded as operation u8, argument count u16, and then length u32 and bytes for
+ * each argument. CAS returns 1 if the key had exactly the expected value and was replaced, and 0
+ * otherwise, so a missing key never matches. INCR works as in Redis: a missing key counts as 0,
+ * values have 64 bits, and overflow is an error.
  *
- * A key that was there and is gone must have another version than before it was there: else a
- * transaction that has read it in between would not notice. Deletions are not remembered by key,
- * which would cost memory for ever, but in a table of fixed size by the key's hash. All nodes have
- * to agree on versions, so neither this size nor the hash may ever change.
+ * A deleted key must have a different version than before it was created, or a transaction that
+ * read it in between would miss the change. Recording deletions by key would need unbounded
+ * memory, so they are recorded by hash in a table of fixed size. All nodes must agree on
+ * versions, so neither that size nor the hash function may ever change.
  *
- * The commands of an EXEC stand one after the other in its second argument, and its watched keys in
- * the first: version u64, length u16 and bytes of each. All of it is looked through before any is
- * run, so that bytes that make no sense change nothing. */
+ * The first argument of an EXEC holds its watched keys, each as version u64, length u16 and
+ * bytes. The second holds its commands. Both are validated before any command runs, so invalid
+ * input changes nothing. */
 #include "examples/raftkv/node/kv.h"
 
 #include <assert.h>

@@ -1,12 +1,12 @@
-/* The state machine: keys and values in a hash table, and the commands that the log carries. Pure:
+/* This is the replicated state machine, a hash table of keys and values. It is deterministic:
  * the same commands in the same order give the same state and the same replies on every node. */
 #ifndef RAFTKV_NODE_KV_H
 #define RAFTKV_NODE_KV_H
 
 #include <stdbool.h>
 
-#include "examples/raftkv/node/bytes.h"
-#include "examples/raftkv/node/resp.h"
+#include "examples/common/bytes.h"
+#include "examples/common/resp.h"
 
 enum {
     KV_KEY_MAX = 1024,

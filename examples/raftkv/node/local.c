@@ -1,79 +1,9 @@
-/* Commands that are answered on the spot: no log, no leader needed. */
+/* Responds to the commands that need neither the log nor a leader, such as INFO. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "examples/raftkv/node/command.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/version.h"
-
-static void respond_ping(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
-{
-    (void)session;
-    (void)node;
-    if (command->count > 1)
-        resp_write_bulk(reply, command->arguments[1].bytes, command->arguments[1].length);
-    else
-        resp_write_simple(reply, "PONG");
-}
-
-static void respond_empty(struct node *node, struct session *session,
-                          const struct resp_command *command, struct bytes *reply)
-{
-    (void)session;
-    (void)node;
-    (void)command;
-    resp_write_array(reply, 0);
-}
-
-/* redis-benchmark asks for two settings and warns when it gets no answer. Everything else: none. */
-static void respond_config(struct node *node, struct session *session,
-                           const struct resp_command *command, struct bytes *reply)
-{
-    (void)node;
-    static const char *const settings[][2] = {{"save", ""}, {"appendonly", "yes"}};
-    if (!resp_is_word(&command->arguments[1], "GET")) {
-        resp_write_error(reply, "ERR only CONFIG GET is supported");
-        return;
-    }
-    for (size_t i = 0; command->count == 3 && i < sizeof(settings) / sizeof(settings[0]); i++) {
-        if (!resp_is_word(&command->arguments[2], settings[i][0]))
-            continue;
-        resp_write_map(reply, 1, session->protocol);
-        resp_write_bulk(reply, settings[i][0], strlen(settings[i][0]));
-        resp_write_bulk(reply, settings[i][1], strlen(settings[i][1]));
-        return;
-    }
-    resp_write_map(reply, 0, session->protocol);
-}
-
-static void respond_time(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
-{
-    (void)session;
-    (void)command;
-    int64_t now_us = node->outlet.wall_ns(node->outlet.context) / 1000;
-    struct bytes number = {0};
-    resp_write_array(reply, 2);
-    bytes_append_format(&number, "%" PRId64, now_us / 1000000);
-    resp_write_bulk(reply, bytes_get(&number), bytes_length(&number));
-    bytes_consume(&number, bytes_length(&number));
-    bytes_append_format(&number, "%" PRId64, now_us % 1000000);
-    resp_write_bulk(reply, bytes_get(&number), bytes_length(&number));
-    bytes_free(&number);
-}
-
-static void respond_select(struct node *node, struct session *session,
-                           const struct resp_command *command, struct bytes *reply)
-{
-    (void)session;
-    (void)node;
-    const struct resp_argument *database = &command->arguments[1];
-    if (database->length == 1 && database->bytes[0] == '0')
-        resp_write_simple(reply, "OK");
-    else
-        resp_write_error(reply, "ERR DB index is out of range: only database 0 exists");
-}
 
 /* "n1=connected,n2=down" */
 static void describe_peers(const struct node *node, struct bytes *out)
@@ -115,52 +45,30 @@ void node_describe(const struct node *node, struct bytes *text)
     bytes_append_format(text, "\r\n# Keyspace\r\nkeys:%zu\r\n", kv_count(node->kv));
 }
 
-static void respond_info(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
+static void describe(void *node, struct bytes *text)
 {
-    (void)command;
-    struct bytes text = {0};
-    node_describe(node, &text);
-    resp_write_text(reply, bytes_get(&text), bytes_length(&text), session->protocol);
-    bytes_free(&text);
+    node_describe(node, text);
 }
 
-static const struct local_command local_commands[] = {
-    {"PING", 0, 1, respond_ping},
-    {"ECHO", 1, 1, respond_ping},
-    {"INFO", 0, RESP_ARGUMENTS_MAX, respond_info},
-    {"TIME", 0, 0, respond_time},
-    {"CONFIG", 1, RESP_ARGUMENTS_MAX, respond_config},
-    {"COMMAND", 0, RESP_ARGUMENTS_MAX, respond_empty},
-    {"SELECT", 1, 1, respond_select},
-    {NULL, 0, 0, NULL},
-};
-
-static const struct local_command *find_command(const struct local_command *command,
-                                                const struct resp_argument *name)
+static int64_t get_wall(void *context)
 {
-    while (command->name && !resp_is_word(name, command->name))
-        command++;
-    return command->name ? command : NULL;
+    const struct node *node = context;
+    return node->outlet.wall_ns(node->outlet.context);
 }
 
-bool node_respond_local(struct node *node, struct session *session,
+void node_respond_local(struct node *node, struct session *session, struct transaction *transaction,
                         const struct resp_command *command, struct bytes *reply)
 {
-    const struct resp_argument *name = &command->arguments[0];
-    const struct local_command *known = find_command(local_commands, name);
-    if (!known)
-        known = find_command(session_commands, name);
-    if (!known)
-        known = find_command(transaction_commands, name);
-    if (!known)
-        return false;
-    size_t count = command->count - 1;
-    if (count >= known->minimum && count <= known->maximum) {
-        known->answer(node, session, command, reply);
-        return true;
-    }
-    resp_write_error(reply, "ERR wrong number of arguments for '%s' command", known->name);
-    transaction_note_error(&session->transaction);
-    return true;
+    if (transaction_respond(node, transaction, command, reply))
+        return;
+    const struct session_server server = {.name = "raftkv",
+                                          .role = raft_role_name(node->status.role),
+                                          .context = node,
+                                          .wall_ns = get_wall,
+                                          .describe = describe};
+    enum session_result result = session_respond(session, &server, command, reply);
+    if (result == SESSION_RESET)
+        transaction_end(transaction);
+    else if (result == SESSION_WRONG_COUNT)
+        transaction_note_error(transaction);
 }

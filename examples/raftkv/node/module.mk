@@ -1,2 +1,2 @@
-$(eval $(call module,examples/raftkv/node,pure proxy/base examples/raftkv/core,))
+$(eval $(call module,examples/raftkv/node,pure proxy/base examples/common examples/raftkv/core,))
 $(eval $(call tests,unit,examples/raftkv/node,examples/raftkv/node,))

@@ -1,19 +1,17 @@
-/* A node's turn.
+/* Runs one turn of a node.
  *
- * Theory of operation
+ * Messages from peers go to the Raft core as they arrive, and commands from clients become
+ * waiting requests. Then node_turn does three things.
  *
- * Messages from peers go to the Raft core as they come, and clients' commands become waiting
- * requests. Then node_turn
+ *   1. It submits the waiting requests to the core as one batch, and ticks the core.
+ *   2. It persists all state changes of the turn at once.
+ *   3. Only then does it send messages, apply committed entries, and respond to requests.
  *
- *   1. submits the waiting requests to the core, and ticks it: one batch;
- *   2. has everything that the core wants durable made so, at once for the whole turn;
- *   3. only then sends messages, applies committed entries, and answers requests.
+ * Raft's safety depends on the order of steps 2 and 3. If step 2 fails, the state of the disk is
+ * unknown, and the node stops.
  *
- * What is committed is applied in portions of some milliseconds, so that peers and clients are
- * answered in between, when there is a whole log to apply after a start.
- *
- * The order of 2 and 3 is what Raft's safety stands on. When 2 fails, what is on the disk is
- * unknown, and the node ends. */
+ * Committed entries are applied for a few milliseconds at a time, so a node that replays its
+ * whole log after a restart still responds to peers and clients. */
 #include "examples/raftkv/node/node.h"
 
 #include <inttypes.h>

@@ -1,28 +1,25 @@
-/* A node of raftkv as an object, without clock, socket or file: commands and messages come in,
- * answers and messages go out, and whoever runs it tells the time. These are the server, and the
- * simulator of experiments: both run the same code.
+/* This is a raftkv node without a clock, sockets or files. It takes commands, messages and the
+ * time, and produces responses and messages. The server and the simulator both use it as
+ * follows.
  *
- * How to drive it
- *   1. node_open; raft_load_hard_state and raft_load_entry of node->raft for what was kept; then
- *      node_start.
- *   2. node_set_time, and what there is: node_receive for messages, client_take for commands.
- *   3. node_turn ends the turn. Then client_advance for each client that is dirty, until neither
- *      that nor node_can_go_on wants another turn at once.
- *   4. Again with the next input, or at node_next_due_ns. */
+ *   1. Call node_open. Load the persisted state into node->raft with raft_load_hard_state and
+ *      raft_load_entry, and then call node_start.
+ *   2. Call node_set_time, and then node_receive for messages and client_take for commands.
+ *   3. End the turn with node_turn, and call client_advance for each dirty client. Repeat this
+ *      while a client or node_can_go_on asks for another turn.
+ *   4. Continue with the next input, or at node_next_due_ns. */
 #ifndef RAFTKV_NODE_NODE_H
 #define RAFTKV_NODE_NODE_H
 
+#include "examples/common/bytes.h"
+#include "examples/common/resp.h"
 #include "examples/raftkv/core/raft.h"
-#include "examples/raftkv/node/bytes.h"
 #include "examples/raftkv/node/kv.h"
 #include "examples/raftkv/node/options.h"
-#include "examples/raftkv/node/resp.h"
 #include "proxy/base/error.h"
 #include "proxy/base/log.h"
 
 enum { NODE_EXIT_FAILED = 1, NODE_EXIT_USAGE = 2, NODE_EXIT_MINORITY = 3 };
-
-enum node_link { NODE_LINK_DOWN, NODE_LINK_CONNECTING, NODE_LINK_UP };
 
 /* What a node asks of whoever runs it. */
 struct node_outlet {

@@ -1,18 +1,18 @@
-/* The command line of raftkv. */
+/* Parses the command line of raftkv. */
 #ifndef RAFTKV_NODE_OPTIONS_H
 #define RAFTKV_NODE_OPTIONS_H
 
 #include <stdbool.h>
 
+#include "examples/common/options.h"
 #include "examples/raftkv/core/raft.h"
-#include "examples/raftkv/node/command_line.h"
 
 enum { CLUSTER_TEXT_MAX = 512 };
 
 struct raftkv_options {
     /* Its nodes are all of the cluster, this one included, sorted by name: a node's place is its
      * number in the Raft core, the same on every node. */
-    struct common_options common; /* first: options.c */
+    struct common_options common; /* This must be the first member. */
     uint8_t self;
     uint64_t election_timeout_ns;
     uint64_t heartbeat_ns;

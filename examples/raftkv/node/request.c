@@ -1,37 +1,36 @@
-/* Requests: reads and writes between a client's command and its answer.
+/* Tracks each read and write from its command to its response.
  *
- * Theory of operation
- *
- *   each    QUEUED --worked on--> WAITING, with --work
+ *   any     QUEUED --worked on--> WAITING, with --work
  *   write   WAITING --propose--> ASKED --applied--> DONE with the result
  *   read    WAITING --ask-----> ASKED --granted--> GRANTED --applied--> READY --room--> DONE
  *
- * What a failed answer means is what a checker of histories trusts, so it is decided by state:
+ * History checkers rely on the meaning of each error, so the state decides which one is
+ * returned.
  *
- *   WAITING  nothing has left: NOQUORUM, the write did not happen and never will. A request waits
- * at most an election timeout for a leader, and not at all when this node already knows that it
- * can't reach a majority. ASKED    a write may be in somebody's log: UNKNOWN, at once when this
- * leader lost its majority or this follower its leader, and at the latest after the request
- * timeout. The server never proposes it again. Only two things make it certain again: the leader's
- * word that it did not append it (or a connection that was not there), which puts it back to
- * WAITING, and another entry committed in its place, which answers NOTDONE. reads    have no
- * effect: they are asked again after a change of leader, and refused with NOQUORUM when their time
- * is over.
+ * A WAITING write has not left the node. It fails with NOQUORUM, which means that it did not
+ * happen and never will. It waits for a leader for at most an election timeout, and not at all
+ * if the node already knows that it cannot reach a majority.
  *
- * Reads that arrive in one turn share one read index, asked for under a name that is used once: an
- * answer to an earlier ask of the same reads finds nothing. An ask or its answer can be lost with a
- * connection: without an answer for two heartbeats the same ask is sent again, under its name,
- * since it is for the same reads; whichever answer comes will do. A request's id is the index of
- * its slot and a generation, to the same end.
+ * An ASKED write may be in some node's log, so it fails with UNKNOWN and is never proposed
+ * again. This happens as soon as the leader loses its majority or the follower loses its leader,
+ * and at the latest after the request timeout. Two events remove the doubt. If the leader
+ * reports that it did not append the write, or there was no connection, the write returns to
+ * WAITING. If another entry is committed in its place, the response is NOTDONE.
  *
- * With --work the requests are worked on one after the other, in the order in which they came, also
- * when their client has given up: a database can't know. That takes its time and no processor, so
- * what a node can do in a second is the same on every machine. A request that is QUEUED has no time
- * limit either; its time begins when its work is done.
+ * Reads have no effect, so they are retried after a change of leader, and fail with NOQUORUM
+ * when they time out. The reads of one turn share a read index, which is requested under a
+ * unique ID, so a response to an earlier attempt matches nothing. Without a response for two
+ * heartbeats, the request is repeated under the same ID, and either response is accepted. For
+ * the same reason, the ID of a request consists of its slot and a generation.
  *
- * A READY read has no time limit and no slot any more: it is its client's, who may be slow. Its
- * value is looked up when the answer is next to be sent, in a state that is at least as new as the
- * read index, so that a queue of reads costs the room of their keys, not of their values. */
+ * With --work, requests are processed one at a time in order of arrival, even if the client has
+ * given up, because a real database cannot know that. The work takes time but no CPU, so the
+ * capacity of a node is the same on every machine. The timeout of a QUEUED request starts when
+ * its work is done.
+ *
+ * A READY read has neither a timeout nor a slot, because it only waits for its client. Its value
+ * is looked up just before the response is sent, in a state at least as new as the read index.
+ * Queued reads therefore use memory for their keys but not for their values. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* Reads and writes between a client's command and its answer: request.c tells their way. */
+/* A request is a read or a write between its command and its response. request.c describes its
+ * states. */
 #ifndef RAFTKV_NODE_REQUEST_H
 #define RAFTKV_NODE_REQUEST_H
 

@@ -1,20 +1,17 @@
-/* Transactions: what a connection remembers from WATCH or MULTI until EXEC.
+/* Keeps the state of a transaction from WATCH or MULTI until EXEC.
  *
- * Theory of operation
+ * After MULTI, commands are only checked and encoded. EXEC puts them and the watched keys into
+ * one log entry (KV_EXEC). Every node applies that entry atomically, or not at all if a watched
+ * key has changed. An EXEC is therefore always a write, and its errors mean the same as those of
+ * a SET (request.c).
  *
- * After MULTI, commands are checked and encoded, and nothing else. EXEC makes one log entry of them
- * and of the watched keys (KV_EXEC), which every node applies at once or, when a watched key has
- * changed, not at all. So an EXEC is a write, whatever is in it, and its errors mean what those of
- * a SET do (request.c).
+ * WATCH contacts no other node. It records the local versions of the keys, which may be
+ * outdated. An outdated version only makes EXEC return nil unnecessarily. A read after WATCH is
+ * never older than the recorded version, so a change that the client has not seen is always
+ * detected. Replaying the log after a restart gives the same versions.
  *
- * WATCH asks nobody. It notes the versions that the keys have in this node's state, which may be
- * behind the others': an old version only means that EXEC answers nil when it need not have. What
- * is read after WATCH is never older than the noted version, so a change that the reader has not
- * seen is always noticed. A state that is made again from the log after a restart has the same
- * versions.
- *
- * What was refused after MULTI would be missing from the transaction, so that its EXEC is refused
- * as a whole. So is the one after a WATCH that was beyond the limit. Nothing is kept for it. */
+ * If a command is refused after MULTI, or a WATCH exceeds the limit, the transaction would be
+ * incomplete. Its EXEC is then refused, and no further commands are stored for it. */
 #include <string.h>
 
 #include "examples/raftkv/node/command.h"
@@ -113,49 +110,32 @@ void transaction_queue(struct transaction *transaction, const struct data_comman
         resp_write_simple(reply, "QUEUED");
 }
 
-static void respond_multi(struct node *node, struct session *session,
-                          const struct resp_command *command, struct bytes *reply)
+static void respond_multi(struct transaction *transaction, struct bytes *reply)
 {
-    (void)node;
-    (void)command;
-    if (session->transaction.open) {
+    if (transaction->open) {
         resp_write_error(reply, "ERR MULTI calls can not be nested");
         return;
     }
-    session->transaction.open = true;
+    transaction->open = true;
     resp_write_simple(reply, "OK");
 }
 
-/* One that has nothing to ask the log. */
-static void respond_exec(struct node *node, struct session *session,
-                         const struct resp_command *command, struct bytes *reply)
+/* Responds to an EXEC that has nothing to write to the log. */
+static void respond_exec(struct transaction *transaction, const struct resp_command *command,
+                         struct bytes *reply)
 {
-    (void)node;
-    if (!session->transaction.open) {
+    if (!transaction->open) {
         resp_write_error(reply, "ERR EXEC without MULTI");
         return;
     }
     if (command->count > 1)
         resp_write_error(reply, "EXECABORT Transaction discarded because of: wrong number of "
                                 "arguments for 'exec' command");
-    else if (session->transaction.broken)
+    else if (transaction->broken)
         resp_write_error(reply, "EXECABORT Transaction discarded because of previous errors.");
     else
         resp_write_array(reply, 0);
-    transaction_end(&session->transaction);
-}
-
-static void respond_discard(struct node *node, struct session *session,
-                            const struct resp_command *command, struct bytes *reply)
-{
-    (void)node;
-    (void)command;
-    if (!session->transaction.open) {
-        resp_write_error(reply, "ERR DISCARD without MULTI");
-        return;
-    }
-    transaction_end(&session->transaction);
-    resp_write_simple(reply, "OK");
+    transaction_end(transaction);
 }
 
 /* The version that was seen first is the one that counts. */
@@ -173,11 +153,10 @@ static bool is_watched(const struct transaction *transaction, const struct resp_
     return false;
 }
 
-static void respond_watch(struct node *node, struct session *session,
+static void respond_watch(struct node *node, struct transaction *transaction,
                           const struct resp_command *command, struct bytes *reply)
 {
     static const struct data_command keys = {.minimum = 1, .maximum = RESP_ARGUMENTS_MAX};
-    struct transaction *transaction = &session->transaction;
     const char *problem = transaction->open ? "ERR WATCH inside MULTI is not allowed"
                                             : data_command_check(&keys, command);
     if (problem) {
@@ -197,18 +176,37 @@ static void respond_watch(struct node *node, struct session *session,
     resp_write_simple(reply, "OK");
 }
 
-/* Not after MULTI, where it is refused as what can't be queued. */
-static void respond_unwatch(struct node *node, struct session *session,
-                            const struct resp_command *command, struct bytes *reply)
+bool transaction_respond(struct node *node, struct transaction *transaction,
+                         const struct resp_command *command, struct bytes *reply)
 {
-    (void)node;
-    (void)command;
-    transaction_end(&session->transaction);
-    resp_write_simple(reply, "OK");
+    static const struct {
+        const char *name;
+        size_t minimum, maximum; /* These count the arguments after the name. */
+    } known[] = {{"MULTI", 0, 0},
+                 {"EXEC", 0, RESP_ARGUMENTS_MAX},
+                 {"DISCARD", 0, 0},
+                 {"WATCH", 1, RESP_ARGUMENTS_MAX},
+                 {"UNWATCH", 0, 0}};
+    const struct resp_argument *name = &command->arguments[0];
+    size_t i = 0, count = sizeof(known) / sizeof(known[0]);
+    while (i < count && !resp_is_word(name, known[i].name))
+        i++;
+    if (i == count)
+        return false;
+    if (command->count - 1 < known[i].minimum || command->count - 1 > known[i].maximum) {
+        resp_write_error(reply, "ERR wrong number of arguments for '%s' command", known[i].name);
+        transaction_note_error(transaction);
+    } else if (resp_is_word(name, "MULTI")) {
+        respond_multi(transaction, reply);
+    } else if (resp_is_word(name, "EXEC")) {
+        respond_exec(transaction, command, reply);
+    } else if (resp_is_word(name, "WATCH")) {
+        respond_watch(node, transaction, command, reply);
+    } else if (resp_is_word(name, "DISCARD") && !transaction->open) {
+        resp_write_error(reply, "ERR DISCARD without MULTI");
+    } else { /* UNWATCH never gets here after MULTI, because transaction_queue refuses it. */
+        transaction_end(transaction);
+        resp_write_simple(reply, "OK");
+    }
+    return true;
 }
-
-const struct local_command transaction_commands[] = {
-    {"MULTI", 0, 0, respond_multi},     {"EXEC", 0, RESP_ARGUMENTS_MAX, respond_exec},
-    {"DISCARD", 0, 0, respond_discard}, {"WATCH", 1, RESP_ARGUMENTS_MAX, respond_watch},
-    {"UNWATCH", 0, 0, respond_unwatch}, {NULL, 0, 0, NULL},
-};

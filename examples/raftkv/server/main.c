@@ -1,6 +1,6 @@
-/* raftkv: options, signals, and the server's run. */
+/* Parses the options, installs the signal handlers and runs the raftkv server. */
+#include "examples/common/net/signals.h"
 #include "examples/raftkv/server/server.h"
-#include "examples/raftkv/server/signals.h"
 
 static struct server server;
 
@@ -10,12 +10,12 @@ int main(int argc, char **argv)
     enum options_action action;
     struct error error = {0};
     if (raftkv_options_parse(argc, argv, &options, &action, &error))
-        return command_line_complain("raftkv", &error, NODE_EXIT_USAGE);
+        return common_options_complain("raftkv", &error, NODE_EXIT_USAGE);
     if (action == OPTIONS_SHOWED)
         return 0;
     log_set_level(options.common.log_level);
     if (server_open(&server, &options, &error))
-        return command_line_complain("raftkv", &error, NODE_EXIT_FAILED);
+        return common_options_complain("raftkv", &error, NODE_EXIT_FAILED);
     signals_catch(&server.stop, server.loop);
     char clients[ADDRESS_TEXT_MAX], peers[ADDRESS_TEXT_MAX];
     log_info("%s is ready: clients %s, peers %s", options.common.id,

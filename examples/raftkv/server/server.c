@@ -1,9 +1,9 @@
-/* The server: a node's turns, one after the other, in a loop with sockets.
+/* Runs a node in an event loop, with real sockets and a real disk.
  *
- * In a turn of the loop, messages from peers and clients' commands go to the node as they come.
- * Then the node ends its turn (node.c), with one fdatasync for all of it (group commit), and
- * clients are answered. The fdatasync runs in the loop's thread: while it waits, the next batch
- * gathers in the sockets, and batches grow with the load. */
+ * During a turn, messages and commands go to the node as they arrive. Then the node ends its
+ * turn (node.c) with one fdatasync for all changes (group commit), and the responses are sent.
+ * The fdatasync blocks the loop. Meanwhile the next batch collects in the sockets, so batches
+ * grow with the load. */
 #include "examples/raftkv/server/server.h"
 
 #include <errno.h>
@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #include "proxy/base/monotonic.h"
+
+static_assert(RAFT_PAYLOAD_MAX == (int)STORE_ENTRY_MAX, "the store holds every Raft entry");
 
 /* ------------------------------------------------------------------ what the node asks for --- */
 
@@ -25,8 +27,13 @@ static int persist(void *context, const struct raft *raft, const struct raft_act
     if (actions->entries_first) {
         store_add_truncation(store, actions->entries_first);
         uint64_t last = raft_last_index(raft);
-        for (uint64_t index = actions->entries_first; index <= last; index++)
-            store_add_entry(store, index, raft_get_entry(raft, index));
+        for (uint64_t index = actions->entries_first; index <= last; index++) {
+            const struct raft_entry *entry = raft_get_entry(raft, index);
+            const struct raft_payload *payload = entry->payload;
+            store_add_entry(store, index,
+                            &(struct store_entry){entry->term, payload ? payload->bytes : NULL,
+                                                  payload ? payload->length : 0});
+        }
     }
     return store_sync(store, error);
 }
@@ -38,7 +45,7 @@ static bool send_message(void *context, const struct raft_message *message)
 
 static enum node_link get_link(void *context, uint8_t node)
 {
-    return peers_link(context, node);
+    return ((struct server *)context)->peers.dialers[node].state;
 }
 
 static size_t get_room(void *context, uint8_t node)
@@ -73,10 +80,17 @@ static int load_hard_state(void *context, uint64_t term, uint8_t vote)
     return 0;
 }
 
-static int load_entry(void *context, uint64_t index, const struct raft_entry *entry)
+static int load_entry(void *context, uint64_t index, const struct store_entry *stored)
 {
     struct server *server = context;
-    return raft_load_entry(server->node.raft, index, entry);
+    struct raft_entry entry = {stored->term, RAFT_ENTRY_NOOP, NULL};
+    if (stored->bytes) {
+        entry.type = RAFT_ENTRY_COMMAND;
+        entry.payload = raft_payload_create(stored->bytes, stored->length);
+    }
+    int code = raft_load_entry(server->node.raft, index, &entry);
+    raft_payload_release(entry.payload);
+    return code;
 }
 
 static int open_store(struct server *server, struct error *error)
@@ -128,18 +142,19 @@ static int open_node(struct server *server, uint64_t origin, uint64_t seed, stru
     return node_open(&server->node, &setup, monotonic_now_ns(), error);
 }
 
-static int limit_clients(struct server *server, struct error *error)
+static int open_peers(struct server *server, uint64_t seed, struct error *error)
 {
-    long descriptors = listener_raise_limit();
-    if (descriptors < 0)
-        return error_set(error, (int)descriptors, "can't raise the open file limit: %s",
-                         strerror((int)-descriptors));
-    long left = descriptors - DESCRIPTORS_RESERVED;
-    if (left < CLIENTS_MIN)
-        return error_set(error, -EMFILE, "the open file limit is %ld: raise it to at least %d",
-                         descriptors, DESCRIPTORS_RESERVED + CLIENTS_MIN);
-    server->clients_max = left < CLIENTS_MAX ? (uint32_t)left : CLIENTS_MAX;
-    return 0;
+    const struct common_options *common = &server->options->common;
+    server->peers = (struct peers){.handler = &peers_handler,
+                                   .context = server,
+                                   .loop = server->loop,
+                                   .options = common,
+                                   .cluster = server->node.cluster,
+                                   .nodes = common->nodes,
+                                   .node_count = common->node_count,
+                                   .timeout_ns = server->options->election_timeout_ns,
+                                   .random.key = seed};
+    return peers_open(&server->peers, error);
 }
 
 int server_open(struct server *server, const struct raftkv_options *options, struct error *error)
@@ -149,7 +164,9 @@ int server_open(struct server *server, const struct raftkv_options *options, str
     uint64_t random[2];
     if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random))
         return error_set(error, -errno, "can't get random numbers: %s", strerror(errno));
-    int code = limit_clients(server, error);
+    server->clients =
+        (struct connection_list){.handler = &clients_handler, .context = &server->node};
+    int code = connections_set_limit(&server->clients, DESCRIPTORS_RESERVED, CLIENTS_MAX, error);
     if (!code)
         code = open_node(server, random[0], random[1], error);
     if (!code)
@@ -157,9 +174,10 @@ int server_open(struct server *server, const struct raftkv_options *options, str
     if (!code)
         code = open_store(server, error);
     if (!code)
-        code = peers_open(server, random[1], error);
+        code = open_peers(server, random[1], error);
     if (!code)
-        code = clients_listen(server, error);
+        code = connections_listen(&server->clients, server->loop, &options->common.client_address,
+                                  error);
     if (code) {
         server_close(server);
         return code;
@@ -170,8 +188,8 @@ int server_open(struct server *server, const struct raftkv_options *options, str
 
 void server_close(struct server *server)
 {
-    clients_close(server);
-    peers_close(server);
+    connections_close(&server->clients);
+    peers_close(&server->peers);
     node_close(&server->node);
     store_close(server->store);
     if (server->loop)

@@ -1,14 +1,13 @@
-/* The server: what main.c starts, and what its files share. One thread, one loop, around a node. */
+/* Declares the raftkv server, which runs one node in a single-threaded event loop. */
 #ifndef RAFTKV_SERVER_SERVER_H
 #define RAFTKV_SERVER_SERVER_H
 
 #include <signal.h>
 
+#include "examples/common/net/connection.h"
+#include "examples/common/net/peers.h"
+#include "examples/common/store/store.h"
 #include "examples/raftkv/node/node.h"
-#include "examples/raftkv/server/incoming.h"
-#include "examples/raftkv/server/listener.h"
-#include "examples/raftkv/store/store.h"
-#include "proxy/io/loop.h"
 
 enum {
     CLIENTS_MAX = 16384,       /* fewer when the limit of descriptors is low */
@@ -17,11 +16,28 @@ enum {
     /* Descriptors that clients must leave: peers both ways, standard streams, loop, store,
      * listeners, and some to spare. */
     DESCRIPTORS_RESERVED = INCOMING_MAX + RAFT_NODES_MAX + 20,
-    CLIENTS_MIN = 8 /* with fewer descriptors the server does not start */
 };
 
-struct connection;
-struct peers;
+struct frame_queue {
+    struct queued_frame *first, *last;
+    size_t bytes;
+};
+
+/* A burst is a group of parts that are sent without waiting for an acknowledgement. */
+struct burst {
+    uint32_t size, left;
+    uint64_t last; /* This is the frame number of the last part that was sent, or 0. */
+    uint64_t begin_ns, end_ns;
+};
+
+/* The messages that wait to be sent to one node. */
+struct outgoing {
+    struct frame_queue quick, ordered; /* Quick messages are sent first. */
+    bool cut;                          /* Some parts of the first ordered message have been sent. */
+    uint64_t lone, lone_ns; /* These identify a frame that was sent on an idle link, if any. */
+    uint64_t idle_ns;       /* This is the round-trip time of the last such frame. */
+    struct burst burst;
+};
 
 struct server {
     const struct raftkv_options *options;
@@ -29,12 +45,9 @@ struct server {
     struct loop *loop;
     struct store *store;
     volatile sig_atomic_t stop; /* set by signals */
-
-    struct listener client_listener;
-    struct connection *first_connection;
-    uint32_t clients_max;
-
-    struct peers *peers;
+    struct connection_list clients;
+    struct peers peers;
+    struct outgoing outgoing[RAFT_NODES_MAX];
 };
 
 /* Opens store, sockets and core. On failure what was opened is closed. */
@@ -43,21 +56,13 @@ int server_open(struct server *server, const struct raftkv_options *options, str
 int server_run(struct server *server);
 void server_close(struct server *server);
 
-/* ------------------------------------------------------------------------------ clients --- */
-
-int clients_listen(struct server *server, struct error *error);
-void clients_close(struct server *server);
-/* Sends answers and goes on with commands that had to wait. True when that made new requests. */
+extern const struct connection_handler clients_handler;
+/* Sends responses and resumes waiting commands. Returns true if there is more to do at once. */
 bool clients_flush(struct server *server);
 
-/* -------------------------------------------------------------------------------- peers --- */
-
-/* seed: of the pauses between dialling again. */
-int peers_open(struct server *server, uint64_t seed, struct error *error);
-void peers_close(struct server *server);
-/* What a node asks of its outlet: node.h. */
+extern const struct peers_handler peers_handler;
+/* These implement `send` and `room` of the node's outlet (node.h). */
 bool peers_send(struct server *server, const struct raft_message *message);
-enum node_link peers_link(const struct server *server, uint8_t node);
 size_t peers_room(const struct server *server, uint8_t node);
 
 #endif

@@ -1,5 +1,5 @@
 #include "examples/apkv/core/options.h"
-#include "tests/unit/examples/raftkv/node/options_fixture.h"
+#include "tests/unit/examples/common/options_fixture.h"
 
 static struct apkv_options options;
 
@@ -47,10 +47,10 @@ static void mistakes_say_where_and_what(void **state)
 {
     (void)state;
     static const struct mistake mistakes[] = {
-        {"--id n1 --data d --clock atomic", "--clock", "hybrid, wall or vector"},
+        {"--id n1 --data d --clock atomic", "--clock", "hybrid, wall, vector"},
         {"--id n1 --data d --gossip 1ms", "--gossip", "10ms"},
-        {"--id n1 --data d --gossip 1ms -p 60000", "--gossip", "10ms"},
-        {"--id n1 --data d --bug half-quorum", "--bug", "--help"},
+        {"--id n1 --data d --gossip 1ms -p 60000", "--peer-port", "65535"},
+        {"--id n1 --data d --bug half-quorum", "", "unknown option --bug"},
     };
     assert_mistakes(mistakes, sizeof(mistakes) / sizeof(mistakes[0]));
 }

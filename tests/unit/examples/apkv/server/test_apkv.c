@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "examples/apkv/server/apkv.h"
-#include "examples/raftkv/node/frame.h"
+#include "examples/common/frame.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "tests/lib/files.h"

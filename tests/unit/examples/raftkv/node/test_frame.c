@@ -5,11 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "examples/raftkv/node/frame.h"
+#include "examples/raftkv/node/message.h"
 #include "proxy/base/crc32c.h"
 #include "proxy/base/text.h"
 
 static struct frame frame;
+static struct raft_message decoded;
 
 static int read_copy(const struct bytes *bytes, size_t length, size_t *used)
 {
@@ -18,6 +19,8 @@ static int read_copy(const struct bytes *bytes, size_t length, size_t *used)
     if (length)
         memcpy(copy, bytes_get(bytes), length);
     int code = frame_read(copy, length, &frame, used, &problem);
+    if (code > 0 && frame.kind == FRAME_MESSAGE && (problem = message_read_frame(&frame, &decoded)))
+        code = -EBADMSG;
     free(copy);
     if (code < 0)
         assert_non_null(problem);
@@ -66,13 +69,13 @@ static void messages_come_back(void **state)
     struct bytes bytes = {0};
     struct raft_entry entries[2];
     struct raft_message message = sample(entries);
-    frame_write_message(&bytes, &message);
+    message_write_frame(&bytes, &message);
     size_t used;
     for (size_t length = 0; length < bytes_length(&bytes); length++)
         assert_int_equal(read_copy(&bytes, length, &used), 0);
     assert_int_equal(read_whole(&bytes), 1);
     assert_int_equal(frame.kind, FRAME_MESSAGE);
-    const struct raft_message *got = &frame.message;
+    const struct raft_message *got = &decoded;
     assert_int_equal(got->type, RAFT_MESSAGE_APPEND);
     assert_true(got->success);
     assert_int_equal(got->term, 4);
@@ -86,7 +89,7 @@ static void messages_come_back(void **state)
     assert_null(got->entries[0].payload);
     assert_int_equal(got->entries[1].term, 4);
     assert_memory_equal(got->entries[1].payload->bytes, "payload", 7);
-    raft_message_release(&frame.message);
+    raft_message_release(&decoded);
     raft_payload_release(entries[1].payload);
     bytes_free(&bytes);
 }
@@ -111,7 +114,7 @@ static void hello_and_ack_come_back(void **state)
     for (size_t length = 0; length <= FRAME_PART_MAX + 1; length += FRAME_PART_MAX / 2 + 1) {
         frame_write_part(&bytes, part, length);
         assert_int_equal(read_whole(&bytes), length ? 1 : -EBADMSG);
-        assert_int_equal(frame.part_length, length);
+        assert_int_equal(frame.length, length);
         bytes_free(&bytes);
     }
     frame_write_part(&bytes, part, FRAME_PART_MAX + 1);
@@ -125,7 +128,7 @@ static void any_flipped_bit_is_noticed(void **state)
     struct bytes bytes = {0};
     struct raft_entry entries[2];
     struct raft_message message = sample(entries);
-    frame_write_message(&bytes, &message);
+    message_write_frame(&bytes, &message);
     for (size_t bit = 0; bit < 8 * bytes_length(&bytes); bit++) {
         bytes.data[bit / 8] ^= (uint8_t)(1u << (bit % 8));
         size_t used;
@@ -156,19 +159,19 @@ static void sealed_nonsense_is_refused(void **state)
     bad[7].log_term = 4; /* terms go back: 4, then 3 */
     for (size_t i = 0; i < 8; i++) {
         struct bytes bytes = {0};
-        frame_write_message(&bytes, &bad[i]);
+        message_write_frame(&bytes, &bad[i]);
         assert_int_equal(read_whole(&bytes), -EBADMSG);
         bytes_free(&bytes);
     }
     struct bytes bytes = {0};
-    frame_write_message(&bytes, &good);
+    message_write_frame(&bytes, &good);
     for (size_t at = 8; at < bytes_length(&bytes); at++) { /* whatever it says, it is read safely */
         uint8_t before = bytes.data[at];
         for (unsigned value = 0; value < 256; value += 51) {
             bytes.data[at] = (uint8_t)value;
             repair(&bytes);
             if (read_whole(&bytes) == 1)
-                raft_message_release(&frame.message);
+                raft_message_release(&decoded);
         }
         bytes.data[at] = before;
     }
@@ -201,5 +204,5 @@ int main(void)
         cmocka_unit_test(sealed_nonsense_is_refused),
         cmocka_unit_test(impossible_lengths_are_refused_at_once),
     };
-    return cmocka_run_group_tests_name("examples/raftkv/node/frame", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("examples/common/frame", tests, NULL, NULL);
 }

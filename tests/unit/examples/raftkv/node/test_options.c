@@ -1,5 +1,5 @@
 #include "examples/raftkv/node/options.h"
-#include "tests/unit/examples/raftkv/node/options_fixture.h"
+#include "tests/unit/examples/common/options_fixture.h"
 
 static struct raftkv_options options;
 

@@ -21,7 +21,7 @@ static void expect(const char *line, const char *wanted)
     int length = snprintf(text, sizeof(text), "%s\n", line);
     assert_int_equal(resp_parse((const uint8_t *)text, (size_t)length, &command, &used, &problem),
                      1);
-    assert_true(node_respond_local(&node, &session, &command, &reply));
+    node_respond_local(&node, &session, &(struct transaction){0}, &command, &reply);
     bytes_append(&reply, "", 1);
     assert_string_equal((const char *)bytes_get(&reply), wanted);
     bytes_free(&reply);
@@ -95,9 +95,9 @@ static void clients_introduce_themselves(void **state)
     session.protocol = 3;
     expect("CONFIG GET save", "%1\r\n$4\r\nsave\r\n$0\r\n\r\n");
     expect("CONFIG GET nothing", "%0\r\n");
-    assert_false(session.quits);
+    assert_false(session.closing);
     expect("QUIT", "+OK\r\n");
-    assert_true(session.quits);
+    assert_true(session.closing);
 }
 
 int main(void)

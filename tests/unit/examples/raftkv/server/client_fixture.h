@@ -57,7 +57,7 @@ static inline int set_up(void **state)
     struct sockaddr_in bound;
     socklen_t length = sizeof(bound);
     assert_int_equal(
-        getsockname(fixture->server.client_listener.watch.fd, (struct sockaddr *)&bound, &length),
+        getsockname(fixture->server.clients.listener.watch.fd, (struct sockaddr *)&bound, &length),
         0);
     fixture->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(connect(fixture->fd, (const struct sockaddr *)&bound, length), 0);

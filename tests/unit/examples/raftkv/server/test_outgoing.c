@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "examples/raftkv/node/frame.h"
-#include "examples/raftkv/server/peer.h"
+#include "examples/raftkv/node/message.h"
+#include "examples/raftkv/server/server.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/io/socket.h"
@@ -25,6 +25,8 @@ struct fixture {
     struct raftkv_options options;
     struct server server;
 };
+
+static struct raft_message decoded; /* This is the last message that read_frame returned. */
 
 static void turn(struct fixture *fixture)
 {
@@ -41,6 +43,8 @@ static enum frame_kind read_frame(struct fixture *fixture, struct frame *frame, 
         int code =
             frame_read(bytes_get(&fixture->in), bytes_length(&fixture->in), frame, used, &problem);
         assert_compare(code, >=, 0);
+        if (code > 0 && frame->kind == FRAME_MESSAGE)
+            assert_null(message_read_frame(frame, &decoded));
         if (code > 0)
             return frame->kind;
         assert_compare(monotonic_now_ns(), <, end);
@@ -53,13 +57,13 @@ static enum frame_kind read_frame(struct fixture *fixture, struct frame *frame, 
 
 static void acknowledge(struct fixture *fixture, uint64_t received)
 {
-    const struct outgoing *outgoing = &fixture->server.peers->outgoing[1];
+    const struct dialer *dialer = &fixture->server.peers.dialers[1];
     struct bytes ack = {0};
     frame_write_ack(&ack, received);
     assert_int_equal(send(fixture->fd, bytes_get(&ack), bytes_length(&ack), 0), bytes_length(&ack));
     bytes_free(&ack);
     uint64_t end = monotonic_now_ns() + 10 * NS_PER_S;
-    while (received ? outgoing->acknowledged < received : !outgoing->takes_parts) {
+    while (received ? dialer->acknowledged < received : !dialer->takes_parts) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
     }
@@ -141,11 +145,11 @@ static void small_messages_pass_large_ones(void **state)
     for (unsigned burst = 0; burst < 3; burst++) {
         for (unsigned i = 0; i < bursts[burst]; i++, received++) {
             assert_int_equal(read_frame(fixture, &frame, &used), FRAME_PART);
-            bytes_append(&whole, frame.part, frame.part_length);
+            bytes_append(&whole, frame.payload, frame.length);
         }
         if (burst == 0) { /* and no third part before these two have arrived */
             assert_int_equal(read_frame(fixture, &frame, &used), FRAME_MESSAGE);
-            assert_int_equal(frame.message.entry_count, 0);
+            assert_int_equal(decoded.entry_count, 0);
             received++;
         }
         acknowledge(fixture, received);
@@ -154,8 +158,9 @@ static void small_messages_pass_large_ones(void **state)
     assert_int_equal(frame_read(bytes_get(&whole), bytes_length(&whole), &frame, &used, &problem),
                      1);
     assert_int_equal(used, bytes_length(&whole));
-    assert_int_equal(frame.message.entries[0].payload->length, LARGE);
-    raft_message_release(&frame.message);
+    assert_null(message_read_frame(&frame, &decoded));
+    assert_int_equal(decoded.entries[0].payload->length, LARGE);
+    raft_message_release(&decoded);
     bytes_free(&whole);
     bytes_consume(&fixture->in, bytes_length(&fixture->in));
 }
@@ -170,8 +175,8 @@ static void an_earlier_version_gets_whole_messages(void **state)
     send_both(fixture);
     for (unsigned i = 0; i < 2; i++) {
         assert_int_equal(read_frame(fixture, &frame, &used), FRAME_MESSAGE);
-        assert_int_equal(frame.message.entry_count, i == 0);
-        raft_message_release(&frame.message);
+        assert_int_equal(decoded.entry_count, i == 0);
+        raft_message_release(&decoded);
     }
 }
 
@@ -194,8 +199,8 @@ static void proposals_have_half_of_the_queue(void **state)
     for (; peers_room(server, 1) > 0; sent++)
         assert_true(peers_send(server, &message));
     assert_compare(sent, >=, PEER_QUEUE_PROPOSALS / LENGTH);
-    assert_compare(server->peers->outgoing[1].ordered.bytes, <, PEER_QUEUE_MAX - LENGTH);
-    assert_int_not_equal(peers_link(server, 2), NODE_LINK_UP); /* nobody is there */
+    assert_compare(server->outgoing[1].ordered.bytes, <, PEER_QUEUE_MAX - LENGTH);
+    assert_int_not_equal(server->peers.dialers[2].state, NODE_LINK_UP); /* nobody is there */
     assert_int_equal(peers_room(server, 2), 0);
     raft_payload_release(entry.payload);
     free(bytes);

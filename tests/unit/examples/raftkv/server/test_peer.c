@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "examples/raftkv/node/frame.h"
+#include "examples/raftkv/node/message.h"
 #include "examples/raftkv/server/server.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -187,7 +187,7 @@ static void parts_become_a_message_or_end_the_connection(void **state)
     int peer = dial(fixture);
     say_hello(fixture, peer, "n2");
     assert_compare(await_bytes(fixture, peer), >, 0);
-    frame_write_message(&bytes, &message);
+    message_write_frame(&bytes, &message);
     send_parts(peer, &bytes);
     assert_compare(await_bytes(fixture, peer), >, 0);
     assert_int_equal(raft_get_status(fixture->server.node.raft, monotonic_now_ns()).term, 7);
@@ -224,7 +224,7 @@ static int lead(struct fixture *fixture, const char *name, uint64_t term)
     int peer = dial(fixture);
     say_hello(fixture, peer, name);
     assert_compare(await_bytes(fixture, peer), >, 0);
-    frame_write_message(&bytes, &message);
+    message_write_frame(&bytes, &message);
     assert_int_equal(send(peer, bytes_get(&bytes), bytes_length(&bytes), MSG_NOSIGNAL),
                      bytes_length(&bytes));
     bytes_free(&bytes);

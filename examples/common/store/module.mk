@@ -1,0 +1,2 @@
+$(eval $(call module,examples/common/store,proxy/base,))
+$(eval $(call tests,unit,examples/common/store,examples/common/store,))
