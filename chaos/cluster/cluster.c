@@ -1,10 +1,10 @@
-/* Theory of operation
+/* Creates and destroys a real cluster.
  *
- * Order of the start: what the network must take first, severd, the network (network.h), then the
- * nodes: no connection of the cluster ever exists that does not cross severd.
+ * The network reserves what it needs first. Then severd starts, the network is built (network.h),
+ * and the nodes start last, so that every connection of the cluster crosses severd.
  *
- * severd listens on a Unix socket in the run's folder: no port to collide on, and no one else
- * drives it by mistake. */
+ * severd listens on a Unix socket in the run's directory. It needs no free port, and nobody else
+ * controls it by mistake. */
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
@@ -35,28 +35,29 @@ static void set_address(struct address *address, const char *host, uint16_t port
         address_set_port(address, port);
 }
 
-static void set_addresses(struct real_cluster *lab)
+static void set_addresses(struct real_cluster *cluster)
 {
-    uint16_t port = cluster_workload_port(lab->experiment);
-    for (size_t i = 0; i < lab->node_count; i++) {
-        set_address(&lab->public_addresses[i], lab->places[i].seen, port);
-        set_address(&lab->nodes[i].private_address, lab->places[i].own, port);
+    uint16_t port = cluster_workload_port(cluster->experiment);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        set_address(&cluster->public_addresses[i], cluster->places[i].seen, port);
+        set_address(&cluster->nodes[i].private_address, cluster->places[i].own, port);
     }
 }
 
 /* ---- severd ---------------------------------------------------------------------------------- */
 
-static int wait_for_severd(struct real_cluster *lab, struct error *error)
+static int wait_for_severd(struct real_cluster *cluster, struct error *error)
 {
     uint64_t deadline_ns = monotonic_now_ns() + SEVERD_START_S * NS_PER_S;
     for (;;) {
-        int code = cluster_check_severd(lab, error);
+        int code = cluster_check_severd(cluster, error);
         if (code < 0)
             return code;
-        code = wire_client_request(lab->client, "GET", "/v1/status", NULL, &lab->status, error);
+        code = wire_client_request(cluster->client, "GET", "/v1/status", NULL, &cluster->status,
+                                   error);
         if (code == 0 || monotonic_now_ns() >= deadline_ns)
             return code;
-        struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+        struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
         if (poll(&wait, 1, START_PAUSE_MS) == 1)
             return error_set(error, -ECANCELED, "interrupted");
     }
@@ -70,29 +71,29 @@ static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
     return code < 0 || setenv("SEVER_TOKEN", token, 1) == 0 ? code : -errno;
 }
 
-const char *cluster_token(const struct real_cluster *lab)
+const char *cluster_token(const struct real_cluster *cluster)
 {
-    return lab->token;
+    return cluster->token;
 }
 
-static int start_severd(struct real_cluster *lab, unsigned port, struct error *error)
+static int start_severd(struct real_cluster *cluster, unsigned port, struct error *error)
 {
     struct text listen = {0}, log = {0}, pages = {0};
     char seed[24], on_port[32], own[PATH_MAX], own_log[PATH_MAX], socket[PATH_MAX];
-    text_append(&listen, "unix:%s/severd.sock", lab->directory);
-    text_append(&log, "%s/severd.log", lab->directory);
-    text_append(&pages, "%s/clocks", lab->directory);
-    snprintf(seed, sizeof(seed), "%llu", (unsigned long long)lab->seed);
+    text_append(&listen, "unix:%s/severd.sock", cluster->directory);
+    text_append(&log, "%s/severd.log", cluster->directory);
+    text_append(&pages, "%s/clocks", cluster->directory);
+    snprintf(seed, sizeof(seed), "%llu", (unsigned long long)cluster->seed);
     snprintf(on_port, sizeof(on_port), "--listen=127.0.0.1:%u", port);
-    lab->severd_log = memory_copy_text(text_get(&log));
+    cluster->severd_log = memory_copy_text(text_get(&log));
     text_free(&log);
 
     char *program = process_find_program("severd", error);
-    int code = program ? choose_token(lab->token, error) : -ENOENT;
+    int code = program ? choose_token(cluster->token, error) : -ENOENT;
     if (code == 0 && listen.length - strlen("unix:") > SOCKET_PATH_MAX)
-        code = error_set_at(error, -ENAMETOOLONG, lab->directory,
+        code = error_set_at(error, -ENAMETOOLONG, cluster->directory,
                             "the path is too long for a Unix socket: use --out with a shorter one");
-    if (code == 0 && mkdir(cluster_own_path(lab, text_get(&pages), own), 0755) < 0)
+    if (code == 0 && mkdir(cluster_own_path(cluster, text_get(&pages), own), 0755) < 0)
         code =
             error_set_at(error, -errno, text_get(&pages), "can't be created: %s", strerror(errno));
     if (code == 0) {
@@ -108,29 +109,29 @@ static int start_severd(struct real_cluster *lab, unsigned port, struct error *e
                              NULL};
         struct process_setup setup = {.arguments = arguments,
                                       .environment = environ,
-                                      .directory = lab->directory,
-                                      .log_path = lab->severd_log,
+                                      .directory = cluster->directory,
+                                      .log_path = cluster->severd_log,
                                       .own_log_path =
-                                          cluster_own_path(lab, lab->severd_log, own_log)};
-        code = process_start(&setup, &lab->severd, error);
+                                          cluster_own_path(cluster, cluster->severd_log, own_log)};
+        code = process_start(&setup, &cluster->severd, error);
     }
-    snprintf(socket, sizeof(socket), "unix:/proc/self/fd/%d/severd.sock", lab->folder);
+    snprintf(socket, sizeof(socket), "unix:/proc/self/fd/%d/severd.sock", cluster->folder);
     if (code == 0)
-        code = wire_client_create(socket, "sever", &lab->client, error);
+        code = wire_client_create(socket, "sever", &cluster->client, error);
     wire_token_forget();
     if (code == 0)
-        wire_client_set_timeout(lab->client, CONTROL_TIMEOUT_NS);
+        wire_client_set_timeout(cluster->client, CONTROL_TIMEOUT_NS);
     if (code == 0)
-        code = wait_for_severd(lab, error);
+        code = wait_for_severd(cluster, error);
     free(program);
     text_free(&listen);
     text_free(&pages);
     return code;
 }
 
-static void end_severd(struct real_cluster *lab)
+static void end_severd(struct real_cluster *cluster)
 {
-    process_end(&lab->severd, SEVERD_END_S * NS_PER_S);
+    process_end(&cluster->severd, SEVERD_END_S * NS_PER_S);
 }
 
 /* ---- the whole ------------------------------------------------------------------------------- */
@@ -138,68 +139,69 @@ static void end_severd(struct real_cluster *lab)
 int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
                    struct error *error)
 {
-    struct real_cluster *lab = memory_allocate_zeroed(1, sizeof(*lab));
-    lab->experiment = setup->experiment;
-    lab->directory = memory_copy_text(setup->directory);
-    lab->folder = setup->folder;
-    lab->seed = setup->seed;
-    lab->extra_arguments = setup->extra_arguments;
-    lab->extra_count = setup->extra_count;
-    lab->abort_fd = setup->abort_fd;
-    lab->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
-    lab->wanted_subnet = setup->subnet ? setup->subnet : setup->experiment->cluster.subnet;
-    lab->progress = setup->progress;
-    lab->on_adoption = setup->on_adoption;
-    lab->context = setup->context;
-    lab->network = network_of(setup->experiment->cluster.network);
-    lab->node_count = setup->experiment->cluster.node_count;
-    lab->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*lab->nodes));
-    lab->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*lab->places));
-    lab->public_addresses = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
-    lab->subnet.lock = -1;
+    struct real_cluster *cluster = memory_allocate_zeroed(1, sizeof(*cluster));
+    cluster->experiment = setup->experiment;
+    cluster->directory = memory_copy_text(setup->directory);
+    cluster->folder = setup->folder;
+    cluster->seed = setup->seed;
+    cluster->extra_arguments = setup->extra_arguments;
+    cluster->extra_count = setup->extra_count;
+    cluster->abort_fd = setup->abort_fd;
+    cluster->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
+    cluster->wanted_subnet = setup->subnet ? setup->subnet : setup->experiment->cluster.subnet;
+    cluster->progress = setup->progress;
+    cluster->on_adoption = setup->on_adoption;
+    cluster->context = setup->context;
+    cluster->network = network_of(setup->experiment->cluster.network);
+    cluster->node_count = setup->experiment->cluster.node_count;
+    cluster->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->nodes));
+    cluster->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->places));
+    cluster->public_addresses =
+        memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
+    cluster->subnet.lock = -1;
 
     if (setup->experiment->cluster.system == EXPERIMENT_POSTGRES)
         postgres_path_add("/usr");
     int code = cluster_make_room(setup->experiment, error);
     if (code == 0)
-        code = lab->network->take(lab, error);
+        code = cluster->network->take(cluster, error);
     if (code == 0)
-        code = process_init(lab->subnet.lock, error);
+        code = process_init(cluster->subnet.lock, error);
     if (code == 0)
-        code = start_severd(lab, setup->control_port, error);
+        code = start_severd(cluster, setup->control_port, error);
     if (code == 0)
-        code = lab->network->build(lab, error);
+        code = cluster->network->build(cluster, error);
     if (code == 0) {
-        set_addresses(lab);
-        code = lab->network->nodes->prepare(lab, error);
+        set_addresses(cluster);
+        code = cluster->network->nodes->prepare(cluster, error);
     }
     if (code == 0)
-        code = cluster_clients_prepare(lab, error);
+        code = cluster_clients_prepare(cluster, error);
     if (code < 0) {
-        cluster_destroy(lab);
+        cluster_destroy(cluster);
         return code;
     }
-    *out = lab;
+    *out = cluster;
     return 0;
 }
 
-void cluster_destroy(struct real_cluster *lab)
+void cluster_destroy(struct real_cluster *cluster)
 {
-    crash_watch_free(&lab->crashes);
-    cluster_free_nodes(lab);
-    wire_client_destroy(lab->client);
-    end_severd(lab);
+    crash_watch_free(&cluster->crashes);
+    cluster_free_nodes(cluster);
+    wire_client_destroy(cluster->client);
+    end_severd(cluster);
     proc_kill_children(LEFT_PATIENCE_NS);
-    lab->network->give_back(lab);
-    json_decref(lab->status);
-    free(lab->places);
-    free(lab->public_addresses);
-    free(lab->client_addresses);
-    free(lab->severd_log);
-    free(lab->file_directory);
-    free(lab->directory);
-    free(lab->nodes);
-    free(lab);
+    cluster->network->give_back(cluster);
+    json_decref(cluster->status);
+    free(cluster->places);
+    free(cluster->public_addresses);
+    free(cluster->client_addresses);
+    free(cluster->severd_log);
+    free(cluster->file_directory);
+    free(cluster->directory);
+    free(cluster->nodes);
+    free(cluster);
 }
 
 const struct network *network_of(enum experiment_network kind)
@@ -216,12 +218,12 @@ const char *cluster_fault_useless(enum experiment_network network,
     return network_of(network)->useless(fault);
 }
 
-int cluster_leave(struct real_cluster *lab, struct error *error)
+int cluster_leave(struct real_cluster *cluster, struct error *error)
 {
-    if (!lab->adopted || lab->adopted->cleanup_process < 0)
+    if (!cluster->adopted || cluster->adopted->cleanup_process < 0)
         return 0;
-    end_severd(lab);
-    int code = cleanup_process_end(lab->adopted->cleanup_process, error);
-    lab->adopted->cleanup_process = -1;
+    end_severd(cluster);
+    int code = cleanup_process_end(cluster->adopted->cleanup_process, error);
+    cluster->adopted->cleanup_process = -1;
     return code;
 }

@@ -1,7 +1,7 @@
-/* The cluster of a run: severd, its ruleset, and one process per node, on loopback addresses of
- * its own (chaos/cluster/subnet.h) or in a lab of severd's (chaos/cluster/network.h); or nodes that
- * run already, which severd adopts. All functions but cluster_node_state, cluster_query_info and
- * lab_go_to_... are for the thread that made the lab. */
+/* The real cluster of a run: severd and the nodes. The nodes are processes on loopback addresses
+ * (subnet.h), processes in a lab of severd (network.h), or running containers that severd adopts.
+ * Only the thread that created the cluster may call these functions, except for
+ * cluster_node_state, cluster_query_info, cluster_go_to_node and cluster_go_to_client. */
 #ifndef SEVER_CHAOS_CLUSTER_CLUSTER_H
 #define SEVER_CHAOS_CLUSTER_CLUSTER_H
 
@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/cluster.h"
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
@@ -27,9 +28,9 @@ typedef int (*cluster_adoption_fn)(void *context, const struct experiment_adopti
                                    struct error *error);
 
 struct cluster_setup {
-    const struct experiment *experiment; /* must outlive the lab */
+    const struct experiment *experiment; /* must outlive the cluster */
     const char *directory;               /* absolute; exists; everything goes below it */
-    int folder; /* a descriptor of it, outliving the lab: what we write and read ourselves is opened
+    int folder; /* a descriptor of it, outliving the cluster: what we write and read ourselves is opened
                  * beneath, so that nobody leads us elsewhere by renaming what is above */
     const char *file_directory; /* the experiment's: `files` are found from there */
     uint64_t seed;
@@ -44,130 +45,124 @@ struct cluster_setup {
     void *context;                   /* of both */
 };
 
-enum cluster_node_state { CLUSTER_DOWN, CLUSTER_RUNNING, CLUSTER_PAUSED };
-
 struct real_cluster;
 
 /* Starts severd and puts nodes, clients and what connects them in force. Call before threads start:
  * in a lab this process may change its user namespace. On failure nothing is left. */
-int cluster_create(const struct cluster_setup *setup, struct real_cluster **lab,
+int cluster_create(const struct cluster_setup *setup, struct real_cluster **cluster,
                    struct error *error);
 /* Of adopted nodes, last before cluster_destroy, which else does it in silence: their cables are
  * whole, and what steps have killed or paused runs. */
-int cluster_leave(struct real_cluster *lab, struct error *error);
+int cluster_leave(struct real_cluster *cluster, struct error *error);
 /* Ends everything that was started, and waits until it is gone. */
-void cluster_destroy(struct real_cluster *lab);
+void cluster_destroy(struct real_cluster *cluster);
 
 /* Starts every node that is not adopted: its files are written, init runs to its end, and then the
  * processes. `first` answers before the others are begun. -ETIMEDOUT, -ECANCELED, -ECHILD. */
-int cluster_start_nodes(struct real_cluster *lab, uint64_t deadline_ns, struct error *error);
+int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
 /* SIGTERM to every node's processes; cluster_poll_exit tells when they end. */
-void cluster_ask_to_end(struct real_cluster *lab);
+void cluster_ask_to_end(struct real_cluster *cluster);
 /* Until each node answers directly, is ready (experiment.h) and, if it is to be led and the
  * experiment names a leader line, one shows it. -ETIMEDOUT, -ECANCELED, or -ECHILD when a node or
  * severd ended, with the end of its log. */
-int cluster_wait_ready(struct real_cluster *lab, bool led, uint64_t deadline_ns,
+int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline_ns,
                        struct error *error);
 /* Asked now, directly. */
-bool cluster_node_answers(struct real_cluster *lab, size_t node, uint64_t timeout_ns);
+bool cluster_node_answers(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* What a node says of itself (driver.h), asked directly. 0 or negative errno. */
-int cluster_query_info(const struct real_cluster *lab, size_t node, uint64_t timeout_ns,
+int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t timeout_ns,
                        struct text *info);
 
-struct wire_client *cluster_client(struct real_cluster *lab);
+struct wire_client *cluster_client(struct real_cluster *cluster);
 /* What requests to the control port must carry. */
-const char *cluster_token(const struct real_cluster *lab);
+const char *cluster_token(const struct real_cluster *cluster);
 /* "127.20.7.0/24", "10.77.0.0/24, each in a network of its own" */
-void cluster_describe_network(const struct real_cluster *lab, struct text *out);
-size_t cluster_node_count(const struct real_cluster *lab);
-const char *cluster_node_name(const struct real_cluster *lab, size_t node);
+void cluster_describe_network(const struct real_cluster *cluster, struct text *out);
+size_t cluster_node_count(const struct real_cluster *cluster);
+const char *cluster_node_name(const struct real_cluster *cluster, size_t node);
 /* Any thread. */
-enum cluster_node_state cluster_node_state(const struct real_cluster *lab, size_t node);
+enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, size_t node);
 /* The workload's port of a node: as clients reach it, and the process itself. */
-const struct address *cluster_public_addresses(const struct real_cluster *lab);
-uint16_t cluster_sentinel_port(const struct real_cluster *lab); /* 0: none */
+const struct address *cluster_public_addresses(const struct real_cluster *cluster);
+uint16_t cluster_sentinel_port(const struct real_cluster *cluster); /* 0: none */
 /* Of system: client, whose answers they are; else NULL. */
-struct programs *cluster_programs(const struct real_cluster *lab);
+struct programs *cluster_programs(const struct real_cluster *cluster);
 /* What they last wrote to standard error, a line for each node where that is anything. */
-void cluster_append_client_words(const struct real_cluster *lab, struct text *out);
+void cluster_append_client_words(const struct real_cluster *cluster, struct text *out);
 /* Any thread. Another pointer once an adopted node was started again: its network is new. */
-const struct address *cluster_private_address(const struct real_cluster *lab, size_t node);
+const struct address *cluster_private_address(const struct real_cluster *cluster, size_t node);
 /* Per client of the workload: where it dials from; NULL: any address, from where it is. */
-const struct address *cluster_client_addresses(const struct real_cluster *lab);
+const struct address *cluster_client_addresses(const struct real_cluster *cluster);
 /* What the calling thread, and threads that it starts later, open from now on are sockets of this
  * node, which then reaches itself directly, and of this client of the workload. Any thread; a
  * lab's only, elsewhere the addresses alone tell. -ESRCH when severd is gone. */
-int cluster_go_to_node(const struct real_cluster *lab, size_t node, struct error *error);
-int cluster_go_to_client(const struct real_cluster *lab, unsigned client, struct error *error);
+int cluster_go_to_node(const struct real_cluster *cluster, size_t node, struct error *error);
+int cluster_go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error);
 /* Adds the node, and the clients that are cut with it, to a group of a partition. */
-void cluster_append_side(const struct real_cluster *lab, size_t node, json_t *group);
+void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t *group);
 /* Where processes of the node bind and are reached; borrowed. */
-const char *cluster_node_address(const struct real_cluster *lab, size_t node);
-int64_t cluster_node_log_size(const struct real_cluster *lab,
+const char *cluster_node_address(const struct real_cluster *cluster, size_t node);
+int64_t cluster_node_log_size(const struct real_cluster *cluster,
                               size_t node); /* in bytes; -1 without a log */
-pid_t cluster_node_pid(const struct real_cluster *lab, size_t node); /* of its command */
+pid_t cluster_node_pid(const struct real_cluster *cluster, size_t node); /* of its command */
 /* Wait status of its command, or of the further process whose end was the node's, once it is
  * CLUSTER_DOWN. */
-int cluster_node_status(const struct real_cluster *lab, size_t node);
+int cluster_node_status(const struct real_cluster *cluster, size_t node);
 /* Why a fault can do nothing on this kind of network; NULL when it can. */
 const char *cluster_fault_useless(enum experiment_network network,
                                   const struct ruleset_fault *fault);
 /* Why severd can't do it on this machine; NULL when it can. */
-const char *cluster_fault_unavailable(const struct real_cluster *lab,
+const char *cluster_fault_unavailable(const struct real_cluster *cluster,
                                       const struct ruleset_fault *fault);
 /* -EOPNOTSUPP when a kill, pause, resume or restart can't be done to a node that it may mean. */
-int cluster_check_step(const struct real_cluster *lab, const struct experiment_step *step,
+int cluster_check_step(const struct real_cluster *cluster, const struct experiment_step *step,
                        struct error *error);
 /* What severd said about itself at start (GET /v1/status); borrowed. */
-json_t *cluster_severd_status(const struct real_cluster *lab);
+json_t *cluster_severd_status(const struct real_cluster *cluster);
 
-/* Faults on processes; each returns with the proof in evidence ("killed by signal 9 (Killed)",
- * "process 7 is paused"), which is of evidence_size bytes. -EINVAL when the node is not in the
- * state for it, -ECHILD when it had ended by itself just before; kill and pause: -EBUSY when it
- * still answers PING afterwards. They reach all that the node's command started, also what left its
- * group or its parent. */
-int cluster_kill(struct real_cluster *lab, size_t node, char *evidence, size_t evidence_size,
-                 struct error *error);
-int cluster_pause(struct real_cluster *lab, size_t node, char *evidence, size_t evidence_size,
-                  struct error *error);
-int cluster_resume(struct real_cluster *lab, size_t node, char *evidence, size_t evidence_size,
-                   struct error *error);
+/* These implement `signal` and `confirm` of chaos/nemesis/cluster.h. A signal reaches everything
+ * that the node's command has started, even if it has left its process group or its parent. They
+ * return -ECHILD if a node had just ended by itself, and -EBUSY if it still responds after a kill
+ * or a pause. */
+int cluster_signal(struct real_cluster *cluster, const struct experiment_step *step,
+                   const bool *nodes, struct error *error);
+int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
+                    struct cluster_outcome *outcome, struct error *error);
 /* Starts it again (killing it first when it runs). It is ready when cluster_node_answers says
  * so. */
-int cluster_restart(struct real_cluster *lab, size_t node, struct error *error);
+int cluster_restart(struct real_cluster *cluster, size_t node, struct error *error);
 /* Whether a process of the node listens on the workload's port. If not, evidence says so. */
-bool cluster_has_server(struct real_cluster *lab, size_t node, struct text *evidence);
+bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence);
 /* Whether each of its processes reads the node's clock, or is one of `except`. evidence: by which
  * means each does, or why not. */
-bool cluster_reads_clock(const struct real_cluster *lab, size_t index,
+bool cluster_reads_clock(const struct real_cluster *cluster, size_t index,
                          const struct experiment_programs *except, struct text *evidence);
 
 /* Finds a node that ended by itself since the last call, -1 when none did. what: how it ended, and
  * its last words; CLUSTER_EXIT_TEXT_MAX is enough. cluster_node_status tells the status. */
-enum { CLUSTER_EXIT_TEXT_MAX = 512 };
-int cluster_poll_exit(struct real_cluster *lab, char *what, size_t size);
+int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size);
 /* Kills all nodes that are not adopted, for the run is over. Those that had ended by themselves
  * until then are for cluster_poll_exit to find: nobody ends unseen. */
-void cluster_end_nodes(struct real_cluster *lab);
+void cluster_end_nodes(struct real_cluster *cluster);
 /* Finds a process of a node that has crashed since the last call (ended by SIGSEGV, SIGABRT or the
  * like) though the node's command went on: it is one of several, or was started again. As
  * cluster_poll_exit. It takes Linux 6.15 to tell, and a process that has lived for a second. */
-int cluster_poll_crash(struct real_cluster *lab, char *what, size_t size);
+int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size);
 /* -ECHILD when severd has ended. */
-int cluster_check_severd(struct real_cluster *lab, struct error *error);
+int cluster_check_severd(struct real_cluster *cluster, struct error *error);
 /* Looks for traffic that goes around severd: a node's process that reaches another node's private
  * address, from whatever address, or that dials a route from an address that is not its own.
  * -EREMOTE with who, to whom. It sees what is established now, over TCP. Nothing can in a lab. */
-int cluster_check_bypass(struct real_cluster *lab, struct error *error);
+int cluster_check_bypass(struct real_cluster *cluster, struct error *error);
 /* Appends a line for each Unix socket or written file that several nodes have open at this moment,
  * unless `warnings` has that line already. */
-void cluster_warn_of_shared_files(const struct real_cluster *lab, struct text *warnings);
+void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct text *warnings);
 /* Appends a line for each log that has exceeded its size limit. Sets intact_bytes[node] to the
  * length of the part that has kept its offsets, if that node's own log is one of them. */
-void cluster_warn_of_long_logs(const struct real_cluster *lab, struct text *warnings,
+void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *warnings,
                                uint64_t *intact_bytes);
 /* Whether severd has had all packets of adopted nodes since the last call, and only steps have
  * started them. faulty: a cut or fault was in force meanwhile. -EREMOTE, -ECHILD. */
-int cluster_check_hold(struct real_cluster *lab, bool faulty, struct error *error);
+int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *error);
 
 #endif

@@ -1,9 +1,8 @@
-/* Theory of operation
+/* Nodes whose processes Sever starts itself.
  *
- * A node's command and environment are worked out once, before anything of it runs, so that a
- * restart is the same start again. Its clock page and the clock library come from severd, which
- * knows where they are; without a library clocks simply can't be shifted, and a step that tries is
- * refused then (see clocks.c for its proof). */
+ * A node's command and environment are computed once, before anything of it runs, so that a restart
+ * repeats the first start. Its clock page and the clock library come from severd. Without the
+ * library a clock can't be shifted, and a step that tries it is refused (see clocks.c). */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -37,11 +36,11 @@ static char *join(const char *head, const char *tail)
 }
 
 /* Where the pages are: {"n1": "/path/n1.clock", ...}; a new reference. */
-static json_t *read_clock_pages(struct real_cluster *lab)
+static json_t *read_clock_pages(struct real_cluster *cluster)
 {
     json_t *answer = NULL, *pages = json_object(), *clock;
     size_t i;
-    if (wire_client_request(lab->client, "GET", "/v1/clocks", NULL, &answer, NULL) == 0) {
+    if (wire_client_request(cluster->client, "GET", "/v1/clocks", NULL, &answer, NULL) == 0) {
         json_array_foreach(json_object_get(answer, "clocks"), i, clock)
         {
             const char *node = json_string_value(json_object_get(clock, "node"));
@@ -54,9 +53,9 @@ static json_t *read_clock_pages(struct real_cluster *lab)
     return pages;
 }
 
-static const char *clock_library(const struct real_cluster *lab)
+static const char *clock_library(const struct real_cluster *cluster)
 {
-    json_t *mechanisms = json_object_get(lab->status, "mechanisms");
+    json_t *mechanisms = json_object_get(cluster->status, "mechanisms");
     json_t *clock = json_object_get(mechanisms, "clock");
     return json_string_value(json_object_get(clock, "library"));
 }
@@ -69,14 +68,14 @@ static bool shifts_clocks(const struct experiment *experiment)
     return false;
 }
 
-static void add_clock(struct real_cluster *lab, const char *page, struct cluster_node *node)
+static void add_clock(struct real_cluster *cluster, const char *page, struct cluster_node *node)
 {
     char ***words = &node->environment;
-    const char *library = clock_library(lab);
+    const char *library = clock_library(cluster);
     /* A run without a clock step leaves its programs alone. In wrap, which has no duration,
      * severctl may set a clock at any time. */
-    bool wanted = shifts_clocks(lab->experiment);
-    if (!wanted && lab->experiment->duration_ns != 0)
+    bool wanted = shifts_clocks(cluster->experiment);
+    if (!wanted && cluster->experiment->duration_ns != 0)
         return;
     if (!page || !library || access(library, R_OK) < 0)
         return;
@@ -89,16 +88,16 @@ static void add_clock(struct real_cluster *lab, const char *page, struct cluster
     template_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
 }
 
-int cluster_make_directories(struct real_cluster *lab, size_t i, struct error *error)
+int cluster_make_directories(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    struct cluster_node *node = &lab->nodes[i];
+    struct cluster_node *node = &cluster->nodes[i];
     struct text folder = {0};
     char own[PATH_MAX];
-    text_append(&folder, "%s/%s", lab->directory, cluster_node_name(lab, i));
+    text_append(&folder, "%s/%s", cluster->directory, cluster_node_name(cluster, i));
     node->directory = join(text_get(&folder), "/data");
     node->log_path = join(text_get(&folder), "/log");
-    bool made = mkdir(cluster_own_path(lab, text_get(&folder), own), 0755) == 0 &&
-                mkdir(cluster_own_path(lab, node->directory, own), 0755) == 0;
+    bool made = mkdir(cluster_own_path(cluster, text_get(&folder), own), 0755) == 0 &&
+                mkdir(cluster_own_path(cluster, node->directory, own), 0755) == 0;
     text_free(&folder);
     if (!made)
         return error_set_at(error, -errno, node->directory, "can't be created: %s",
@@ -106,17 +105,17 @@ int cluster_make_directories(struct real_cluster *lab, size_t i, struct error *e
     return 0;
 }
 
-static int prepare(struct real_cluster *lab, size_t i, json_t *pages, struct error *error)
+static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct error *error)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
-    struct cluster_node *node = &lab->nodes[i];
-    int code = cluster_make_directories(lab, i, error);
+    const struct experiment_cluster *described = &cluster->experiment->cluster;
+    struct cluster_node *node = &cluster->nodes[i];
+    int code = cluster_make_directories(cluster, i, error);
     if (code == 0)
-        code = template_expand_words(cluster, lab->places, i, node->directory,
-                                     &cluster->launches[i].command, "cluster.command",
+        code = template_expand_words(described, cluster->places, i, node->directory,
+                                     &described->launches[i].command, "cluster.command",
                                      &node->arguments, error);
     if (code == 0)
-        code = template_expand_environment(cluster, lab->places, i, node->directory,
+        code = template_expand_environment(described, cluster->places, i, node->directory,
                                            &node->environment, error);
     if (code < 0)
         return code;
@@ -127,28 +126,28 @@ static int prepare(struct real_cluster *lab, size_t i, json_t *pages, struct err
     }
     free(node->arguments[0]);
     node->arguments[0] = program;
-    for (size_t k = 0; k < lab->extra_count; k++)
-        template_add_word(&node->arguments, memory_copy_text(lab->extra_arguments[k]));
-    add_clock(lab, json_string_value(json_object_get(pages, cluster->nodes[i])), node);
-    environment_inherit(lab->user ? cluster->user : NULL, &node->environment);
-    return cluster_launch_prepare(lab, i, error);
+    for (size_t k = 0; k < cluster->extra_count; k++)
+        template_add_word(&node->arguments, memory_copy_text(cluster->extra_arguments[k]));
+    add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
+    environment_inherit(cluster->user ? described->user : NULL, &node->environment);
+    return cluster_launch_prepare(cluster, i, error);
 }
 
-static int prepare_all(struct real_cluster *lab, struct error *error)
+static int prepare_all(struct real_cluster *cluster, struct error *error)
 {
-    json_t *pages = read_clock_pages(lab);
-    int code = cluster_launch_find_user(lab, error);
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
-        code = prepare(lab, i, pages, error);
+    json_t *pages = read_clock_pages(cluster);
+    int code = cluster_launch_find_user(cluster, error);
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
+        code = prepare(cluster, i, pages, error);
     json_decref(pages);
     return code;
 }
 
-void cluster_free_nodes(struct real_cluster *lab)
+void cluster_free_nodes(struct real_cluster *cluster)
 {
-    cluster_clients_free(lab);
-    for (size_t i = 0; i < lab->node_count; i++) {
-        struct cluster_node *node = &lab->nodes[i];
+    cluster_clients_free(cluster);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_node *node = &cluster->nodes[i];
         process_kill(&node->process);
         cluster_launch_free(node);
         template_free_words(node->arguments);
@@ -169,57 +168,57 @@ void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
 
 /* ---- starting -------------------------------------------------------------------------------- */
 
-int cluster_start_node(struct real_cluster *lab, size_t i, struct error *error)
+int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    struct cluster_node *node = &lab->nodes[i];
+    struct cluster_node *node = &cluster->nodes[i];
     char own[PATH_MAX];
     struct process_setup setup = {.arguments = node->arguments,
                                   .environment = node->environment,
                                   .directory = node->directory,
                                   .log_path = node->log_path,
-                                  .own_log_path = cluster_own_path(lab, node->log_path, own),
-                                  .user = lab->user,
-                                  .group = lab->group,
+                                  .own_log_path = cluster_own_path(cluster, node->log_path, own),
+                                  .user = cluster->user,
+                                  .group = cluster->group,
                                   .home = node->home,
                                   .clock = node->clock,
-                                  .privileged = lab->experiment->cluster.privileged};
+                                  .privileged = cluster->experiment->cluster.privileged};
     int code = process_start(&setup, &node->process, error);
     if (code == 0)
-        code = cluster_launch_also(lab, i, error);
+        code = cluster_launch_also(cluster, i, error);
     if (code == 0)
         cluster_set_state(node, CLUSTER_RUNNING);
     return code;
 }
 
-void cluster_ask_to_end(struct real_cluster *lab)
+void cluster_ask_to_end(struct real_cluster *cluster)
 {
-    for (size_t i = 0; i < lab->node_count; i++) {
-        process_ask_to_end(&lab->nodes[i].process);
-        for (size_t k = 0; k < lab->nodes[i].also_count; k++)
-            process_ask_to_end(&lab->nodes[i].also[k].process);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        process_ask_to_end(&cluster->nodes[i].process);
+        for (size_t k = 0; k < cluster->nodes[i].also_count; k++)
+            process_ask_to_end(&cluster->nodes[i].also[k].process);
     }
 }
 
 /* A client of the node, for the calling thread, which goes there. NULL: it can't. */
-static void *open_client(const struct real_cluster *lab, size_t i)
+static void *open_client(const struct real_cluster *cluster, size_t i)
 {
     struct driver_place place = {
-        .target = cluster_private_address(lab, i),
-        .abort_fd = lab->abort_fd,
-        .node_count = lab->node_count,
-        .sentinel_port = cluster_sentinel_port(lab),
-        .programs = lab->programs,
+        .target = cluster_private_address(cluster, i),
+        .abort_fd = cluster->abort_fd,
+        .node_count = cluster->node_count,
+        .sentinel_port = cluster_sentinel_port(cluster),
+        .programs = cluster->programs,
         .node = i,
     };
-    if (cluster_go_to_node(lab, i, NULL) < 0)
+    if (cluster_go_to_node(cluster, i, NULL) < 0)
         return NULL;
-    return driver_of(lab->experiment->cluster.system)->open(&place);
+    return driver_of(cluster->experiment->cluster.system)->open(&place);
 }
 
-bool cluster_node_answers(struct real_cluster *lab, size_t node, uint64_t timeout_ns)
+bool cluster_node_answers(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
-    const struct driver *driver = driver_of(lab->experiment->cluster.system);
-    void *client = open_client(lab, node);
+    const struct driver *driver = driver_of(cluster->experiment->cluster.system);
+    void *client = open_client(cluster, node);
     if (!client)
         return false;
     bool answers = driver->ping(client, monotonic_now_ns() + timeout_ns);
@@ -227,11 +226,11 @@ bool cluster_node_answers(struct real_cluster *lab, size_t node, uint64_t timeou
     return answers;
 }
 
-int cluster_query_info(const struct real_cluster *lab, size_t node, uint64_t timeout_ns,
+int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t timeout_ns,
                        struct text *info)
 {
-    const struct driver *driver = driver_of(lab->experiment->cluster.system);
-    void *client = open_client(lab, node);
+    const struct driver *driver = driver_of(cluster->experiment->cluster.system);
+    void *client = open_client(cluster, node);
     if (!client)
         return -ESRCH;
     int code = driver->tell(client, monotonic_now_ns() + timeout_ns, info);
@@ -242,12 +241,12 @@ int cluster_query_info(const struct real_cluster *lab, size_t node, uint64_t tim
 /* ---- faults on processes --------------------------------------------------------------------- */
 
 /* How it ended, and the end of its log. */
-static void describe_exit(const struct real_cluster *lab, const struct process *process,
+static void describe_exit(const struct real_cluster *cluster, const struct process *process,
                           const char *name, const char *log_path, char *what, size_t size)
 {
     char status[64];
     struct text tail = {0};
-    cluster_append_log_tail(lab, log_path, &tail);
+    cluster_append_log_tail(cluster, log_path, &tail);
     snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
              process_describe_status(process->status, status, sizeof(status)),
              process->went_back
@@ -267,33 +266,33 @@ static bool kill_all(struct cluster_node *node)
     return WIFSIGNALED(node->status) && WTERMSIG(node->status) == SIGKILL;
 }
 
-void cluster_end_nodes(struct real_cluster *lab)
+void cluster_end_nodes(struct real_cluster *cluster)
 {
-    for (size_t i = 0; !lab->adopted && i < lab->node_count; i++) {
-        if (cluster_node_state(lab, i) != CLUSTER_DOWN && kill_all(&lab->nodes[i]))
-            cluster_set_state(&lab->nodes[i], CLUSTER_DOWN);
+    for (size_t i = 0; !cluster->adopted && i < cluster->node_count; i++) {
+        if (cluster_node_state(cluster, i) != CLUSTER_DOWN && kill_all(&cluster->nodes[i]))
+            cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
     }
 }
 
-static int kill_node(struct real_cluster *lab, size_t i, char *evidence, size_t evidence_size,
+static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
                      struct error *error)
 {
-    struct cluster_node *node = &lab->nodes[i];
-    bool ran = cluster_node_state(lab, i) != CLUSTER_DOWN;
+    struct cluster_node *node = &cluster->nodes[i];
+    bool ran = cluster_node_state(cluster, i) != CLUSTER_DOWN;
     cluster_set_state(node, CLUSTER_DOWN);
     bool by_us = kill_all(node);
     process_describe_status(node->status, evidence, evidence_size);
     if (by_us || !ran)
         return 0;
     char what[CLUSTER_EXIT_TEXT_MAX];
-    describe_exit(lab, &node->process, "", node->log_path, what, sizeof(what));
-    return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(lab, i), what);
+    describe_exit(cluster, &node->process, "", node->log_path, what, sizeof(what));
+    return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
 }
 
-static int pause_node(struct real_cluster *lab, size_t i, char *evidence, size_t evidence_size,
+static int pause_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
                       struct error *error)
 {
-    struct cluster_node *node = &lab->nodes[i];
+    struct cluster_node *node = &cluster->nodes[i];
     size_t count = 0;
     int code = process_pause(&node->process, PROOF_PATIENCE_NS, &count, error);
     for (size_t k = 0; code == 0 && k < node->also_count; k++) {
@@ -309,10 +308,10 @@ static int pause_node(struct real_cluster *lab, size_t i, char *evidence, size_t
     return code;
 }
 
-static int resume_node(struct real_cluster *lab, size_t i, char *evidence, size_t evidence_size,
+static int resume_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
                        struct error *error)
 {
-    struct cluster_node *node = &lab->nodes[i];
+    struct cluster_node *node = &cluster->nodes[i];
     int code = process_resume(&node->process, PROOF_PATIENCE_NS, error);
     for (size_t k = 0; code == 0 && k < node->also_count; k++)
         code = process_resume(&node->also[k].process, PROOF_PATIENCE_NS, error);
@@ -320,19 +319,19 @@ static int resume_node(struct real_cluster *lab, size_t i, char *evidence, size_
     return code;
 }
 
-static bool has_ended(struct real_cluster *lab, size_t i, char *what, size_t size)
+static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
 {
-    struct cluster_node *node = &lab->nodes[i];
+    struct cluster_node *node = &cluster->nodes[i];
     bool ended = !process_poll(&node->process);
     struct cluster_also *also = ended ? NULL : cluster_launch_poll_also(node);
     if (!ended && !also)
         return false;
     node->status = ended ? node->process.status : also->process.status;
     if (ended)
-        describe_exit(lab, &node->process, "", node->log_path, what, size);
+        describe_exit(cluster, &node->process, "", node->log_path, what, size);
     else
-        describe_exit(lab, &also->process,
-                      lab->experiment->cluster.launches[i].also[also - node->also].name,
+        describe_exit(cluster, &also->process,
+                      cluster->experiment->cluster.launches[i].also[also - node->also].name,
                       also->log_path, what, size);
     return true;
 }

@@ -1,5 +1,5 @@
-/* Nodes that somebody else has started. Only an engine can kill and pause them so that it can be
- * undone; it is asked by the steward. */
+/* Nodes that somebody else has started. Only a container engine can kill or pause them in a way
+ * that can be undone. The cleanup process sends the requests to the engine. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -16,73 +16,74 @@
 #define ADOPTION_PATIENCE_NS (20 * NS_PER_S)
 enum { PAUSE_MS = 20, CGROUPS_MAX = 64 * 1024 };
 
-static const struct runtime_container *container_of(const struct real_cluster *lab, size_t i)
+static const struct runtime_container *container_of(const struct real_cluster *cluster, size_t i)
 {
-    return &lab->adopted->nodes[i].container;
+    return &cluster->adopted->nodes[i].container;
 }
 
-static int ask(const struct real_cluster *lab, size_t i, enum runtime_verb verb,
+static int ask(const struct real_cluster *cluster, size_t i, enum runtime_verb verb,
                struct runtime_state *state, struct error *error)
 {
-    return cleanup_process_ask(lab->adopted->cleanup_process, lab->abort_fd, i,
-                               container_of(lab, i), verb, state, error);
+    return cleanup_process_ask(cluster->adopted->cleanup_process, cluster->abort_fd, i,
+                               container_of(cluster, i), verb, state, error);
 }
 
 /* False when the run is interrupted. */
-static bool pause_briefly(const struct real_cluster *lab)
+static bool pause_briefly(const struct real_cluster *cluster)
 {
-    struct pollfd abort = {.fd = lab->abort_fd, .events = POLLIN};
+    struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
     return poll(&abort, 1, PAUSE_MS) != 1;
 }
 
 /* ---- before ---------------------------------------------------------------------------------- */
 
-static int prepare_one(struct real_cluster *lab, size_t i, struct error *error)
+static int prepare_one(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    struct adopted_node *node = &lab->adopted->nodes[i];
+    struct adopted_node *node = &cluster->adopted->nodes[i];
     struct runtime_container *container = &node->container;
     struct runtime_state state = {0};
-    snprintf(container->runtime, RUNTIME_NAME_MAX, "%s", adopted_text(lab, i, "engine"));
-    snprintf(container->id, RUNTIME_NAME_MAX, "%s", adopted_text(lab, i, "id"));
-    snprintf(container->name, RUNTIME_NAME_MAX, "%s", adopted_text(lab, i, "container"));
-    int code = container->runtime[0] ? ask(lab, i, RUNTIME_INSPECT, &state, error) : 0;
+    snprintf(container->runtime, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "engine"));
+    snprintf(container->id, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "id"));
+    snprintf(container->name, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "container"));
+    int code = container->runtime[0] ? ask(cluster, i, RUNTIME_INSPECT, &state, error) : 0;
     if (code == 0 && state.paused)
         return error_set_at(error, -EBUSY, "cluster.adopt", "container %s is paused: unpause it",
                             container->name);
     node->ephemeral = state.ephemeral;
-    cluster_set_state(&lab->nodes[i], CLUSTER_RUNNING);
-    return code < 0 ? code : cluster_make_directories(lab, i, error);
+    cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
+    return code < 0 ? code : cluster_make_directories(cluster, i, error);
 }
 
-static int prepare(struct real_cluster *lab, struct error *error)
+static int prepare(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
-        code = prepare_one(lab, i, error);
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
+        code = prepare_one(cluster, i, error);
     return code;
 }
 
 /* Engines name it by the container's id. What can't be read is left to the engine to refuse. */
-static bool has_cgroup(const struct real_cluster *lab, size_t i)
+static bool has_cgroup(const struct real_cluster *cluster, size_t i)
 {
     char path[64];
     struct text groups = {0};
-    snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)adopted_pid(lab, i));
+    snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)adopted_pid(cluster, i));
     bool has = text_file_read(path, CGROUPS_MAX, &groups, NULL) < 0 ||
-               strstr(text_get(&groups), container_of(lab, i)->id);
+               strstr(text_get(&groups), container_of(cluster, i)->id);
     text_free(&groups);
     return has;
 }
 
-static const char *unable(const struct real_cluster *lab, size_t i, enum experiment_action action)
+static const char *unable(const struct real_cluster *cluster, size_t i,
+                          enum experiment_action action)
 {
     bool ends = action == EXPERIMENT_KILL || action == EXPERIMENT_RESTART;
-    if (!container_of(lab, i)->runtime[0])
+    if (!container_of(cluster, i)->runtime[0])
         return "it was adopted by its PID or namespace, so no container runtime could restart it; "
                "adopt a container by its name, or isolate the node instead";
-    if (ends && lab->adopted->nodes[i].ephemeral)
+    if (ends && cluster->adopted->nodes[i].ephemeral)
         return "its container is removed when it exits; start it without --rm";
-    if (!ends && !has_cgroup(lab, i))
+    if (!ends && !has_cgroup(cluster, i))
         return "its container has no cgroup that can be frozen, which is usual for rootless "
                "containers under cgroups v1; kill or isolate it instead";
     return NULL;
@@ -91,26 +92,27 @@ static const char *unable(const struct real_cluster *lab, size_t i, enum experim
 /* ---- ends ------------------------------------------------------------------------------------ */
 
 /* -1 when nobody knows it, or not any more. The engine hears of the end later than we do. */
-static int find_exit_code(const struct real_cluster *lab, size_t i, pid_t pid)
+static int find_exit_code(const struct real_cluster *cluster, size_t i, pid_t pid)
 {
     uint64_t deadline_ns = monotonic_now_ns() + STATUS_PATIENCE_NS;
     struct runtime_state state;
     do {
-        if (!container_of(lab, i)->runtime[0] || ask(lab, i, RUNTIME_INSPECT, &state, NULL) < 0)
+        if (!container_of(cluster, i)->runtime[0] ||
+            ask(cluster, i, RUNTIME_INSPECT, &state, NULL) < 0)
             return -1;
-    } while (state.pid == pid && monotonic_now_ns() < deadline_ns && pause_briefly(lab));
+    } while (state.pid == pid && monotonic_now_ns() < deadline_ns && pause_briefly(cluster));
     return state.pid ? -1 : state.exit_code;
 }
 
 /* In a bare namespace the port is all that tells of the server. */
-static bool has_ended(struct real_cluster *lab, size_t i, char *what, size_t size)
+static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
 {
-    const struct cluster_site *site = lab->nodes[i].site;
-    const char *name = container_of(lab, i)->name;
-    if (site->pid ? !site_has_ended(site) : !cluster_has_closed_port(lab, i))
+    const struct cluster_site *site = cluster->nodes[i].site;
+    const char *name = container_of(cluster, i)->name;
+    if (site->pid ? !site_has_ended(site) : !cluster_has_closed_port(cluster, i))
         return false;
-    int code = find_exit_code(lab, i, site->pid);
-    lab->nodes[i].status = code < 0 ? W_EXITCODE(0, SIGKILL) : W_EXITCODE(code & 0xff, 0);
+    int code = find_exit_code(cluster, i, site->pid);
+    cluster->nodes[i].status = code < 0 ? W_EXITCODE(0, SIGKILL) : W_EXITCODE(code & 0xff, 0);
     if (code >= 0)
         snprintf(what, size, "ended by itself, exit status %d (see the logs of container %s)", code,
                  name);
@@ -124,83 +126,83 @@ static bool has_ended(struct real_cluster *lab, size_t i, char *what, size_t siz
 
 /* ---- faults ---------------------------------------------------------------------------------- */
 
-static int change(struct real_cluster *lab, size_t i, enum runtime_verb verb, char *evidence,
+static int change(struct real_cluster *cluster, size_t i, enum runtime_verb verb, char *evidence,
                   size_t size, struct error *error)
 {
     struct runtime_state state = {0};
-    int code = ask(lab, i, verb, &state, error);
+    int code = ask(cluster, i, verb, &state, error);
     snprintf(evidence, size, "the container runtime reports that container %s %s",
-             container_of(lab, i)->name, runtime_describe(&state));
+             container_of(cluster, i)->name, runtime_describe(&state));
     return code;
 }
 
-static int pause_node(struct real_cluster *lab, size_t i, char *evidence, size_t size,
+static int pause_node(struct real_cluster *cluster, size_t i, char *evidence, size_t size,
                       struct error *error)
 {
-    return change(lab, i, RUNTIME_PAUSE, evidence, size, error);
+    return change(cluster, i, RUNTIME_PAUSE, evidence, size, error);
 }
 
-static int resume_node(struct real_cluster *lab, size_t i, char *evidence, size_t size,
+static int resume_node(struct real_cluster *cluster, size_t i, char *evidence, size_t size,
                        struct error *error)
 {
-    return change(lab, i, RUNTIME_UNPAUSE, evidence, size, error);
+    return change(cluster, i, RUNTIME_UNPAUSE, evidence, size, error);
 }
 
 /* severd may not have heard yet, and a start would take the credit. */
-static int require_down(const struct real_cluster *lab, size_t i, struct error *error)
+static int require_down(const struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct runtime_state state = {0};
-    int code = ask(lab, i, RUNTIME_INSPECT, &state, error);
-    return code == 0 && state.pid ? adopted_blame_restart(lab, i, error) : code;
+    int code = ask(cluster, i, RUNTIME_INSPECT, &state, error);
+    return code == 0 && state.pid ? adopted_blame_restart(cluster, i, error) : code;
 }
 
 /* Under cgroups v1 what is frozen does not die. */
-static int kill_node(struct real_cluster *lab, size_t i, char *evidence, size_t size,
+static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, size_t size,
                      struct error *error)
 {
     char what[CLUSTER_EXIT_TEXT_MAX];
-    enum cluster_node_state before = cluster_node_state(lab, i);
-    cluster_set_state(&lab->nodes[i], CLUSTER_DOWN);
+    enum cluster_node_state before = cluster_node_state(cluster, i);
+    cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
     if (before == CLUSTER_DOWN)
-        return require_down(lab, i, error);
-    if (has_ended(lab, i, what, sizeof(what)))
-        return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(lab, i), what);
-    int code = before == CLUSTER_PAUSED ? resume_node(lab, i, evidence, size, error) : 0;
-    return code < 0 ? code : change(lab, i, RUNTIME_KILL, evidence, size, error);
+        return require_down(cluster, i, error);
+    if (has_ended(cluster, i, what, sizeof(what)))
+        return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
+    int code = before == CLUSTER_PAUSED ? resume_node(cluster, i, evidence, size, error) : 0;
+    return code < 0 ? code : change(cluster, i, RUNTIME_KILL, evidence, size, error);
 }
 
-static int await_adoption(struct real_cluster *lab, size_t i, pid_t pid, struct error *error)
+static int await_adoption(struct real_cluster *cluster, size_t i, pid_t pid, struct error *error)
 {
     uint64_t deadline_ns = monotonic_now_ns() + ADOPTION_PATIENCE_NS;
     do {
-        int code = adopted_refresh(lab, error);
-        const char *state = adopted_text(lab, i, "state");
-        if (code < 0 || (adopted_pid(lab, i) == pid && strcmp(state, "adopted") == 0))
+        int code = adopted_refresh(cluster, error);
+        const char *state = adopted_text(cluster, i, "state");
+        if (code < 0 || (adopted_pid(cluster, i) == pid && strcmp(state, "adopted") == 0))
             return code;
         if (kill(pid, 0) < 0 && errno == ESRCH)
             return error_set(
                 error, -ECHILD,
                 "%s exited immediately after it was started: see the logs of container %s",
-                cluster_node_name(lab, i), container_of(lab, i)->name);
+                cluster_node_name(cluster, i), container_of(cluster, i)->name);
         if (strcmp(state, "failed") == 0 || monotonic_now_ns() >= deadline_ns)
-            return error_set(error, -EREMOTE,
-                             "severd has not adopted %s again; its state is '%s' %s",
-                             cluster_node_name(lab, i), state, adopted_text(lab, i, "problem"));
-    } while (pause_briefly(lab));
+            return error_set(
+                error, -EREMOTE, "severd has not adopted %s again; its state is '%s' %s",
+                cluster_node_name(cluster, i), state, adopted_text(cluster, i, "problem"));
+    } while (pause_briefly(cluster));
     return error_set(error, -ECANCELED, "interrupted");
 }
 
-static int start_node(struct real_cluster *lab, size_t i, struct error *error)
+static int start_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct runtime_state state;
-    lab->adopted->nodes[i].devices = 0;
-    int code = ask(lab, i, RUNTIME_START, &state, error);
+    cluster->adopted->nodes[i].devices = 0;
+    int code = ask(cluster, i, RUNTIME_START, &state, error);
     if (code == 0)
-        code = await_adoption(lab, i, state.pid, error);
+        code = await_adoption(cluster, i, state.pid, error);
     if (code == 0)
-        code = site_take(lab, i, error);
+        code = site_take(cluster, i, error);
     if (code == 0)
-        cluster_set_state(&lab->nodes[i], CLUSTER_RUNNING);
+        cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
     return code;
 }
 

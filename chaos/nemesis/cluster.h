@@ -34,7 +34,7 @@ struct cluster_rule {
     struct ruleset_fault *faults;       /* There is one for each link that the step selected. */
     size_t fault_count;
     /* The implementation keeps its counters here, from the moment at which it adds the rule. The
-     * nemesis frees `links`. */
+     * nemesis frees `links`. The implementation may add its clients' links to the partition. */
     struct proof_link *links;
     size_t link_count;
     uint64_t affected_before;
@@ -116,5 +116,10 @@ struct cluster {
 
 /* Applies a change to the partitions and faults of a ruleset, without checking the result. */
 void cluster_change_apply(const struct cluster_change *change, struct ruleset *ruleset);
+/* Returns the number of the node with this name, or the number of nodes if there is none. */
+size_t cluster_find_node(const struct experiment_cluster *cluster, const char *name);
+/* Returns whether a node's INFO text has the experiment's leader line, and reads its term. */
+bool cluster_info_leads(const struct experiment_cluster *cluster, const struct text *info,
+                        uint64_t *term);
 
 #endif

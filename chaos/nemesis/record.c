@@ -1,3 +1,4 @@
+/* Rules about the records of a run that need no other state. */
 #include "chaos/nemesis/record.h"
 
 #include <string.h>
@@ -42,6 +43,8 @@ bool nemesis_clear_waits(const struct nemesis_record *records, size_t step, uint
 
 bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_status)
 {
+    if (exit_status < 0)
+        return false;
     return exit_status == 0 || cluster->minority_exits[exit_status] ||
            exit_status == system_type_of(cluster->system)->leaves_with;
 }

@@ -1,4 +1,4 @@
-/* What a run notes of what happened: pure. */
+/* The records of a run: the steps that were played, the exits of nodes, and their roles. */
 #ifndef SEVER_CHAOS_NEMESIS_RECORD_H
 #define SEVER_CHAOS_NEMESIS_RECORD_H
 
@@ -21,6 +21,8 @@ const char *nemesis_proof_name(enum nemesis_proof proof);
 /* One step as it was played. Times are monotonic; 0: not reached. */
 struct nemesis_record {
     const struct experiment_step *step;
+    size_t number;                    /* It selects the step's random choices, and counts from 0. */
+    bool nodes[EXPERIMENT_NODES_MAX]; /* those of an isolate, a clock step or a signal */
     uint64_t began_ns, done_ns;
     uint64_t postponed_ns; /* see nemesis_postponement */
     char *became;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
@@ -45,11 +47,11 @@ struct nemesis_exit {
     uint64_t at_ns;
     size_t node;
     char what[NEMESIS_EXIT_TEXT_MAX];
-    bool excused; /* see nemesis_excuses_exit */
+    bool excused; /* see nemesis_excuses_status */
 };
 
-/* Whether a node that is without a majority may end by itself with this exit status: with 0, or one
- * by which the experiment says that it is the cluster's way to leave; raftkv's own (3) is known. */
+/* Returns whether a node without a majority may end by itself with this exit status. It may with 0,
+ * with a status that the experiment allows, and with raftkv's 3, but never by a signal (-1). */
 bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_status);
 
 /* The log of a node was so long when it was looked at: about 50 times a second, but not while a

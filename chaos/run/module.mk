@@ -1,3 +1,3 @@
 $(eval $(call module,chaos/run,proxy/base chaos/check chaos/cluster chaos/driver \
-    chaos/experiment chaos/nemesis chaos/player chaos/report chaos/sim,))
+    chaos/experiment chaos/nemesis chaos/report chaos/sim,))
 $(eval $(call tests,unit,chaos/run,chaos/run,))

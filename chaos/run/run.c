@@ -1,23 +1,25 @@
-/* Theory of operation
+/* The command `sever run`.
  *
- * The order of a run: read and check the file; make the output folder; lab (severd, network, nodes)
- * and wait until it is ready; check that it is empty; start the clients and, at the same moment,
- * the timeline; at the end of the duration stop the clients, judge the proofs, heal; take the lab
- * down; report; check; report again. Whatever goes wrong on the way becomes the report's obstacle,
- * and the rest of the way is the same: the lab comes down, the report is written, and the history
- * is checked as far as it goes, because what clients saw stays wrong whatever happened later.
+ * A run reads and checks the file, creates the output directory, starts the cluster, and waits
+ * until it is ready and empty. The clients and the nemesis then begin at the same moment. At the
+ * end of the duration the clients stop, the proofs are settled, the network is healed, and the
+ * cluster is taken down. The report is written both before and after the history is checked.
  *
- * A signal only raises a descriptor that every wait of the run looks at. Once the lab is down and
- * what is known is written, a signal ends the program as usual: there is nothing left to clean up,
- * and a check may take long. */
+ * An error on the way becomes the report's run error, and the remaining stages still happen. The
+ * history is checked as far as it goes, because a violation that clients saw remains one.
+ *
+ * A signal only makes a descriptor readable that every wait of the run watches. Once the cluster is
+ * down and the first report is written, a signal ends the program as usual, because nothing is left
+ * to clean up and a check can take long. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/control.h"
 #include "chaos/cluster/observer.h"
 #include "chaos/experiment/type.h"
-#include "chaos/player/nemesis.h"
+#include "chaos/nemesis/nemesis.h"
 #include "chaos/run/account.h"
 #include "chaos/run/commands.h"
 #include "chaos/run/directory.h"
@@ -34,7 +36,8 @@ struct run {
     struct history history;
     char *file_directory; /* absolute; where the experiment's file is */
     int abort_fd;
-    struct real_cluster *lab;
+    struct real_cluster *cluster;
+    struct cluster_control control;
     struct observer *observer;
     struct workload *workload;
     struct workload_setup workload_setup;
@@ -115,7 +118,7 @@ static int wait_until_ready(struct run *run, bool led, uint64_t deadline_ns, str
     for (;;) {
         uint64_t until_ns = monotonic_now_ns() + READY_INTERVAL_NS;
         bool last = until_ns >= deadline_ns;
-        int code = cluster_wait_ready(run->lab, led, last ? deadline_ns : until_ns, error);
+        int code = cluster_wait_ready(run->cluster, led, last ? deadline_ns : until_ns, error);
         if (code != -ETIMEDOUT || last)
             return code;
         print_waiting(run, error);
@@ -158,26 +161,26 @@ static void fill_workload_setup(struct run *run)
         .system = experiment->cluster.system,
         .workload = &experiment->workload,
         .leader_line = experiment->cluster.leader_line,
-        .sentinel_port = cluster_sentinel_port(run->lab),
+        .sentinel_port = cluster_sentinel_port(run->cluster),
         .seed = experiment->seed,
         .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
-        .targets = cluster_public_addresses(run->lab),
-        .sources = cluster_client_addresses(run->lab),
+        .targets = cluster_public_addresses(run->cluster),
+        .sources = cluster_client_addresses(run->cluster),
         .direct = run->direct,
         .go_to_client = go_to_client,
         .go_to_node = go_to_node,
         .locate = experiment->cluster.network == EXPERIMENT_ADOPT ? locate : NULL,
         .prefix = experiment->cluster.prefix,
-        .context = run->lab,
-        .programs = cluster_programs(run->lab),
+        .context = run->cluster,
+        .programs = cluster_programs(run->cluster),
         .tell = print_waiting,
         .teller = run,
         .abort_fd = run->abort_fd,
         .start_within_ns = experiment->cluster.ready_within_ns,
     };
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
-        run->direct[i] = *cluster_private_address(run->lab, i);
+        run->direct[i] = *cluster_private_address(run->cluster, i);
 }
 
 /* What somebody leads may have to be made first: a stream, a queue. */
@@ -218,13 +221,13 @@ static int bring_up(struct run *run, struct error *error)
         event_log_say(&run->account.event_log, began_ns, EVENT_LOG_PLAIN,
                       "creating a lab for %zu nodes and %u clients", experiment->cluster.node_count,
                       experiment->workload.clients);
-    int code = cluster_create(&setup, &run->lab, error);
+    int code = cluster_create(&setup, &run->cluster, error);
     if (code < 0)
         return code;
     uint64_t deadline_ns = monotonic_now_ns() + experiment->cluster.ready_within_ns;
     struct text network = {0};
-    cluster_describe_network(run->lab, &network);
-    run->account.report.severd_status = json_incref(cluster_severd_status(run->lab));
+    cluster_describe_network(run->cluster, &network);
+    run->account.report.severd_status = json_incref(cluster_severd_status(run->cluster));
     event_log_say(&run->account.event_log, began_ns, EVENT_LOG_PLAIN,
                   "%s: seed %llu, %zu node%s on %s, files in %s", experiment->name,
                   (unsigned long long)experiment->seed, experiment->cluster.node_count,
@@ -232,16 +235,16 @@ static int bring_up(struct run *run, struct error *error)
                   run->account.directory);
     text_free(&network);
 
-    code = account_check(&run->account, run->lab, error);
+    code = account_check(&run->account, run->cluster, error);
     if (code == 0)
-        code = cluster_start_nodes(run->lab, deadline_ns, error);
+        code = cluster_start_nodes(run->cluster, deadline_ns, error);
     if (code == 0)
-        code = observer_start(run->lab, experiment->cluster.system, on_role, run, &run->observer,
-                              error);
+        code = observer_start(run->cluster, experiment->cluster.system, on_role, run,
+                              &run->observer, error);
     fill_workload_setup(run);
     if (code == 0)
         code = prepare_load(run, deadline_ns, error);
-    cluster_warn_of_shared_files(run->lab, &run->account.report.warnings);
+    cluster_warn_of_shared_files(run->cluster, &run->account.report.warnings);
     if (code == 0)
         event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                       "ready after %.2f s: every node responds, and %s%s",
@@ -282,6 +285,17 @@ static void stop_observing(struct run *run)
     run->observer = NULL;
 }
 
+/* Ends the nodes, and fails if one of them or severd had ended by itself. */
+static int end_nodes(struct run *run, struct error *error)
+{
+    int code = cluster_check_severd(run->cluster, error);
+    if (code == 0) /* Otherwise severd may have taken the nodes along. */
+        nemesis_check_exits(run->nemesis, NULL);
+    cluster_end_nodes(run->cluster);
+    int exits = nemesis_check_exits(run->nemesis, error);
+    return exits < 0 ? exits : code;
+}
+
 static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->account.experiment;
@@ -292,10 +306,9 @@ static int play(struct run *run, struct error *error)
     print_load(&run->teller, report->start_ns);
     struct nemesis_setup setup = {
         .experiment = experiment,
-        .lab = run->lab,
+        .cluster = cluster_control_open(&run->control, run->cluster),
         .seed = experiment->seed,
         .start_ns = report->start_ns,
-        .abort_fd = run->abort_fd,
         .events = {.context = run,
                    .on_step = on_step,
                    .on_proof = on_proof,
@@ -312,15 +325,15 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code = read_final(run, error);
     if (code == 0) {
-        cluster_warn_of_shared_files(run->lab, &report->warnings);
+        cluster_warn_of_shared_files(run->cluster, &report->warnings);
         report->periods = nemesis_periods(run->nemesis);
         stop_observing(run); /* of whom are left when the others have ended */
-        code = nemesis_check_exits(run->nemesis, error);
+        code = end_nodes(run, error);
     }
     report->history = &run->history;
     report->records = nemesis_records(run->nemesis, &report->record_count);
     report->exits = nemesis_exits(run->nemesis, &report->exit_count);
-    report->logs = nemesis_logs(run->nemesis);
+    report->logs = run->control.logs;
     return code;
 }
 
@@ -328,17 +341,17 @@ static void bring_down(struct run *run)
 {
     struct error error = {0};
     stop_observing(run);
-    if (run->lab && cluster_leave(run->lab, &error) < 0) {
+    if (run->cluster && cluster_leave(run->cluster, &error) < 0) {
         command_print_error(&error);
         report_set_run_error(&run->account.report, &error);
     }
-    if (run->lab) {
+    if (run->cluster) {
         struct report *report = &run->account.report;
-        cluster_warn_of_long_logs(run->lab, &report->warnings, report->intact_log_bytes);
-        cluster_append_client_words(run->lab, &report->clients);
-        cluster_destroy(run->lab);
+        cluster_warn_of_long_logs(run->cluster, &report->warnings, report->intact_log_bytes);
+        cluster_append_client_words(run->cluster, &report->clients);
+        cluster_destroy(run->cluster);
     }
-    run->lab = NULL;
+    run->cluster = NULL;
 }
 
 static enum report_outcome perform(struct run *run)
@@ -355,8 +368,8 @@ static enum report_outcome perform(struct run *run)
 
 static void release(struct run *run)
 {
-    if (run->nemesis)
-        nemesis_destroy(run->nemesis);
+    nemesis_destroy(run->nemesis);
+    cluster_control_free(&run->control);
     account_free(&run->account);
     history_free(&run->history);
     pthread_mutex_destroy(&run->roles_lock);

@@ -1,15 +1,10 @@
-/* Theory of operation
- *
- * All that happened becomes a list of moments in the order of time, and each tells its line or
- * none: an answer is only counted, until a tick says that the sides are to be told. */
+/* Prints the event log of a simulated run after it has ended. Everything that happened is sorted by
+ * time, and each moment prints at most one line. A response is only counted until a tick prints the
+ * counts. */
 #include "chaos/run/sim_events.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-#include "proxy/base/monotonic.h"
-
-#define TICK_NS (20 * NS_PER_MS) /* as in chaos/player */
 
 struct tale {
     struct teller *teller;
@@ -138,7 +133,7 @@ static void collect(const struct sim_result *result, struct moments *moments)
     for (size_t i = 0; i < result->role_count; i++)
         add(moments, result->roles[i].at_ns, print_change, i);
     add_steps(result, moments);
-    for (uint64_t at_ns = result->start_ns; at_ns < result->end_ns; at_ns += TICK_NS)
+    for (uint64_t at_ns = result->start_ns; at_ns < result->end_ns; at_ns += NEMESIS_TICK_NS)
         add(moments, at_ns, tick, 0);
     if (result->history.final.read)
         add(moments, result->history.final.at_ns, print_elements, 0);

@@ -6,7 +6,7 @@
 #include "chaos/history/txn.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
-#include "chaos/sim/timeline.h"
+#include "chaos/sim/world.h"
 
 /* How many items are not later than this. */
 static size_t count_until(const struct recording_track *track, uint64_t at_ns)
@@ -31,15 +31,6 @@ static void report_time(const struct recording *recording, const char *name, uin
         sim_json_ms(out, name, (int64_t)at_ns - (int64_t)recording->result.start_ns);
     else
         sim_json_raw(out, name, "null");
-}
-
-static size_t find_node(const struct experiment *experiment, const char *name)
-{
-    size_t node = 0;
-    while (node < experiment->cluster.node_count &&
-           strcmp(experiment->cluster.nodes[node], name) != 0)
-        node++;
-    return node;
 }
 
 static void print_step(const struct recording *recording, const struct nemesis_record *record,
@@ -79,32 +70,32 @@ void recording_write_summary(const struct recording *recording, struct text *out
 
 /* ---- a moment -------------------------------------------------------------------------------- */
 
-static void report_link(size_t from, size_t to, struct text *out)
+static void report_link(const struct sim_world *world, const char *from, const char *to,
+                        struct text *out)
 {
+    const struct experiment_cluster *cluster = &world->experiment->cluster;
     sim_json_open(out, NULL, '[');
-    text_append(out, "%zu,%zu]", from, to);
+    text_append(out, "%zu,%zu]", cluster_find_node(cluster, from), cluster_find_node(cluster, to));
 }
 
-static void report_active(const struct sim_world *world, const struct sim_active *active,
-                          struct text *out)
+static void report_rule(const struct sim_world *world, const struct cluster_rule *rule,
+                        size_t record, struct text *out)
 {
-    const struct experiment_step *step = &world->experiment->steps[active->record];
     sim_json_open(out, NULL, '{');
-    sim_json_string(out, "name", active->name);
-    sim_json_string(out, "type", active->cuts ? "cut" : ruleset_fault_type_name(step->fault.type));
-    sim_json_number(out, "step", (int64_t)active->record);
+    sim_json_string(out, "name", rule->name);
+    sim_json_string(out, "type",
+                    rule->fault_count ? ruleset_fault_type_name(rule->faults[0].type) : "cut");
+    sim_json_number(out, "step", (int64_t)record);
     sim_json_open(out, "links", '[');
-    for (size_t i = 0; i < active->link_count; i++)
-        report_link(active->at[i] / world->node_count, active->at[i] % world->node_count, out);
-    struct ruleset_link links[EXPERIMENT_NODES_MAX];
-    size_t count =
-        active->cuts ? 0 : select_expand_link(&world->experiment->cluster, &active->link, links);
-    for (size_t i = 0; i < count; i++) {
-        size_t one = find_node(world->experiment, links[i].from);
-        size_t other = find_node(world->experiment, links[i].to);
-        report_link(one, other, out);
-        if (step->both_ways)
-            report_link(other, one, out);
+    for (size_t i = 0; i < rule->partition.link_count; i++) {
+        struct ruleset_link link = ruleset_partition_link(&rule->partition, i);
+        report_link(world, link.from, link.to, out);
+    }
+    for (size_t i = 0; i < rule->fault_count; i++) {
+        const struct ruleset_link *link = &rule->faults[i].link;
+        report_link(world, link->from, link->to, out);
+        if (rule->faults[i].both_ways)
+            report_link(world, link->to, link->from, out);
     }
     sim_json_close(out, ']');
     sim_json_close(out, '}');
@@ -112,9 +103,10 @@ static void report_active(const struct sim_world *world, const struct sim_active
 
 void recording_write_faults(const struct sim_world *world, struct text *out)
 {
+    const struct cluster_rule *rule;
     sim_json_open(out, NULL, '[');
-    for (size_t i = 0; i < world->timeline->active_count; i++)
-        report_active(world, &world->timeline->actives[i], out);
+    for (size_t i = 0, record; (rule = nemesis_rule(world->result->nemesis, i, &record)); i++)
+        report_rule(world, rule, record, out);
     sim_json_close(out, ']');
 }
 
@@ -218,7 +210,8 @@ void recording_write_operation(const struct recording *recording, size_t index, 
     sim_json_open(out, NULL, '{');
     sim_json_number(out, "id", (int64_t)index);
     sim_json_number(out, "client", operation->client);
-    sim_json_number(out, "node", (int64_t)find_node(recording->experiment, operation->node));
+    sim_json_number(out, "node",
+                    (int64_t)cluster_find_node(&recording->experiment->cluster, operation->node));
     sim_json_string(out, "f", history_function_name(operation->function));
     sim_json_string(out, "key", operation->key);
     sim_json_number(out, "value", value_of(history, operation));

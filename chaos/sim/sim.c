@@ -1,8 +1,7 @@
-/* Theory of operation
- *
- * The order is that of a real run (chaos/run/run.c): nodes are started and waited for; then clients
- * and timeline begin at the same moment; at the end of the duration clients stop, proofs are
- * judged, all is healed, and a set is read. What waits in a real run plays events here. */
+/* A simulated run has the same order as a real one (chaos/run/run.c). The nodes start and become
+ * ready, and then the clients and the nemesis begin at the same moment. At the end of the duration
+ * the clients stop, the proofs are settled, the network is healed, and the final read is done.
+ * Where a real run waits, this one plays events. */
 #include "chaos/sim/sim.h"
 #include "chaos/workload/probe.h"
 
@@ -67,7 +66,6 @@ int sim_world_create(struct sim_world *world, struct error *error)
                        world->setup->seed);
     sim_connections_create(&world->network);
     create_sessions(world);
-    sim_timeline_create(world);
     return sim_nodes_create(world, error);
 }
 
@@ -164,24 +162,46 @@ static int bring_up(struct sim_world *world, struct error *error)
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
+static void show_step(void *context, const struct nemesis_record *record)
+{
+    const struct sim_world *world = context;
+    const struct sim_watch *watch = &world->setup->watch;
+    (void)record;
+    if (watch->step)
+        watch->step(watch->context, world);
+}
+
 static int play(struct sim_world *world, struct error *error)
 {
     const struct experiment *experiment = world->experiment;
     struct sim_result *result = world->result;
     result->start_ns = sim_now(world);
     sim_clients_start(world);
-    int code = sim_timeline_play(world, result->start_ns, error);
+    result->nemesis = nemesis_create(&(struct nemesis_setup){
+        .experiment = experiment,
+        .cluster = {.operations = &sim_cluster_operations, .context = world},
+        .seed = world->setup->seed,
+        .start_ns = result->start_ns,
+        .events = {.context = world, .on_step = show_step},
+    });
+    int code = nemesis_play(result->nemesis, error);
     const bool *idle = sim_clients_stop(world, code < 0);
     if (code == 0)
         code = sim_play(world, UINT64_MAX, idle, error);
     sim_clients_collect(world);
     result->end_ns = sim_now(world);
-    if (code < 0)
-        return code;
-    sim_timeline_finish(world);
-    if (workload_type_of(experiment->workload.kind)->reads_final)
+    if (code == 0)
+        code = nemesis_finish(result->nemesis, error);
+    if (code == 0)
+        show_step(world, NULL);
+    if (code == 0 && workload_type_of(experiment->workload.kind)->reads_final)
         code = sim_read_final(world, error);
-    return code < 0 ? code : sim_timeline_check_exits(world, error);
+    if (code == 0)
+        code = nemesis_check_exits(result->nemesis, error);
+    result->periods = *nemesis_periods(result->nemesis);
+    result->records = nemesis_records(result->nemesis, &result->record_count);
+    result->exits = nemesis_exits(result->nemesis, &result->exit_count);
+    return code;
 }
 
 void sim_world_free(struct sim_world *world)
@@ -190,7 +210,6 @@ void sim_world_free(struct sim_world *world)
         sim_session_free(&world->sessions[i]);
     free(world->sessions);
     sim_clients_free(world);
-    sim_timeline_free(world);
     sim_nodes_free(world);
     sim_connections_free(&world->network);
     sim_network_free(&world->network);
@@ -216,14 +235,8 @@ int sim_run(const struct sim_setup *setup, struct sim_result *result, struct err
 
 void sim_result_free(struct sim_result *result)
 {
-    for (size_t i = 0; i < result->record_count; i++) {
-        free(result->records[i].became);
-        free(result->records[i].evidence);
-    }
-    free(result->records);
-    free(result->exits);
+    nemesis_destroy(result->nemesis);
     free(result->roles);
-    periods_free(&result->periods);
     history_free(&result->history);
     *result = (struct sim_result){0};
 }

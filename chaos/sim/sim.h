@@ -1,6 +1,6 @@
-/* An experiment under virtual time: nodes are the cores of raftkv and apkv, the network between
- * them is the fault engine, clients choose and judge as those of a real run. Pure: one seed decides
- * everything, bit for bit. */
+/* Runs an experiment in virtual time. The nodes are the cores of raftkv and apkv, the network is
+ * the fault engine, and the clients behave like those of a real run. The module is pure, so the
+ * seed determines every bit of the result. */
 #ifndef SEVER_CHAOS_SIM_H
 #define SEVER_CHAOS_SIM_H
 
@@ -10,8 +10,7 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
-#include "chaos/nemesis/periods.h"
-#include "chaos/nemesis/record.h"
+#include "chaos/nemesis/nemesis.h"
 #include "chaos/sim/network.h"
 #include "proxy/base/error.h"
 
@@ -46,10 +45,11 @@ struct sim_setup {
 struct sim_result {
     uint64_t start_ns, end_ns; /* of the workload */
     struct history history;
+    struct nemesis *nemesis; /* It owns the periods, the records and the exits. */
     struct periods periods;
-    struct nemesis_record *records; /* one for each step */
+    const struct nemesis_record *records; /* one for each step */
     size_t record_count;
-    struct nemesis_exit *exits;
+    const struct nemesis_exit *exits;
     size_t exit_count;
     struct report_role_change *roles;
     size_t role_count;

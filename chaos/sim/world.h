@@ -68,7 +68,6 @@ struct sim_world {
     void (*answer)(struct sim_world *world, unsigned connection, const void *bytes, size_t length);
     void (*lose)(struct sim_world *world, size_t node);
     struct sim_clients *clients;
-    struct sim_timeline *timeline;
     struct random_stream turns; /* how long they take */
     bool stopped;               /* no new operations */
 };
@@ -140,13 +139,7 @@ int sim_read_final(struct sim_world *world, struct error *error);
 /* Asks all nodes in turn who they are, from now on. */
 void sim_observer_start(struct sim_world *world);
 
-void sim_timeline_create(struct sim_world *world);
-void sim_timeline_free(struct sim_world *world);
-/* Plays all steps from start_ns on, until the duration is over. */
-int sim_timeline_play(struct sim_world *world, uint64_t start_ns, struct error *error);
-/* Judges what was pending, and ends what is in force. */
-void sim_timeline_finish(struct sim_world *world);
-/* -ECHILD when a node ended by itself and nothing excuses it. */
-int sim_timeline_check_exits(struct sim_world *world, struct error *error);
+/* These let the nemesis act on a world, which is their context. */
+extern const struct cluster_operations sim_cluster_operations;
 
 #endif

@@ -139,7 +139,7 @@ static void a_killed_node_keeps_its_disk(void **state)
     assert_int_equal(count_answers(&played, "n1", 2, 3), 0);
     assert_compare(count_answers(&played, "n1", 5, 6), >, 50);
     assert_verdict(&played, CHECK_PASS);
-    assert_says(&played, "kill n1 (): killed by signal 9 (Killed)");
+    assert_says(&played, "kill n1 (): the simulated node is down");
     assert_says(&played, "restart n1 (): the node responds again");
     forget(&played);
 }

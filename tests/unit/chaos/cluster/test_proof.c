@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "chaos/cluster/rules.h"
 #include "chaos/nemesis/periods.h"
-#include "chaos/player/proof_read.h"
 
 static json_t *links_answer(const char *link, int held_bytes, int held, int cut, int loss,
                             int refused)

@@ -1,0 +1,187 @@
+/* Carries out the steps of the nemesis on real nodes. Partitions and faults are in rules.c, and
+ * signals are in faults.c. */
+#include "chaos/cluster/control.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/rules.h"
+#include "proxy/wire/codec.h"
+
+#define INFO_TIMEOUT_NS (300 * NS_PER_MS)
+#define RESPONSE_TIMEOUT_NS (100 * NS_PER_MS)
+#define HOLD_INTERVAL_NS (200 * NS_PER_MS)
+#define BYPASS_INTERVAL_NS NS_PER_S
+
+static struct real_cluster *cluster_of(void *context)
+{
+    return ((struct cluster_control *)context)->cluster;
+}
+
+static uint64_t now(void *context)
+{
+    (void)context;
+    return monotonic_now_ns();
+}
+
+static int wait_until(void *context, uint64_t until_ns, struct error *error)
+{
+    uint64_t now_ns = monotonic_now_ns(), left_ns = until_ns > now_ns ? until_ns - now_ns : 0;
+    struct timespec timeout = {(time_t)(left_ns / NS_PER_S), (long)(left_ns % NS_PER_S)};
+    struct pollfd abort = {.fd = cluster_of(context)->abort_fd, .events = POLLIN};
+    return ppoll(&abort, 1, &timeout, NULL) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
+}
+
+static enum cluster_node_state state(void *context, size_t node)
+{
+    return cluster_node_state(cluster_of(context), node);
+}
+
+static bool leads(void *context, size_t node, uint64_t *term)
+{
+    const struct real_cluster *cluster = cluster_of(context);
+    struct text info = {0};
+    bool result = cluster_query_info(cluster, node, INFO_TIMEOUT_NS, &info) == 0 &&
+                  cluster_info_leads(&cluster->experiment->cluster, &info, term);
+    text_free(&info);
+    return result;
+}
+
+static bool responds(void *context, size_t node)
+{
+    return cluster_node_answers(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
+}
+
+static bool poll_exit(void *context, struct cluster_exit *exit)
+{
+    struct real_cluster *cluster = cluster_of(context);
+    int node = cluster_poll_crash(cluster, exit->what, sizeof(exit->what));
+    exit->node_survives = node >= 0;
+    if (node < 0)
+        node = cluster_poll_exit(cluster, exit->what, sizeof(exit->what));
+    if (node < 0)
+        return false;
+    int status = cluster_node_status(cluster, (size_t)node);
+    exit->node = (size_t)node;
+    exit->at_ns = monotonic_now_ns();
+    exit->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    return true;
+}
+
+/* A line of a log may have no time, or that of a shifted clock. The length of the log at each
+ * moment tells when the line was written. */
+static void note_logs(struct cluster_control *control)
+{
+    for (size_t i = 0; i < control->cluster->node_count; i++) {
+        struct nemesis_log *log = &control->logs[i];
+        int64_t size = cluster_node_log_size(control->cluster, i);
+        if (size < 0 || (log->count && log->marks[log->count - 1].length == (uint64_t)size))
+            continue;
+        log->marks = memory_resize(log->marks, log->count + 1, sizeof(*log->marks));
+        log->marks[log->count++] = (struct nemesis_log_mark){monotonic_now_ns(), (uint64_t)size};
+    }
+}
+
+static int check(void *context, struct error *error)
+{
+    struct cluster_control *control = context;
+    uint64_t now_ns = monotonic_now_ns();
+    note_logs(control);
+    int code = cluster_check_severd(control->cluster, error);
+    if (code == 0 && now_ns >= control->next_hold_ns) {
+        control->next_hold_ns = now_ns + HOLD_INTERVAL_NS;
+        code = cluster_check_hold(control->cluster, control->was_faulty, error);
+        control->was_faulty = control->partition_count || control->fault_count;
+    }
+    if (code == 0 && control->partition_count && now_ns >= control->next_bypass_ns) {
+        control->next_bypass_ns = now_ns + BYPASS_INTERVAL_NS;
+        code = cluster_check_bypass(control->cluster, error);
+    }
+    return code;
+}
+
+static size_t *count_of(struct cluster_control *control, const struct cluster_rule *rule)
+{
+    return rule->fault_count ? &control->fault_count : &control->partition_count;
+}
+
+static int change_network(void *context, const struct cluster_change *change, struct error *error)
+{
+    struct cluster_control *control = context;
+    for (size_t i = 0; i < change->removed_count; i++)
+        --*count_of(control, change->removed[i]);
+    for (size_t i = 0; i < change->added_count; i++)
+        ++*count_of(control, change->added[i]);
+    control->was_faulty = true;
+    control->next_hold_ns = control->next_bypass_ns = 0;
+    return cluster_change_rules(control->cluster, change, error);
+}
+
+static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
+                   struct error *error)
+{
+    return cluster_measure_rule(cluster_of(context), rule, evidence, error);
+}
+
+static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
+{
+    struct real_cluster *cluster = cluster_of(context);
+    char path[512] = "/v1/clocks/";
+    wire_path_append(path, sizeof(path), cluster_node_name(cluster, node));
+    json_t *body = wire_encode_clock(&(struct ruleset_clock){.rule = *rule});
+    json_object_del(body, "node");
+    int code = wire_client_request(cluster->client, "PUT", path, body, NULL, error);
+    json_decref(body);
+    return code;
+}
+
+static bool uses_clock(void *context, size_t node, const struct experiment_step *step, bool first,
+                       struct text *evidence)
+{
+    return (!first || cluster_has_server(cluster_of(context), node, evidence)) &&
+           cluster_reads_clock(cluster_of(context), node, &step->except, evidence);
+}
+
+static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+                       struct error *error)
+{
+    return cluster_signal(cluster_of(context), step, nodes, error);
+}
+
+static int confirm(void *context, const struct experiment_step *step, size_t node,
+                   struct cluster_outcome *outcome, struct error *error)
+{
+    ((struct cluster_control *)context)->next_hold_ns = 0;
+    return cluster_confirm(cluster_of(context), step, node, outcome, error);
+}
+
+struct cluster cluster_control_open(struct cluster_control *control, struct real_cluster *cluster)
+{
+    static const struct cluster_operations operations = {
+        .now = now,
+        .wait = wait_until,
+        .state = state,
+        .leads = leads,
+        .responds = responds,
+        .poll_exit = poll_exit,
+        .check = check,
+        .change_network = change_network,
+        .measure = measure,
+        .set_clock = set_clock,
+        .uses_clock = uses_clock,
+        .signal = send_signal,
+        .confirm = confirm,
+    };
+    control->cluster = cluster;
+    note_logs(control);
+    return (struct cluster){&operations, control, .signals_are_slow = cluster->adopted != NULL};
+}
+
+void cluster_control_free(struct cluster_control *control)
+{
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        free(control->logs[i].marks);
+}

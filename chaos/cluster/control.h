@@ -1,0 +1,21 @@
+/* The implementation of the nemesis's cluster interface (chaos/nemesis/cluster.h) for real nodes.
+ * It changes the network and the clocks through severd, and signals the nodes' processes. */
+#ifndef SEVER_CHAOS_CLUSTER_CONTROL_H
+#define SEVER_CHAOS_CLUSTER_CONTROL_H
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/nemesis/record.h"
+
+/* This is the context of the interface. Initialize it with zeros. */
+struct cluster_control {
+    struct real_cluster *cluster;
+    struct nemesis_log logs[EXPERIMENT_NODES_MAX]; /* They outlive the cluster, for the report. */
+    size_t partition_count, fault_count;           /* of the active rules */
+    bool was_faulty;                               /* at some time since cluster_check_hold */
+    uint64_t next_hold_ns, next_bypass_ns;
+};
+
+struct cluster cluster_control_open(struct cluster_control *control, struct real_cluster *cluster);
+void cluster_control_free(struct cluster_control *control);
+
+#endif

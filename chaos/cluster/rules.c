@@ -1,0 +1,198 @@
+/* A change of the network is one replacement of severd's ruleset, so that it is atomic. The version
+ * in the ruleset keeps the changes that somebody makes with severctl at the same time. */
+#include "chaos/cluster/rules.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+#include "proxy/wire/codec.h"
+
+enum { REPLACE_ATTEMPTS = 5 };
+
+static uint64_t number(json_t *object, const char *key)
+{
+    json_int_t value = json_integer_value(json_object_get(object, key));
+    return value > 0 ? (uint64_t)value : 0;
+}
+
+static struct proof_counters read_counters(json_t *link)
+{
+    return (struct proof_counters){
+        .held_bytes = number(link, "held_bytes"),
+        .held_connections = number(link, "held_connections"),
+        .dropped = number(json_object_get(link, "dropped"), "cut"),
+    };
+}
+
+void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bool baseline)
+{
+    json_t *state;
+    size_t k;
+    json_array_foreach(json_object_get(answer, "links"), k, state)
+    {
+        const char *name = json_string_value(json_object_get(state, "link"));
+        for (size_t i = 0; name && i < count; i++) {
+            if (strcmp(name, links[i].link) != 0)
+                continue;
+            links[i].now = read_counters(state);
+            if (baseline)
+                links[i].before = links[i].now;
+        }
+    }
+}
+
+static int get(struct real_cluster *cluster, const char *path, json_t **answer, struct error *error)
+{
+    return wire_client_request(cluster->client, "GET", path, NULL, answer, error);
+}
+
+/* Returns the names that one end of a partition's link stands for. */
+static json_t *list_names(const struct real_cluster *cluster, const struct cluster_rule *rule,
+                          const char *end)
+{
+    size_t node = cluster_find_node(&cluster->experiment->cluster, end);
+    json_t *names = json_array();
+    if (rule->cuts_clients && node < cluster->node_count)
+        cluster_append_side(cluster, node, names);
+    else
+        json_array_append_new(names, json_string(end));
+    return names;
+}
+
+/* Adds the links of the nodes' clients to a partition, and gives each link its counters. */
+static void expand_partition(const struct real_cluster *cluster, struct cluster_rule *rule)
+{
+    for (size_t i = 0, count = rule->partition.link_count; i < count; i++) {
+        struct ruleset_link link = ruleset_partition_link(&rule->partition, i);
+        json_t *from = list_names(cluster, rule, link.from), *one, *other;
+        json_t *to = list_names(cluster, rule, link.to);
+        size_t m, n;
+        json_array_foreach(from, m, one) json_array_foreach(to, n, other)
+            ruleset_partition_add_link(&rule->partition, json_string_value(one),
+                                       json_string_value(other));
+        json_decref(from);
+        json_decref(to);
+    }
+    rule->link_count = rule->partition.link_count;
+    rule->links = memory_allocate_zeroed(rule->link_count, sizeof(*rule->links));
+    for (size_t i = 0; i < rule->link_count; i++) {
+        struct ruleset_link link = ruleset_partition_link(&rule->partition, i);
+        ruleset_format_link(&link, false, rule->links[i].link);
+    }
+}
+
+static int replace_ruleset(struct real_cluster *cluster, const struct cluster_change *change,
+                           struct error *error)
+{
+    struct ruleset ruleset = {0};
+    json_t *current = NULL, *next = NULL;
+    int code = get(cluster, "/v1/ruleset", &current, error);
+    if (code == 0)
+        code = wire_decode_ruleset(current, &ruleset, error);
+    if (code == 0) {
+        cluster_change_apply(change, &ruleset);
+        next = wire_encode_ruleset(&ruleset);
+        code = wire_client_request(cluster->client, "PUT", "/v1/ruleset", next, NULL, error);
+    }
+    ruleset_free(&ruleset);
+    json_decref(current);
+    json_decref(next);
+    return code;
+}
+
+/* Returns how many packets or chunks the faults of a rule have affected, and where they apply. */
+static int count_affected(struct real_cluster *cluster, const struct cluster_rule *rule,
+                          uint64_t *affected, struct text *applied, struct error *error)
+{
+    json_t *answer = NULL, *fault;
+    size_t k;
+    int code = get(cluster, "/v1/faults", &answer, error);
+    json_array_foreach(json_object_get(answer, "faults"), k, fault)
+    {
+        const char *name = json_string_value(json_object_get(fault, "name"));
+        const char *where = json_string_value(json_object_get(fault, "applied"));
+        for (size_t i = 0; name && i < rule->fault_count; i++) {
+            if (strcmp(name, rule->faults[i].name) != 0)
+                continue;
+            *affected += number(fault, "touched");
+            text_clear(applied);
+            text_append(applied, "%s", where ? where : "?");
+        }
+    }
+    json_decref(answer);
+    return code;
+}
+
+/* A fault that replaces one with the same name may inherit its counter. */
+static bool replaces(const struct cluster_change *change, const struct cluster_rule *rule)
+{
+    for (size_t i = 0; rule->fault_count && i < change->removed_count; i++) {
+        if (strcmp(change->removed[i]->name, rule->name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The baseline of bytes and drops is taken just before the change, and that of connections just
+ * after it. A connection that was open at the cut counts as held at once, which proves nothing. */
+int cluster_change_rules(struct real_cluster *cluster, const struct cluster_change *change,
+                         struct error *error)
+{
+    json_t *before = NULL, *after = NULL;
+    bool cuts = false;
+    for (size_t i = 0; i < change->added_count; i++) {
+        expand_partition(cluster, change->added[i]);
+        cuts |= change->added[i]->link_count > 0;
+    }
+    int code = cuts ? get(cluster, "/v1/links", &before, error) : 0;
+    for (int i = 0; i < REPLACE_ATTEMPTS && code == (i ? -ESTALE : 0); i++)
+        code = replace_ruleset(cluster, change, error);
+    if (code == 0 && cuts)
+        code = get(cluster, "/v1/links", &after, error);
+    for (size_t i = 0; code == 0 && i < change->added_count; i++) {
+        struct cluster_rule *rule = change->added[i];
+        struct text applied = {0};
+        proof_read_links(before, rule->links, rule->link_count, true);
+        proof_read_links(after, rule->links, rule->link_count, false);
+        for (size_t k = 0; k < rule->link_count; k++)
+            rule->links[k].before.held_connections = rule->links[k].now.held_connections;
+        if (replaces(change, rule))
+            code = count_affected(cluster, rule, &rule->affected_before, &applied, error);
+        text_free(&applied);
+    }
+    json_decref(before);
+    json_decref(after);
+    return code;
+}
+
+/* On routes, only loss acts on packets. */
+static int measure_faults(struct real_cluster *cluster, const struct cluster_rule *rule,
+                          struct text *evidence, struct error *error)
+{
+    static const char *const units[2][2] = {{"packets", "packet"},
+                                            {"chunks or connections", "chunk or connection"}};
+    bool streams = cluster->experiment->cluster.network == EXPERIMENT_ROUTES &&
+                   rule->faults[0].type != RULESET_LOSS;
+    uint64_t affected = 0;
+    struct text applied = {0};
+    int code = count_affected(cluster, rule, &affected, &applied, error);
+    affected = affected > rule->affected_before ? affected - rule->affected_before : 0;
+    text_append(evidence, "affected %llu %s; the fault applies to %s", (unsigned long long)affected,
+                units[streams][affected == 1], applied.length ? text_get(&applied) : "nothing");
+    text_free(&applied);
+    return code < 0 ? code : affected > 0;
+}
+
+int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
+                         struct text *evidence, struct error *error)
+{
+    json_t *links = NULL;
+    if (rule->fault_count)
+        return measure_faults(cluster, rule, evidence, error);
+    int code = get(cluster, "/v1/links", &links, error);
+    proof_read_links(links, rule->links, rule->link_count, false);
+    proof_describe_links(rule->links, rule->link_count, evidence);
+    json_decref(links);
+    return code < 0 ? code : proof_count_effective(rule->links, rule->link_count) > 0;
+}

@@ -1,0 +1,17 @@
+/* Sets the nemesis's partitions and faults in severd, and reads their effect from its counters. */
+#ifndef SEVER_CHAOS_CLUSTER_RULES_H
+#define SEVER_CHAOS_CLUSTER_RULES_H
+
+#include "chaos/cluster/cluster.h"
+
+/* These implement change_network and measure of chaos/nemesis/cluster.h. */
+int cluster_change_rules(struct real_cluster *cluster, const struct cluster_change *change,
+                         struct error *error);
+int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
+                         struct text *evidence, struct error *error);
+
+/* Fills `now` of each link from the answer of GET /v1/links, and `before` too for a baseline. Links
+ * that the answer does not have keep their values. */
+void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bool baseline);
+
+#endif

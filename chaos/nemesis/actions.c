@@ -1,0 +1,383 @@
+/* What each step of the timeline does. schedule.c decides when. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/nemesis/internal.h"
+#include "proxy/base/clock_words.h"
+#include "proxy/base/units.h"
+
+/* One step while it is played. */
+struct play {
+    struct nemesis *nemesis;
+    size_t index;
+    struct nemesis_record *record;
+    const struct experiment_step *step;
+    struct select_view view;
+    struct random_stream stream;
+    struct text became;
+};
+
+/* An old leader that is cut off may not know yet that it has been replaced. */
+int nemesis_find_leader(const struct nemesis *nemesis)
+{
+    const struct cluster_operations *cluster = nemesis->cluster;
+    uint64_t best_term = 0;
+    int best = SELECT_NO_LEADER;
+    for (size_t i = 0; cluster->leads && i < nemesis->state.count; i++) {
+        uint64_t term = 0;
+        if (cluster->state(nemesis->context, i) == CLUSTER_RUNNING &&
+            cluster->leads(nemesis->context, i, &term) &&
+            (best == SELECT_NO_LEADER || term > best_term)) {
+            best = (int)i;
+            best_term = term;
+        }
+    }
+    return best;
+}
+
+/* Fills record->nodes with the nodes of the step, and describes it as "VERB n1,n2". */
+static int choose_nodes(struct play *play, const char *verb, struct error *error)
+{
+    size_t node = 0;
+    int code = select_step_node(play->step, &play->view, &play->nemesis->last, &play->stream, &node,
+                                error);
+    if (code < 0)
+        return code;
+    play->record->nodes[node] = true;
+    text_append(&play->became, "%s", verb);
+    for (size_t i = 0, count = 0; i < play->view.count; i++) {
+        if (play->record->nodes[i])
+            text_append(&play->became, "%s%s", count++ ? "," : " ", play->view.nodes[i]);
+    }
+    return 0;
+}
+
+/* ---- partitions and faults ------------------------------------------------------------------- */
+
+/* A split or an isolation takes the nodes' clients along, and a cut does not. */
+static struct ruleset_partition *stage_partition(const struct play *play)
+{
+    struct cluster_rule *rule = nemesis_stage_rule(play->nemesis, play->index);
+    rule->cuts_clients = play->step->action != EXPERIMENT_CUT;
+    return &rule->partition;
+}
+
+/* Cuts every link between two groups, or only those from the first to the second. */
+static void cut_between(const struct play *play, const int *group_of, bool both_ways)
+{
+    enum { ENDS_MAX = EXPERIMENT_NODES_MAX + 3 }; /* The outside is host, peers and world. */
+    const char *names[ENDS_MAX], *outside;
+    int groups[ENDS_MAX];
+    size_t count = play->view.count;
+    for (size_t i = 0; i < count; i++) {
+        names[i] = play->view.nodes[i];
+        groups[i] = group_of[i];
+    }
+    for (size_t g = 0; g < play->step->group_count; g++) {
+        for (size_t k = 0;
+             count < ENDS_MAX && (outside = select_outside(&play->step->groups[g], k)); k++) {
+            names[count] = outside;
+            groups[count++] = (int)g;
+        }
+    }
+    struct ruleset_partition *partition = stage_partition(play);
+    for (size_t from = 0; from < count; from++) {
+        for (size_t to = 0; to < count; to++) {
+            int one = groups[from], other = groups[to];
+            if (one >= 0 && other >= 0 && (both_ways ? one != other : one == 0 && other == 1))
+                ruleset_partition_add_link(partition, names[from], names[to]);
+        }
+    }
+}
+
+static int split(struct play *play, struct error *error)
+{
+    const struct experiment_step *step = play->step;
+    bool is_split = step->action == EXPERIMENT_SPLIT;
+    const char *both_ways = is_split ? " / " : "<->";
+    int group_of[EXPERIMENT_NODES_MAX];
+    int code =
+        select_groups(step->groups, step->group_count, &play->view, &play->stream, group_of, error);
+    if (code < 0)
+        return code;
+    text_append(&play->became, "%s ", is_split ? "split" : "cut");
+    select_format_groups(&play->view, group_of, step->groups, step->group_count,
+                         step->both_ways ? both_ways : "->", &play->became);
+    cut_between(play, group_of, step->both_ways);
+    return 0;
+}
+
+static int isolate(struct play *play, struct error *error)
+{
+    int group_of[EXPERIMENT_NODES_MAX];
+    int code = choose_nodes(play, "isolate", error);
+    if (code < 0)
+        return code;
+    for (size_t i = 0; i < play->view.count; i++)
+        group_of[i] = !play->record->nodes[i];
+    cut_between(play, group_of, true);
+    return 0;
+}
+
+static int add_fault(struct play *play, struct error *error)
+{
+    const struct experiment_step *step = play->step;
+    struct ruleset_link chosen, links[EXPERIMENT_NODES_MAX];
+    char link[RULESET_LINK_TEXT_MAX];
+    int code = select_link(step, &play->view, &play->stream, &chosen, error);
+    if (code < 0)
+        return code;
+    text_append(&play->became, "%s on %s", ruleset_fault_type_name(step->fault.type),
+                ruleset_format_link(&chosen, step->both_ways, link));
+    struct cluster_rule *rule = nemesis_stage_rule(play->nemesis, play->index);
+    rule->fault_count =
+        select_expand_link(&play->nemesis->setup.experiment->cluster, &chosen, links);
+    rule->faults = memory_allocate_zeroed(rule->fault_count, sizeof(*rule->faults));
+    for (size_t i = 0; i < rule->fault_count; i++) {
+        rule->faults[i] = step->fault;
+        rule->faults[i].link = links[i];
+        rule->faults[i].both_ways = step->both_ways;
+        select_fault_name(step->name, i, rule->faults[i].name);
+    }
+    return 0;
+}
+
+/* ---- clocks ---------------------------------------------------------------------------------- */
+
+void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule)
+{
+    struct clock_shift *clock = &nemesis->nodes[node].clock;
+    int64_t now_ns = (int64_t)nemesis_now(nemesis);
+    bool waits = clock->rule.step_ns && now_ns - clock->since_ns < clock->rule.after_ns;
+    if (waits && !clock_rule_same(&clock->rule, rule))
+        nemesis_set_proof(nemesis, nemesis->nodes[node].clock_record, NEMESIS_UNPROVED,
+                          "the fault ended before the clock had stepped: make 'after' shorter");
+    clock_shift_set(clock, rule, now_ns);
+}
+
+static int set_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule,
+                     struct error *error)
+{
+    uint64_t asked_ns = nemesis_now(nemesis);
+    int code = nemesis->cluster->set_clock(nemesis->context, node, rule, error);
+    if (code < 0)
+        return code;
+    nemesis_note_clock(nemesis, node, rule);
+    nemesis->state.shifted[node] = !clock_rule_is_true(rule);
+    nemesis_state_changed(nemesis, nemesis->state.shifted[node] ? nemesis_now(nemesis) : asked_ns);
+    return 0;
+}
+
+/* A rule that has only an offset and a drift names both, even if they are zero. */
+static void describe_clock(const struct clock_rule *rule, struct text *became)
+{
+    char offset[UNITS_TEXT_MAX], drift[UNITS_TEXT_MAX];
+    text_append(became, " ");
+    if (rule->strobe_ns || rule->step_ns || rule->slew_ppb)
+        clock_rule_format(rule, became);
+    else
+        text_append(became, "%s drift %s", units_format_offset(rule->offset_ns, offset),
+                    units_format_drift(rule->drift_ppb, drift));
+}
+
+/* The step is proved if it changes every clock. The evidence is that of the first node on which it
+ * fails, or else of the last node. A slew alone does not move a clock that shows the true time. */
+static int shift_clocks(struct play *play, struct error *error)
+{
+    struct nemesis *nemesis = play->nemesis;
+    const struct clock_rule *rule = &play->step->clock;
+    bool moves = !clock_rule_same(rule, &(struct clock_rule){.slew_ppb = rule->slew_ppb});
+    bool proved = true;
+    struct text evidence = {0};
+    int code = choose_nodes(play, "clock", error);
+    if (code == 0)
+        describe_clock(rule, &play->became);
+    for (size_t i = 0; code == 0 && i < play->view.count; i++) {
+        bool changes = moves || nemesis->state.shifted[i];
+        if (!play->record->nodes[i])
+            continue;
+        code = set_clock(nemesis, i, rule, error);
+        nemesis->nodes[i].clock_record = play->index;
+        if (code < 0 || !proved)
+            continue;
+        text_clear(&evidence);
+        if (!changes)
+            text_append(&evidence,
+                        "the step did not change the clock, which already showed the true time");
+        proved = changes &&
+                 nemesis->cluster->uses_clock(nemesis->context, i, play->step, true, &evidence);
+    }
+    if (code == 0)
+        nemesis_set_proof(nemesis, play->index, proved ? NEMESIS_PROVED : NEMESIS_UNPROVED,
+                          text_get(&evidence));
+    text_free(&evidence);
+    return code;
+}
+
+/* Plays `heal` and `clear`. Clock steps have no names, so `clear: all` also resets the clocks. */
+static int end_rules(struct play *play, struct error *error)
+{
+    static const struct clock_rule true_time;
+    struct nemesis *nemesis = play->nemesis;
+    const char *name = play->step->name;
+    bool heals = play->step->action == EXPERIMENT_HEAL;
+    text_append(&play->became, "%s %s", heals ? "heal" : "clear", *name ? name : "all");
+    int code = nemesis_stage_end(nemesis, heals, name, error);
+    for (size_t i = 0; code == 0 && !heals && !*name && i < play->view.count; i++) {
+        if (!clock_rule_same(&nemesis->nodes[i].clock.rule, &true_time))
+            code = set_clock(nemesis, i, &true_time, error);
+    }
+    return code;
+}
+
+/* ---- processes ------------------------------------------------------------------------------- */
+
+enum { DOWN = 1 << CLUSTER_DOWN, RUNNING = 1 << CLUSTER_RUNNING, PAUSED = 1 << CLUSTER_PAUSED };
+
+static const struct {
+    const char *verb, *participle;
+    unsigned states; /* in which a node accepts it */
+    bool stops;      /* The node does not serve afterwards. */
+} signals[] = {
+    [EXPERIMENT_KILL] = {"kill", "killed", RUNNING | PAUSED, true},
+    [EXPERIMENT_PAUSE] = {"pause", "paused", RUNNING, true},
+    [EXPERIMENT_RESUME] = {"resume", "resumed", PAUSED, false},
+    [EXPERIMENT_RESTART] = {"restart", "restarted", DOWN | RUNNING | PAUSED, false},
+};
+
+static int send_signal(struct play *play, struct error *error)
+{
+    static const char *const states[] = {"down", "running", "paused"};
+    struct nemesis *nemesis = play->nemesis;
+    enum experiment_action action = play->step->action;
+    int code = choose_nodes(play, signals[action].verb, error);
+    for (size_t i = 0; code == 0 && i < play->view.count; i++) {
+        enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
+        struct nemesis_node *node = &nemesis->nodes[i];
+        if (!play->record->nodes[i])
+            continue;
+        if (!(signals[action].states & 1U << state))
+            return error_set(error, -EINVAL, "%s is %s, so it can't be %s", play->view.nodes[i],
+                             states[state], signals[action].participle);
+        if (nemesis->state.restarting[i])
+            nemesis_set_proof(nemesis, node->process_record, NEMESIS_UNPROVED,
+                              "the node was stopped again before it responded");
+        nemesis->state.restarting[i] = false;
+        node->process_record = play->index;
+        node->unconfirmed = true;
+        node->signalled_ns = nemesis_now(nemesis);
+    }
+    if (code < 0)
+        return code;
+    /* Until a slow signal is confirmed, the node counts for its side but may have stopped. */
+    if (signals[action].stops && nemesis->setup.cluster.signals_are_slow) {
+        nemesis->state.changing = true;
+        periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
+        nemesis->state.changing = false;
+    }
+    return nemesis->cluster->signal(nemesis->context, play->step, play->record->nodes, error);
+}
+
+/* The evidence of a step lists that of each of its nodes. */
+static void note_outcome(struct nemesis *nemesis, size_t node,
+                         const struct cluster_outcome *outcome)
+{
+    size_t index = nemesis->nodes[node].process_record;
+    struct nemesis_record *record = &nemesis->records[index];
+    enum experiment_action action = record->step->action;
+    uint64_t effect_ns = outcome->effect_ns ? outcome->effect_ns : nemesis_now(nemesis);
+    nemesis->nodes[node].unconfirmed = false;
+    nemesis->state.alive[node] = action == EXPERIMENT_RESUME;
+    nemesis->state.restarting[node] = action == EXPERIMENT_RESTART;
+    nemesis->state.exit[node] = CHECK_EXIT_NONE;
+    nemesis_state_changed(nemesis,
+                          signals[action].stops ? effect_ns : nemesis->nodes[node].signalled_ns);
+    if (action == EXPERIMENT_RESTART) {
+        record->proof = record->proof == NEMESIS_UNPROVED ? NEMESIS_UNPROVED : NEMESIS_PENDING;
+        return;
+    }
+    const char *earlier = record->evidence, *own = text_get(&outcome->evidence);
+    struct text evidence = {0};
+    if (earlier && strcmp(earlier, own) != 0)
+        text_append(&evidence, "%s; ", earlier);
+    text_append(&evidence, "%s", own);
+    nemesis_set_proof(nemesis, index, NEMESIS_PROVED, text_get(&evidence));
+    text_free(&evidence);
+}
+
+int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
+{
+    int result = 0;
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        struct cluster_outcome outcome = {0};
+        if (!nemesis->nodes[i].unconfirmed || nemesis->nodes[i].process_record != record)
+            continue;
+        int code = nemesis->cluster->confirm(nemesis->context, nemesis->records[record].step, i,
+                                             &outcome, error);
+        if (code == 0)
+            note_outcome(nemesis, i, &outcome);
+        text_free(&outcome.evidence);
+        if (code < 0 && code != -EAGAIN)
+            return code;
+        result = code < 0 ? code : result;
+    }
+    return result;
+}
+
+/* ---- all steps ------------------------------------------------------------------------------- */
+
+static int dispatch(struct play *play, struct error *error)
+{
+    const struct cluster_operations *cluster = play->nemesis->cluster;
+    int (*action)(struct play *, struct error *) = NULL;
+    switch (play->step->action) {
+    case EXPERIMENT_SPLIT:
+    case EXPERIMENT_CUT:
+        action = cluster->change_network ? split : NULL;
+        break;
+    case EXPERIMENT_ISOLATE:
+        action = cluster->change_network ? isolate : NULL;
+        break;
+    case EXPERIMENT_FAULT:
+        action = cluster->change_network ? add_fault : NULL;
+        break;
+    case EXPERIMENT_HEAL:
+    case EXPERIMENT_CLEAR:
+        action = end_rules;
+        break;
+    case EXPERIMENT_CLOCK:
+        action = cluster->set_clock ? shift_clocks : NULL;
+        break;
+    case EXPERIMENT_KILL:
+    case EXPERIMENT_PAUSE:
+    case EXPERIMENT_RESUME:
+    case EXPERIMENT_RESTART:
+        action = cluster->signal ? send_signal : NULL;
+        break;
+    }
+    return action ? action(play, error)
+                  : error_set(error, -EOPNOTSUPP, "this cluster does not support the step");
+}
+
+int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error)
+{
+    const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
+    bool usable[EXPERIMENT_NODES_MAX];
+    struct play play = {
+        .nemesis = nemesis,
+        .index = record,
+        .record = &nemesis->records[record],
+        .step = nemesis->records[record].step,
+        .view = {(const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count, usable,
+                 leader},
+        .stream = select_stream(nemesis->setup.seed, nemesis->records[record].number),
+    };
+    nemesis_note_exits(nemesis); /* A step must not take the credit for an earlier exit. */
+    for (size_t i = 0; i < cluster->node_count; i++)
+        usable[i] = nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING;
+    if (leader != SELECT_NO_LEADER && select_uses(play.step, EXPERIMENT_NODE_LEADER))
+        nemesis->last.leader = leader;
+    int code = dispatch(&play, error);
+    play.record->became = play.became.data;
+    return code;
+}

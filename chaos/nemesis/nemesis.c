@@ -1,0 +1,239 @@
+/* The nemesis's view of the cluster: proofs, periods, and nodes that end or come back.
+ *
+ * A run that passes although its faults did nothing is the worst possible result, so each step that
+ * should do something has to prove it. The cluster supplies the evidence: traffic that a cut held
+ * back, packets that a fault affected, a process that has stopped, or a node that responds again.
+ *
+ * Every change of the active faults begins a new period. A fault counts from the moment at which
+ * the cluster confirms it, and ends at the moment at which its end is requested. A period therefore
+ * never claims more of a fault than there was. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "chaos/nemesis/internal.h"
+#include "proxy/base/monotonic.h"
+
+#define PROOF_INTERVAL_NS (200 * NS_PER_MS)
+#define CLOCKS_INTERVAL_NS NS_PER_S
+#define EXIT_GRACE_NS NS_PER_S
+
+struct nemesis *nemesis_create(const struct nemesis_setup *setup)
+{
+    const struct experiment *experiment = setup->experiment;
+    struct nemesis *nemesis = memory_allocate_zeroed(1, sizeof(*nemesis));
+    nemesis->setup = *setup;
+    nemesis->cluster = setup->cluster.operations;
+    nemesis->context = setup->cluster.context;
+    nemesis->origin_ns = setup->start_ns;
+    nemesis->record_count = experiment->step_count;
+    nemesis->records = memory_allocate_zeroed(nemesis->record_count, sizeof(*nemesis->records));
+    for (size_t i = 0; i < nemesis->record_count; i++)
+        nemesis->records[i] = (struct nemesis_record){.step = &experiment->steps[i], .number = i};
+    nemesis->last = (struct select_last){SELECT_NO_LEADER, SELECT_NO_LEADER};
+    nemesis->state.count = experiment->cluster.node_count;
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        nemesis->state.alive[i] = true;
+    nemesis_state_changed(nemesis, setup->start_ns);
+    return nemesis;
+}
+
+void nemesis_destroy(struct nemesis *nemesis)
+{
+    if (!nemesis)
+        return;
+    for (size_t i = 0; i < nemesis->record_count; i++) {
+        free(nemesis->records[i].became);
+        free(nemesis->records[i].evidence);
+    }
+    for (size_t i = 0; i < nemesis->rule_count; i++)
+        nemesis_free_rule(&nemesis->rules[i].rule);
+    free(nemesis->records);
+    free(nemesis->rules);
+    free(nemesis->exits);
+    periods_free(&nemesis->periods);
+    free(nemesis);
+}
+
+const struct nemesis_record *nemesis_records(const struct nemesis *nemesis, size_t *count)
+{
+    *count = nemesis->record_count;
+    return nemesis->records;
+}
+
+const struct nemesis_exit *nemesis_exits(const struct nemesis *nemesis, size_t *count)
+{
+    *count = nemesis->exit_count;
+    return nemesis->exits;
+}
+
+const struct periods *nemesis_periods(const struct nemesis *nemesis)
+{
+    return &nemesis->periods;
+}
+
+void nemesis_set_proof(struct nemesis *nemesis, size_t index, enum nemesis_proof proof,
+                       const char *evidence)
+{
+    const struct nemesis_events *events = &nemesis->setup.events;
+    struct nemesis_record *record = &nemesis->records[index];
+    bool is_new = record->proof != proof;
+    record->proof = proof;
+    if (proof == NEMESIS_PROVED && is_new)
+        record->proved_ns = nemesis_now(nemesis);
+    free(record->evidence);
+    record->evidence = memory_copy_text(evidence);
+    if (is_new && record->done_ns && events->on_proof)
+        events->on_proof(events->context, record);
+}
+
+void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
+{
+    if (nemesis->finished)
+        return;
+    nemesis_derive_cuts(nemesis);
+    periods_change(&nemesis->periods, at_ns, &nemesis->state);
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        if (nemesis->side[i] == CHECK_SIDE_MINORITY)
+            nemesis->nodes[i].minority_ns = nemesis_now(nemesis);
+    }
+    periods_state_sides(&nemesis->state, nemesis->side);
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        nemesis->state.quit[i] &= nemesis->side[i] == CHECK_SIDE_MINORITY;
+}
+
+/* ---- nodes that end by themselves ------------------------------------------------------------ */
+
+/* A node without a majority may shut down, but it may not crash. Shutting down can take a moment,
+ * and the heal may come first. */
+static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    uint64_t since_ns = nemesis->nodes[exit->node].minority_ns;
+    bool in_minority = nemesis->side[exit->node] == CHECK_SIDE_MINORITY ||
+                       (since_ns && exit->at_ns <= since_ns + EXIT_GRACE_NS);
+    return in_minority && !exit->node_survives &&
+           nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->status);
+}
+
+void nemesis_note_exits(struct nemesis *nemesis)
+{
+    const struct nemesis_events *events = &nemesis->setup.events;
+    struct cluster_exit exit;
+    while (nemesis->cluster->poll_exit && nemesis->cluster->poll_exit(nemesis->context, &exit)) {
+        size_t node = exit.node;
+        struct nemesis_exit found = {exit.at_ns, node, .excused = is_excused(nemesis, &exit)};
+        snprintf(found.what, sizeof(found.what), "%s", exit.what);
+        if (!exit.node_survives) {
+            if (nemesis->state.restarting[node])
+                nemesis_set_proof(nemesis, nemesis->nodes[node].process_record, NEMESIS_UNPROVED,
+                                  found.what);
+            periods_state_exit(&nemesis->state, node, nemesis->side[node], found.excused);
+            nemesis_state_changed(nemesis, nemesis_now(nemesis));
+        }
+        nemesis->exits = memory_resize(nemesis->exits, nemesis->exit_count + 1, sizeof(found));
+        nemesis->exits[nemesis->exit_count++] = found;
+        if (events->on_exit)
+            events->on_exit(events->context, &found);
+    }
+}
+
+int nemesis_check_exits(struct nemesis *nemesis, struct error *error)
+{
+    nemesis_note_exits(nemesis);
+    for (size_t i = 0; i < nemesis->exit_count; i++) {
+        const struct nemesis_exit *found = &nemesis->exits[i];
+        if (!found->excused)
+            return error_set(error, -ECHILD, "no step of the timeline caused this: %s %s",
+                             nemesis->setup.experiment->cluster.nodes[found->node], found->what);
+    }
+    return 0;
+}
+
+/* ---- observing ------------------------------------------------------------------------------- */
+
+static bool is_running(const struct nemesis *nemesis, size_t node)
+{
+    return nemesis->cluster->state(nemesis->context, node) == CLUSTER_RUNNING;
+}
+
+/* A restart is proved when the last of its nodes responds. */
+static void note_restarted(struct nemesis *nemesis, size_t node)
+{
+    const struct cluster_operations *cluster = nemesis->cluster;
+    size_t record = nemesis->nodes[node].process_record;
+    if (!nemesis->state.restarting[node] || !is_running(nemesis, node) ||
+        (cluster->responds && !cluster->responds(nemesis->context, node)))
+        return;
+    nemesis->state.restarting[node] = false;
+    nemesis->state.alive[node] = true;
+    nemesis_state_changed(nemesis, nemesis_now(nemesis));
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        if (nemesis->state.restarting[i] && nemesis->nodes[i].process_record == record)
+            return;
+    }
+    if (nemesis->records[record].proof == NEMESIS_PENDING)
+        nemesis_set_proof(nemesis, record, NEMESIS_PROVED, "the node responds again");
+}
+
+/* A process that has started since the clock was shifted has to use that clock, too. */
+static void check_clock(struct nemesis *nemesis, size_t node)
+{
+    size_t record = nemesis->nodes[node].clock_record;
+    struct text evidence = {0};
+    if (nemesis->state.shifted[node] && nemesis->records[record].proof == NEMESIS_PROVED &&
+        is_running(nemesis, node) &&
+        !nemesis->cluster->uses_clock(nemesis->context, node, nemesis->records[record].step, false,
+                                      &evidence))
+        nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, text_get(&evidence));
+    text_free(&evidence);
+}
+
+static int check_cluster(const struct nemesis *nemesis, struct error *error)
+{
+    return nemesis->cluster->check ? nemesis->cluster->check(nemesis->context, error) : 0;
+}
+
+int nemesis_observe(struct nemesis *nemesis, struct error *error)
+{
+    const struct nemesis_events *events = &nemesis->setup.events;
+    uint64_t now_ns = nemesis_now(nemesis);
+    nemesis_note_exits(nemesis);
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        note_restarted(nemesis, i);
+    if (now_ns >= nemesis->next_clocks_ns) {
+        nemesis->next_clocks_ns = now_ns + CLOCKS_INTERVAL_NS;
+        for (size_t i = 0; i < nemesis->state.count; i++)
+            check_clock(nemesis, i);
+    }
+    int code = check_cluster(nemesis, error);
+    if (code == 0 && now_ns >= nemesis->next_proof_ns) {
+        nemesis->next_proof_ns = now_ns + PROOF_INTERVAL_NS;
+        code = nemesis_look_for_proof(nemesis, error);
+    }
+    if (events->on_tick)
+        events->on_tick(events->context, nemesis_now(nemesis), nemesis->side);
+    return code;
+}
+
+int nemesis_finish(struct nemesis *nemesis, struct error *error)
+{
+    nemesis_note_exits(nemesis);
+    int code = nemesis_stage_end(nemesis, true, "", error);
+    if (code == 0)
+        code = nemesis_stage_end(nemesis, false, "", error);
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        nemesis_note_clock(nemesis, i, &(struct clock_rule){0});
+        if (nemesis->state.restarting[i])
+            nemesis_set_proof(nemesis, nemesis->nodes[i].process_record, NEMESIS_UNPROVED,
+                              "the node did not respond before the run ended");
+    }
+    for (size_t i = 0; i < nemesis->record_count; i++) {
+        if (nemesis->records[i].proof == NEMESIS_PENDING)
+            nemesis_set_proof(nemesis, i, NEMESIS_UNPROVED, "no effect was observed");
+    }
+    periods_end(&nemesis->periods, nemesis_now(nemesis));
+    nemesis->finished = true;
+    if (code == 0)
+        code = nemesis_commit(nemesis, error);
+    return code < 0 ? code : check_cluster(nemesis, error);
+}

@@ -1,0 +1,56 @@
+/* The nemesis plays an experiment's timeline against a cluster (cluster.h), and proves that each
+ * step had an effect. It is pure, and all of its functions are for one thread. */
+#ifndef SEVER_CHAOS_NEMESIS_NEMESIS_H
+#define SEVER_CHAOS_NEMESIS_NEMESIS_H
+
+#include "chaos/nemesis/cluster.h"
+#include "chaos/nemesis/periods.h"
+#include "chaos/nemesis/record.h"
+
+#define NEMESIS_TICK_NS UINT64_C(20000000) /* how often the nemesis looks at the cluster */
+
+struct nemesis_events { /* Each may be NULL. A record is valid only during the call. */
+    void *context;
+    void (*on_step)(void *context, const struct nemesis_record *record);
+    void (*on_proof)(void *context, const struct nemesis_record *record);
+    void (*on_exit)(void *context, const struct nemesis_exit *exit);
+    /* `side` has one entry per node, as in check_sides, and is all zero without a partition. */
+    void (*on_tick)(void *context, uint64_t now_ns, const uint8_t *side);
+};
+
+struct nemesis_setup {
+    const struct experiment *experiment; /* must outlive the nemesis */
+    struct cluster cluster;
+    uint64_t seed;
+    uint64_t start_ns; /* time 0 of the timeline */
+    struct nemesis_events events;
+};
+
+struct nemesis;
+
+struct nemesis *nemesis_create(const struct nemesis_setup *setup);
+/* Accepts NULL. It does not use the cluster, which may be gone already. */
+void nemesis_destroy(struct nemesis *nemesis);
+
+/* Looks at the cluster and plays the steps that are due, without waiting for anything. Sets
+ * *next_ns to the time of the next call, or to 0 when the timeline is over. After a failure the run
+ * can't go on; if a step failed, it is the place of the error. */
+int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error);
+/* Calls nemesis_advance until the timeline is over. Returns -ECANCELED when interrupted. */
+int nemesis_play(struct nemesis *nemesis, struct error *error);
+/* Settles the proofs that are still pending, and removes all partitions and faults. */
+int nemesis_finish(struct nemesis *nemesis, struct error *error);
+/* Returns -ECHILD if a node has ended by itself without an excuse. The run has then tested
+ * something other than its timeline. */
+int nemesis_check_exits(struct nemesis *nemesis, struct error *error);
+
+/* The records are in the order in which their steps were played. Unplayed steps come last. */
+const struct nemesis_record *nemesis_records(const struct nemesis *nemesis, size_t *count);
+const struct nemesis_exit *nemesis_exits(const struct nemesis *nemesis, size_t *count);
+/* The periods are complete after nemesis_finish. */
+const struct periods *nemesis_periods(const struct nemesis *nemesis);
+/* Returns an active partition or fault and the index of its record, or NULL after the last one. */
+const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t index,
+                                        size_t *record);
+
+#endif

@@ -1,0 +1,148 @@
+/* The partitions and faults of a run. Steps stage their changes here, and nemesis_commit hands them
+ * to the cluster as one change. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/nemesis/internal.h"
+
+const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t index, size_t *record)
+{
+    if (index >= nemesis->rule_count)
+        return NULL;
+    *record = nemesis->rules[index].record;
+    return &nemesis->rules[index].rule;
+}
+
+void nemesis_free_rule(struct cluster_rule *rule)
+{
+    ruleset_partition_free(&rule->partition);
+    free(rule->faults);
+    free(rule->links);
+}
+
+/* A link is open only while no partition cuts it. A cut to the outside world does not divide the
+ * cluster, so it counts as a fault. */
+void nemesis_derive_cuts(struct nemesis *nemesis)
+{
+    const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
+    struct periods_state *state = &nemesis->state;
+    memset(state->cut, 0, sizeof(state->cut));
+    state->faults = 0;
+    for (size_t i = 0; i < nemesis->rule_count; i++) {
+        const struct ruleset_partition *partition = &nemesis->rules[i].rule.partition;
+        bool divides = false;
+        if (nemesis->rules[i].stage != RULE_ACTIVE)
+            continue;
+        for (size_t k = 0; k < partition->link_count; k++) {
+            size_t from = cluster_find_node(cluster, partition->ends[partition->links[k].from]);
+            size_t to = cluster_find_node(cluster, partition->ends[partition->links[k].to]);
+            if (from < state->count && to < state->count)
+                divides = state->cut[from * state->count + to] = true;
+        }
+        state->faults += !divides;
+    }
+}
+
+/* A rule that shows no effect at the last look before its end is unproved. */
+static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last,
+                   struct error *error)
+{
+    struct text evidence = {0};
+    int effect = nemesis->cluster->measure(nemesis->context, &rule->rule, &evidence, error);
+    if (effect > 0 || (effect == 0 && last))
+        nemesis_set_proof(nemesis, rule->record, effect ? NEMESIS_PROVED : NEMESIS_UNPROVED,
+                          text_get(&evidence));
+    text_free(&evidence);
+    return effect < 0 ? effect : 0;
+}
+
+int nemesis_look_for_proof(struct nemesis *nemesis, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < nemesis->rule_count; i++) {
+        if (nemesis->records[nemesis->rules[i].record].proof == NEMESIS_PENDING)
+            code = measure(nemesis, &nemesis->rules[i], false, error);
+    }
+    return code;
+}
+
+struct cluster_rule *nemesis_stage_rule(struct nemesis *nemesis, size_t record)
+{
+    nemesis->rules =
+        memory_resize(nemesis->rules, nemesis->rule_count + 1, sizeof(*nemesis->rules));
+    struct nemesis_rule *staged = &nemesis->rules[nemesis->rule_count++];
+    const char *name = nemesis->records[record].step->name;
+    *staged = (struct nemesis_rule){.record = record, .stage = RULE_STAGED};
+    snprintf(staged->rule.name, RULESET_NAME_MAX, "%s", name);
+    snprintf(staged->rule.partition.name, RULESET_NAME_MAX, "%s", name);
+    return &staged->rule;
+}
+
+int nemesis_stage_end(struct nemesis *nemesis, bool partitions, const char *name,
+                      struct error *error)
+{
+    bool found = !*name;
+    for (size_t i = 0; i < nemesis->rule_count; i++) {
+        struct nemesis_rule *rule = &nemesis->rules[i];
+        if (rule->stage != RULE_ACTIVE || (rule->rule.fault_count == 0) != partitions ||
+            (*name && strcmp(rule->rule.name, name) != 0))
+            continue;
+        int code = measure(nemesis, rule, true, error);
+        if (code < 0)
+            return code;
+        rule->stage = RULE_ENDING;
+        found = true;
+    }
+    return found ? 0
+                 : error_set(error, -ENOENT, "there is no %s '%s'",
+                             partitions ? "partition" : "fault", name);
+}
+
+/* The removed rules end at the request, and the added ones begin at the answer. */
+static void note_change(struct nemesis *nemesis, const struct cluster_change *change,
+                        uint64_t asked_ns)
+{
+    size_t kept = 0;
+    if (change->removed_count) {
+        nemesis->state.changing = change->added_count > 0;
+        nemesis_state_changed(nemesis, asked_ns);
+        nemesis->state.changing = false;
+    }
+    for (size_t i = 0; i < nemesis->rule_count; i++) {
+        struct nemesis_rule *rule = &nemesis->rules[i];
+        if (rule->stage == RULE_ENDING) {
+            nemesis_free_rule(&rule->rule);
+            continue;
+        }
+        if (rule->stage == RULE_STAGED)
+            nemesis->records[rule->record].proof = NEMESIS_PENDING;
+        rule->stage = RULE_ACTIVE;
+        nemesis->rules[kept++] = *rule;
+    }
+    nemesis->rule_count = kept;
+    nemesis_state_changed(nemesis, nemesis_now(nemesis));
+}
+
+int nemesis_commit(struct nemesis *nemesis, struct error *error)
+{
+    struct cluster_rule **rules =
+        memory_allocate_zeroed(2 * nemesis->rule_count + 1, sizeof(struct cluster_rule *));
+    struct cluster_change change = {.removed = rules, .added = rules + nemesis->rule_count};
+    for (size_t i = 0; i < nemesis->rule_count; i++) {
+        if (nemesis->rules[i].stage == RULE_ENDING)
+            change.removed[change.removed_count++] = &nemesis->rules[i].rule;
+        else if (nemesis->rules[i].stage == RULE_STAGED)
+            change.added[change.added_count++] = &nemesis->rules[i].rule;
+    }
+    int code = 0;
+    if (change.removed_count || change.added_count) {
+        uint64_t asked_ns = nemesis_now(nemesis);
+        code = nemesis->cluster->change_network(nemesis->context, &change, error);
+        if (code == 0)
+            note_change(nemesis, &change, asked_ns);
+    }
+    free(rules);
+    return code;
+}

@@ -1,0 +1,183 @@
+/* The simulator's implementation of the nemesis's cluster interface (chaos/nemesis/cluster.h). */
+#include <errno.h>
+#include <stdio.h>
+
+#include "chaos/sim/world.h"
+
+enum { STOP_CHECK_EVENTS = 1024 }; /* so many are played between two checks of setup->stop */
+
+int sim_play(struct sim_world *world, uint64_t until_ns, const bool *done, struct error *error)
+{
+    const atomic_bool *stop = world->setup->stop;
+    for (unsigned i = 0; !(done && *done) && sim_events_step(&world->events, until_ns); i++) {
+        if (i % STOP_CHECK_EVENTS == 0 && stop && atomic_load_explicit(stop, memory_order_relaxed))
+            return error_set(error, -ECANCELED, "interrupted");
+    }
+    return 0;
+}
+
+static uint64_t now(void *context)
+{
+    return sim_now(context);
+}
+
+static int wait_until(void *context, uint64_t until_ns, struct error *error)
+{
+    return sim_play(context, until_ns, NULL, error);
+}
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+static enum cluster_node_state state(void *context, size_t node)
+{
+    static const enum cluster_node_state states[] = {
+        [SIM_DOWN] = CLUSTER_DOWN, [SIM_RUNNING] = CLUSTER_RUNNING, [SIM_PAUSED] = CLUSTER_PAUSED};
+    const struct sim_world *world = context;
+    return states[world->nodes[node].state];
+}
+
+static bool leads(void *context, size_t node, uint64_t *term)
+{
+    struct sim_world *world = context;
+    struct text info = {0};
+    bool result = sim_node_report(&world->nodes[node], &info) &&
+                  cluster_info_leads(&world->experiment->cluster, &info, term);
+    text_free(&info);
+    return result;
+}
+
+static bool responds(void *context, size_t node)
+{
+    const struct sim_world *world = context;
+    return world->nodes[node].turns > 0;
+}
+
+static bool poll_exit(void *context, struct cluster_exit *exit)
+{
+    struct sim_world *world = context;
+    for (size_t i = 0; i < world->node_count; i++) {
+        struct sim_node *node = &world->nodes[i];
+        if (!node->exited)
+            continue;
+        node->exited = false;
+        *exit = (struct cluster_exit){.node = i, node->exited_ns, node->exit_status};
+        snprintf(exit->what, sizeof(exit->what), "ended by itself, exit status %d", exit->status);
+        return true;
+    }
+    return false;
+}
+
+static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+                       struct error *error)
+{
+    struct sim_world *world = context;
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < world->node_count; i++) {
+        if (!nodes[i])
+            continue;
+        if (step->action == EXPERIMENT_PAUSE)
+            sim_node_pause(&world->nodes[i]);
+        else if (step->action == EXPERIMENT_RESUME)
+            sim_node_resume(&world->nodes[i]);
+        else
+            sim_node_kill(&world->nodes[i]);
+        if (step->action == EXPERIMENT_RESTART)
+            code = sim_node_start(&world->nodes[i], error);
+    }
+    return code;
+}
+
+static int confirm(void *context, const struct experiment_step *step, size_t node,
+                   struct cluster_outcome *outcome, struct error *error)
+{
+    static const char *const evidence[] = {[SIM_DOWN] = "the simulated node is down",
+                                           [SIM_RUNNING] = "the node is running again",
+                                           [SIM_PAUSED] = "the simulated node is paused"};
+    const struct sim_world *world = context;
+    (void)step;
+    (void)error;
+    text_append(&outcome->evidence, "%s", evidence[world->nodes[node].state]);
+    return 0;
+}
+
+static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
+{
+    struct sim_world *world = context;
+    (void)error;
+    sim_node_set_clock(&world->nodes[node], rule);
+    return 0;
+}
+
+static bool uses_clock(void *context, size_t node, const struct experiment_step *step, bool first,
+                       struct text *evidence)
+{
+    const struct sim_world *world = context;
+    (void)first;
+    text_append(evidence, "the node's server uses the changed clock");
+    return clock_rule_same(&world->nodes[node].clock.rule, &step->clock);
+}
+
+/* ---- the network ----------------------------------------------------------------------------- */
+
+/* Reads the counters of a partition's links, and returns how many packets the faults affected. */
+static uint64_t read_counters(const struct sim_world *world, struct cluster_rule *rule)
+{
+    const struct experiment_cluster *cluster = &world->experiment->cluster;
+    uint64_t affected = 0;
+    for (size_t i = 0; i < rule->link_count; i++) {
+        struct ruleset_link link = ruleset_partition_link(&rule->partition, i);
+        rule->links[i].now.dropped =
+            sim_link_at(&world->network, cluster_find_node(cluster, link.from),
+                        cluster_find_node(cluster, link.to))
+                ->cut_packets;
+    }
+    for (size_t i = 0; i < rule->fault_count; i++)
+        affected += sim_network_touched(&world->network, rule->faults[i].name);
+    return affected;
+}
+
+static int change_network(void *context, const struct cluster_change *change, struct error *error)
+{
+    struct sim_world *world = context;
+    struct ruleset before;
+    ruleset_copy(&before, &world->network.ruleset);
+    cluster_change_apply(change, &world->network.ruleset);
+    int code = sim_network_apply(&world->network, &before, error);
+    for (size_t i = 0; code == 0 && i < change->added_count; i++) {
+        struct cluster_rule *rule = change->added[i];
+        rule->link_count = rule->partition.link_count;
+        rule->links = memory_allocate_zeroed(rule->link_count, sizeof(*rule->links));
+        rule->affected_before = read_counters(world, rule);
+        for (size_t k = 0; k < rule->link_count; k++)
+            rule->links[k].before = rule->links[k].now;
+    }
+    return code;
+}
+
+static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
+                   struct error *error)
+{
+    uint64_t affected = read_counters(context, rule) - rule->affected_before;
+    (void)error;
+    if (rule->fault_count)
+        text_append(evidence, "affected %llu packet%s", (unsigned long long)affected,
+                    affected == 1 ? "" : "s");
+    else
+        proof_describe_links(rule->links, rule->link_count, evidence);
+    return affected > 0 || proof_count_effective(rule->links, rule->link_count) > 0;
+}
+
+const struct cluster_operations sim_cluster_operations = {
+    .now = now,
+    .wait = wait_until,
+    .state = state,
+    .leads = leads,
+    .responds = responds,
+    .poll_exit = poll_exit,
+    .change_network = change_network,
+    .measure = measure,
+    .set_clock = set_clock,
+    .uses_clock = uses_clock,
+    .signal = send_signal,
+    .confirm = confirm,
+};
