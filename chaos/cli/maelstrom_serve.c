@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/report/html/html.h"
 #include "chaos/run/directory.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
@@ -45,14 +46,14 @@ static int append_run(int above, const struct past_run *run, struct text *page, 
         return code;
     char *folder = memory_copy_text(beneath);
     *strchr(folder, '/') = '\0';
-    report_append_xml(&name, folder);
+    html_append_text(&name, folder);
     strftime(when, sizeof(when), "%F %T", localtime_r(&run->ended.tv_sec, &local));
     text_append(page, "<h2>%s, %s</h2>\n<p>", text_get(&name), when);
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
         text_append(page, "%s<a href=\"./%s/%s\">%s</a>", i ? " · " : "", text_get(&name), files[i],
                     files[i]);
     text_append(page, "</p>\n<pre>");
-    report_append_xml(page, text_get(&results));
+    html_append_text(page, text_get(&results));
     text_append(page, "</pre>\n");
     free(folder);
     text_free(&name);
@@ -82,14 +83,15 @@ static int append_runs(int above, const glob_t *found, struct text *page, struct
 static int write_page(const glob_t *found, struct error *error)
 {
     struct text page = {0};
-    struct report place = {.folder = safe_path_open_directory(AT_FDCWD, DIRECTORY_FRESH, error),
+    struct report place = {.directory_fd =
+                               safe_path_open_directory(AT_FDCWD, DIRECTORY_FRESH, error),
                            .directory = DIRECTORY_FRESH};
-    if (place.folder < 0)
-        return place.folder;
-    int code = append_runs(place.folder, found, &page, error);
+    if (place.directory_fd < 0)
+        return place.directory_fd;
+    int code = append_runs(place.directory_fd, found, &page, error);
     if (code == 0)
         code = report_write_file(&place, PAGE_NAME, &page, error);
-    close(place.folder);
+    close(place.directory_fd);
     text_free(&page);
     return code;
 }

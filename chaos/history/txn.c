@@ -176,21 +176,3 @@ void txn_write(const struct txn_history *history, size_t index, bool called, str
     }
     text_append(out, "]");
 }
-
-static int by_invocation(const void *a, const void *b)
-{
-    const struct txn *left = a, *right = b;
-    if (left->invoke != right->invoke)
-        return left->invoke < right->invoke ? -1 : 1;
-    return left->operation < right->operation ? -1 : left->operation > right->operation;
-}
-
-void txn_sort(struct txn_history *history)
-{
-    for (size_t i = 1; i < history->count; i++) {
-        if (history->txns[i].invoke >= history->txns[i - 1].invoke)
-            continue;
-        qsort(history->txns, history->count, sizeof(history->txns[0]), by_invocation);
-        return;
-    }
-}

@@ -81,8 +81,6 @@ void txn_write(const struct txn_history *history, size_t index, bool called, str
 /* Appends the result of a read as JSON. */
 void txn_write_read(const struct txn_history *history, const struct txn_operation *operation,
                     struct text *out);
-/* Sorts the transactions by invocation. The sort is stable. */
-void txn_sort(struct txn_history *history);
 
 /* Reads a history of transactions in any notation (see file.h). Returns 0, or -EINVAL with the
  * place "file:line" or "file"; *history is then empty. */

@@ -44,7 +44,7 @@ static int write_into(int directory_fd, const char *directory, const char *name,
 int report_write_file(const struct report *report, const char *name, const struct text *content,
                       struct error *error)
 {
-    return write_into(report->folder, report->directory, name, content, error);
+    return write_into(report->directory_fd, report->directory, name, content, error);
 }
 
 /* Takes the value. flags: of json_dumps. */
@@ -93,12 +93,12 @@ int report_write_files(const struct report *report, const char *event_log, struc
 void report_remove_verdict(const struct report *report)
 {
     for (size_t i = 0; i < VERDICT_FILES; i++)
-        unlinkat(report->folder, verdict_files[i], 0);
+        unlinkat(report->directory_fd, verdict_files[i], 0);
 }
 
 /* ---- the HTML report ------------------------------------------------------------------------- */
 
-/* As much as there is of the bytes from begin to end. */
+/* Reads as many of the part's bytes as the file has. */
 static void read_part(int fd, struct html_part *part)
 {
     size_t length = (size_t)(part->end - part->begin);
@@ -138,7 +138,7 @@ static void free_logs(struct html_log *logs, size_t count)
     free(logs);
 }
 
-/* *value is NULL where the run has no such file. */
+/* Sets *value to NULL if the run has no such file. */
 static int read_json(int directory_fd, const char *directory, const char *name, json_t **value,
                      struct error *error)
 {
@@ -192,7 +192,7 @@ int report_write_html(const struct report *report, struct error *error)
 {
     const struct history none = {0};
     json_t *journal = report_journal_json(report);
-    int code = report_make_html(report->folder, report->directory, journal,
+    int code = report_make_html(report->directory_fd, report->directory, journal,
                                 report->history ? report->history : &none, error);
     json_decref(journal);
     return code;

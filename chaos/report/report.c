@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/report/html/html.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 
@@ -192,7 +193,7 @@ void report_append_verdict(const struct report *report, struct text *out)
     append_search(report, outcome, out);
     if (report->directory)
         append_line(out, "files:   %s", report->directory);
-    if (report->directory)
+    if (report->has_html)
         append_line(out, "page:    %s/report.html", report->directory);
     if (outcome != REPORT_PASS)
         append_commands(report, out);
@@ -222,22 +223,22 @@ static void append_case(struct cases *cases, const char *name, const char *tag, 
         all_ms * (cases->written + 1) / cases->count - all_ms * cases->written / cases->count;
     cases->written++;
     text_append(out, "  <testcase classname=\"sever.");
-    report_append_xml(out, report->experiment->name);
+    html_append_text(out, report->experiment->name);
     text_append(out, "\" name=\"");
-    report_append_xml(out, name);
+    html_append_text(out, name);
     text_append(out, "\" time=\"%.3f\"", (double)time_ms / 1000);
     if (!tag) {
         text_append(out, ">\n    <system-out>");
-        report_append_xml(out, message);
+        html_append_text(out, message);
         text_append(out, "</system-out>\n  </testcase>\n");
         return;
     }
     text_append(out, ">\n    <%s message=\"", tag);
-    report_append_xml(out, message);
+    html_append_text(out, message);
     text_append(out, "\">");
-    report_append_xml(out, message); /* GitLab shows the body, but not the attribute. */
+    html_append_text(out, message); /* GitLab shows the body, but not the attribute. */
     text_append(out, "\n");
-    report_append_xml(out, body);
+    html_append_text(out, body);
     text_append(out, "</%s>\n  </testcase>\n", tag);
 }
 
@@ -292,7 +293,7 @@ void report_append_junit(const struct report *report, struct text *out)
     struct text cases = {0};
     append_cases(report, &cases);
     text_append(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"");
-    report_append_xml(out, report->experiment->name);
+    html_append_text(out, report->experiment->name);
     text_append(out, "\" tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" time=\"%.3f\">\n",
                 count_text(&cases, "<testcase "), count_text(&cases, "<failure "),
                 count_text(&cases, "<error "), (double)milliseconds(report) / 1000);

@@ -40,7 +40,8 @@ struct report { /* all borrowed but what report_free says */
     const struct experiment *experiment;
     const char *file;      /* of the experiment, as given */
     const char *directory; /* as it is printed; NULL if the run writes no files */
-    int folder;            /* The files are created beneath it. */
+    int directory_fd;      /* The files are created beneath it. */
+    bool has_html;         /* The verdict names report.html only if this is set. */
     bool simulated;
     uint64_t first_seed, searched; /* of a search; `searched` is 0 for a single seed */
     bool network_given;            /* on the command line, not by the file */
@@ -109,8 +110,6 @@ int report_make_html(int directory_fd, const char *directory, const json_t *jour
 
 /* ---- small pure parts ------------------------------------------------------------------------ */
 
-/* Appends text for XML content or an attribute: plain (proxy/base/plain.h), and escaped. */
-void report_append_xml(struct text *out, const char *text);
 /* Appends text as one shell word, on one line and in printable characters. */
 void report_append_shell_word(struct text *out, const char *word);
 

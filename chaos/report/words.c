@@ -1,4 +1,4 @@
-/* Quotes text for XML and for the shell, and summarizes the responses of each side. */
+/* Quotes text for the shell, and summarizes the responses of each side. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,25 +6,7 @@
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
 
-enum { MEMBERS_REPORTED = 8 }; /* of a side, by name, in a line of the story */
-
-void report_append_xml(struct text *out, const char *text)
-{
-    char *plain = plain_copy(text, PLAIN_LINES);
-    for (const char *at = plain; *at; at++) {
-        if (*at == '&')
-            text_append(out, "&amp;");
-        else if (*at == '<')
-            text_append(out, "&lt;");
-        else if (*at == '>')
-            text_append(out, "&gt;");
-        else if (*at == '"')
-            text_append(out, "&quot;");
-        else
-            text_append_bytes(out, at, 1);
-    }
-    free(plain);
-}
+enum { MEMBERS_REPORTED = 8 }; /* of a side, by name, in a line of the event log */
 
 /* Spells out a word that has characters which can't be printed on one line. Every shell understands
  * printf, but $(...) drops a final line break. Only that case needs $'...', which dash lacks. */

@@ -177,7 +177,7 @@ void account_begin(struct account *account)
     report->experiment = &account->experiment;
     report->file = account->options.file;
     report->directory = account->directory;
-    report->folder = account->folder;
+    report->directory_fd = account->folder;
     report->simulated = account->options.simulated;
     report->network_given = account->options.has_network;
     report->extra_arguments = account->options.extra;
@@ -224,7 +224,9 @@ static int write_files(struct account *account, struct error *error)
 {
     report_remove_verdict(&account->report);
     int code = report_write_files(&account->report, text_get(&account->event_log.told), error);
-    return code < 0 ? code : report_write_html(&account->report, error);
+    code = code < 0 ? code : report_write_html(&account->report, error);
+    account->report.has_html = code == 0;
+    return code;
 }
 
 /* A file that cannot be written can change the verdict, so all files are then written once more.
@@ -233,6 +235,7 @@ static void write_verdict(struct account *account)
 {
     struct error error = {0};
     release_space(account);
+    account->report.has_html = true; /* report.txt names it, but is written before it. */
     if (write_files(account, &error) == 0)
         return;
     command_print_error(&error);

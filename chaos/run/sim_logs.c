@@ -39,7 +39,7 @@ static int write_log(const struct report *report, const char *node, const struct
                      struct error *error)
 {
     struct text name = {0};
-    int code = mkdirat(report->folder, node, 0755) < 0 && errno != EEXIST ? -errno : 0;
+    int code = mkdirat(report->directory_fd, node, 0755) < 0 && errno != EEXIST ? -errno : 0;
     if (code < 0)
         return error_set_at(error, code, node, "can't be created: %s", strerror(-code));
     text_append(&name, "%s/log", node);

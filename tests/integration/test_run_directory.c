@@ -77,6 +77,18 @@ static void the_report_is_not_written_through_a_link(void **state)
                   PASS, "run/report.html");
 }
 
+/* The limit on the size of a file admits the text report, but not the HTML report. */
+static void a_missing_report_is_not_named(void **state)
+{
+    (void)state;
+    expect_on_run("grep -q '^page: .*original/report.html' original/report.txt\n"
+                  "blocks=$(( $(wc -c < original/report.html) / 1024 )); trap '' XFSZ\n"
+                  "said=$(ulimit -f $blocks; sever sim example/*.yaml --out small) || :\n"
+                  "[ ! -e small/report.html ]; echo \"$said\" | cat - small/report.txt > both\n"
+                  "[ $(grep -c '^page:' both) = 0 ]; grep files: both",
+                  PASS, "small");
+}
+
 /* An unpacked archive keeps the owner and the permissions that it had in CI. */
 static void an_unpacked_artifact_can_be_read(void **state)
 {
@@ -115,6 +127,7 @@ int main(void)
         cmocka_unit_test(no_link_is_followed_and_no_fifo_is_opened),
         cmocka_unit_test(a_nodes_name_does_not_lead_out_of_the_directory),
         cmocka_unit_test(the_report_is_not_written_through_a_link),
+        cmocka_unit_test(a_missing_report_is_not_named),
         cmocka_unit_test(an_unpacked_artifact_can_be_read),
         cmocka_unit_test(another_user_cannot_borrow_private_files),
         cmocka_unit_test(a_lesson_leaves_a_directory_that_others_can_change),

@@ -122,6 +122,14 @@ static inline struct txn_operation txns_operate(struct txn_history *history,
     return operation;
 }
 
+static inline int txns_by_invocation(const void *a, const void *b)
+{
+    const struct txn *left = a, *right = b;
+    if (left->invoke != right->invoke)
+        return left->invoke < right->invoke ? -1 : 1;
+    return left->operation < right->operation ? -1 : left->operation > right->operation;
+}
+
 /* What clients see of a database that runs one transaction after the other, each at some moment
  * between its call and its return: with many processes, many overlap. */
 static inline struct txn_history txns_make(const struct txns_options *options)
@@ -158,7 +166,8 @@ static inline struct txn_history txns_make(const struct txns_options *options)
         free(state[i].elements);
     free(state);
     free(free_at);
-    txn_sort(&history);
+    if (history.count)
+        qsort(history.txns, history.count, sizeof(history.txns[0]), txns_by_invocation);
     return history;
 }
 

@@ -30,6 +30,13 @@ void html_append_text(struct text *out, const char *text)
     html_append_bytes(out, text, strlen(text));
 }
 
+void html_append_between(struct text *out, const char *before, const char *text, const char *after)
+{
+    text_append(out, "%s", before);
+    html_append_text(out, text);
+    text_append(out, "%s", after);
+}
+
 size_t html_whole_characters(const char *text, size_t length)
 {
     size_t lead = length;

@@ -49,8 +49,8 @@ void html_free(struct html_report *html);
 const char *html_string(const json_t *object, const char *name); /* "" if it is missing */
 double html_seconds(const json_t *object, const char *name);
 int html_compare_numbers(const void *left, const void *right); /* for qsort, of doubles */
-/* Appends what others wrote, for XML content or an attribute. */
-void html_append_text(struct text *out, const char *text);
+/* Appends escaped text between two pieces of markup. */
+void html_append_between(struct text *out, const char *before, const char *text, const char *after);
 void html_append_bytes(struct text *out, const char *bytes, size_t length);
 /* How much of the text ends with a whole character. */
 size_t html_whole_characters(const char *text, size_t length);

@@ -69,8 +69,7 @@ void html_append_events(const struct html_report *html)
     for (size_t i = 0; i < count; i++) {
         text_append(html->out, "<tr data-at=\"%.3f\"><td align=\"right\">%.2f s</td><td>",
                     events[i].at, events[i].at);
-        html_append_text(html->out, text_get(&events[i].what));
-        text_append(html->out, "</td></tr>\n");
+        html_append_between(html->out, "", text_get(&events[i].what), "</td></tr>\n");
         text_free(&events[i].what);
     }
     if (count > 0)

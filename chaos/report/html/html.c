@@ -34,9 +34,7 @@ static void append_first_with(const struct html_report *html, const char *verdic
                 json_array_size(json_object_get(html->verdict, "expectations")), what,
                 count > 1 ? ". First" : "");
     html_append_text(html->out, html_string(first, "expectation"));
-    text_append(html->out, ": ");
-    html_append_text(html->out, html_string(first, "summary"));
-    text_append(html->out, ".");
+    html_append_between(html->out, ": ", html_string(first, "summary"), ".");
 }
 
 /* Appends the run error, or else the first fault that had no effect. */
@@ -58,9 +56,8 @@ static void append_lesson(const struct html_report *html)
     const json_t *lesson = json_object_get(html->journal, "lesson");
     if (!lesson)
         return;
-    text_append(html->out, "<p class=\"lesson\"><b>");
-    html_append_text(html->out, html_string(lesson, "question"));
-    text_append(html->out, "</b><br>");
+    html_append_between(html->out, "<p class=\"lesson\"><b>", html_string(lesson, "question"),
+                        "</b><br>");
     html_append_text(html->out, html_string(lesson, "answer"));
     if (strcmp(html_string(html->verdict, "verdict"), "fail") == 0)
         text_append(html->out, "<br>This lesson is meant to fail.");
@@ -125,9 +122,8 @@ static void append_expectations(const struct html_report *html)
             mark = strcmp(marks[k][0], verdict) == 0 ? marks[k][1] : mark;
         text_append(html->out, "<tr><td>%s</td><td><b>", mark);
         html_append_text(html->out, html_string(expectation, "expectation"));
-        text_append(html->out, "</b><br>");
-        html_append_text(html->out, html_string(expectation, "summary"));
-        text_append(html->out, "</td></tr>\n");
+        html_append_between(html->out, "</b><br>", html_string(expectation, "summary"),
+                            "</td></tr>\n");
     }
     text_append(html->out, "</table>\n");
     append_command(html, html_string(html->verdict, "again"));
@@ -147,15 +143,14 @@ static void append_event_log(const struct html_report *html)
 static void append_head(const struct html_report *html, const char *name)
 {
     struct text *out = html->out;
-    text_append(out, "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
-                     "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
-                     "<title>");
-    html_append_text(out, html_string(html->verdict, "verdict"));
-    text_append(out, ": ");
+    html_append_between(out,
+                        "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
+                        "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
+                        "<title>",
+                        html_string(html->verdict, "verdict"), ": ");
     html_append_text(out, name);
     text_append(out, "</title>\n<style>\n%s</style></head>\n<body>\n<h1>", html_style);
-    html_append_text(out, name);
-    text_append(out, "</h1>\n");
+    html_append_between(out, "", name, "</h1>\n");
 }
 
 int html_write(const struct html_run *run, const struct html_log *logs, size_t log_count,

@@ -32,8 +32,7 @@ void html_begin_picture(const struct html_report *html, const char *kind, const 
                 "data-bottom=\"%.0f\" width=\"100%%\" "
                 "height=\"%.0f\" role=\"img\" font-family=\"sans-serif\" font-size=\"12\"><title>",
                 kind, html->begin, html->duration, bottom, height);
-    html_append_text(html->out, title);
-    text_append(html->out, "</title>\n");
+    html_append_between(html->out, "", title, "</title>\n");
     append_bands(html, bottom);
 }
 

@@ -94,9 +94,8 @@ void html_append_proof(const struct html_report *html)
         return;
     text_append(html->out, "<section><h2>Counterexample</h2>\n");
     if (count > 0 && !explained) {
-        text_append(html->out, "<p>These operations violate <b>");
-        html_append_text(html->out, html_string(html->proof, "expectation"));
-        text_append(html->out, "</b>:</p>\n");
+        html_append_between(html->out, "<p>These operations violate <b>",
+                            html_string(html->proof, "expectation"), "</b>:</p>\n");
     }
     append_explanation(html, explanation, count > 0);
     if (count > 0)

@@ -255,8 +255,7 @@ static void append_nodes(const struct html_report *html, const struct scene *sce
                     "fill=\"#fff\" text-anchor=\"middle\">",
                     x, y, RADIUS, colour_of(node),
                     json_object_get(scene->stage->leaders, name) ? 4 : 0, x, y + 4);
-        html_append_text(html->out, name);
-        text_append(html->out, "</text>");
+        html_append_between(html->out, "", name, "</text>");
     }
 }
 
@@ -300,8 +299,7 @@ static void append_caption(const struct html_report *html, const struct stage *s
     size_t leaders = append_names(&what, "", stage, is_leading);
     text_append(&what, leaders == 0 ? "" : leaders == 1 ? " leads" : " lead");
     text_append(html->out, "<figcaption>%.2f to %.2f s<br><span>", stage->begin, stage->end);
-    html_append_text(html->out, text_get(&what));
-    text_append(html->out, "</span></figcaption>");
+    html_append_between(html->out, "", text_get(&what), "</span></figcaption>");
     text_free(&what);
 }
 

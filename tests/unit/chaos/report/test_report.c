@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/report/html/html.h"
 #include "chaos/report/report.h"
 
 static struct experiment_expectation expectations[] = {
@@ -206,7 +207,7 @@ static void the_journal_is_json_whatever_it_holds(void **state)
     json_decref(journal);
 }
 
-/* What the page needs to know of each moment. */
+/* What the HTML report needs to know of each moment. */
 static void logs_and_cuts_have_times_of_the_run(void **state)
 {
     (void)state;
@@ -234,7 +235,7 @@ static void xml_holds_only_what_xml_can(void **state)
 {
     (void)state;
     struct text out = {0};
-    report_append_xml(&out, "<a b=\"c\">&\x01\n\tz\xc3\xa9\xff\xef\xbf\xbe");
+    html_append_text(&out, "<a b=\"c\">&\x01\n\tz\xc3\xa9\xff\xef\xbf\xbe");
     assert_string_equal(text_get(&out),
                         "&lt;a b=&quot;c&quot;&gt;&amp;\\x01\n\tz\xc3\xa9\\xff\\ufffe");
     text_free(&out);
@@ -356,7 +357,7 @@ static void each_file_is_tried(void **state)
     assert_non_null(mkdtemp(folder));
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
     fixture.report.directory = folder;
-    fixture.report.folder = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    fixture.report.directory_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     snprintf(path, sizeof(path), "%s/junit.xml", folder);
     assert_int_equal(mkdir(path, 0755), 0);
     assert_compare(report_write_files(&fixture.report, "story", &error), <, 0);
@@ -375,7 +376,7 @@ static void each_file_is_tried(void **state)
     }
     assert_int_equal(report_write_history(&fixture.report, &error), 0); /* there is none */
     assert_int_equal(rmdir(folder), 0);                                 /* nothing else */
-    close(fixture.report.folder);
+    close(fixture.report.directory_fd);
 }
 
 int main(void)

@@ -28,7 +28,7 @@ static void each_line_has_its_time_from_the_load_on(void **state)
     struct report report = {.experiment = &experiment, .directory = path, .start_ns = 100};
     struct error error = {0};
     assert_true(files_begin(path));
-    report.folder = open(path, O_RDONLY | O_DIRECTORY);
+    report.directory_fd = open(path, O_RDONLY | O_DIRECTORY);
     sim_logs_add(&logs, 0, 10, "one");
     sim_logs_add(&logs, 0, 100, "two");
     sim_logs_add(&logs, 0, 150, "three");
@@ -36,11 +36,11 @@ static void each_line_has_its_time_from_the_load_on(void **state)
     assert_int_equal(sim_logs_write(&logs, &report, &error), 0);
     expect_marks(&report.logs[0], (const uint64_t[][2]){{100, 8}, {150, 19}}, 2);
     expect_marks(&report.logs[1], (const uint64_t[][2]){{100, 0}}, 1);
-    int file = openat(report.folder, "n1/log", O_RDONLY);
+    int file = openat(report.directory_fd, "n1/log", O_RDONLY);
     assert_int_equal(read(file, content, sizeof(content)), 19);
     assert_string_equal(content, "one\ntwo\nthree\nfour\n");
     close(file);
-    close(report.folder);
+    close(report.directory_fd);
     sim_logs_free(&logs);
     assert_int_equal(files_end(path), 0);
 }
