@@ -28,7 +28,7 @@
  * without an "error" when something else came back.
  *
  * Of a store of strings, "put" and "append" have a string; "get" has one on its ok line, "" where
- * nothing is. Such a history is for kv_parse (kv.h) to read. */
+ * nothing is. history_read_run (file.h) reads such lines, and those of transactions. */
 #ifndef SEVER_CHAOS_HISTORY_H
 #define SEVER_CHAOS_HISTORY_H
 
@@ -174,8 +174,5 @@ struct history_operation history_unanswered_dequeue(const struct history *histor
  * backwards. The result is in invocation order. */
 int history_parse(const char *text, size_t length, const char *file, struct history *history,
                   struct error *error);
-/* Reads a history of registers in any notation (see file.h). Errors are as for history_parse. */
-int history_parse_jepsen(const char *text, size_t length, const char *file, struct history *history,
-                         struct error *error);
 
 #endif

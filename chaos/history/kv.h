@@ -8,7 +8,6 @@
 #include <stdint.h>
 
 #include "chaos/history/history.h"
-#include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
 enum kv_function { KV_GET, KV_PUT, KV_APPEND };
@@ -42,10 +41,5 @@ struct kv_string kv_keep(struct kv_history *history, const char *bytes, size_t l
 /* Converts a run's history. The operations keep their indexes, and get the line numbers that
  * history_write gives them. */
 void kv_from_history(const struct history *from, struct kv_history *history);
-
-/* Reads a history of gets, puts and appends in any notation (see file.h). Returns 0, or -EINVAL
- * with the place "file:line"; *history is then empty. */
-int kv_parse(const char *text, size_t length, const char *file, struct kv_history *history,
-             struct error *error);
 
 #endif

@@ -82,10 +82,6 @@ void txn_write(const struct txn_history *history, size_t index, bool called, str
 void txn_write_read(const struct txn_history *history, const struct txn_operation *operation,
                     struct text *out);
 
-/* Reads a history of transactions in any notation (see file.h). Returns 0, or -EINVAL with the
- * place "file:line" or "file"; *history is then empty. */
-int txn_parse(const char *text, size_t length, const char *file, struct txn_history *history,
-              struct error *error);
 /* Adds one of Cobra's logs to the history, which must be zeroed before the first log and which the
  * caller always frees. A transaction without a commit has an unknown outcome. Returns 0 or
  * -EINVAL. */

@@ -22,6 +22,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
 #include "tests/bench/lib/load.h"
+#include "tests/lib/histories.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
 enum { FILE_MAX = 1 << 30, ROUNDS = 5, CLIENTS = 100 };

@@ -1,6 +1,7 @@
 /* Histories of strings on any bytes: what is refused says where and why; what is read is judged. */
 #include "chaos/check/kv/kv.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/histories.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {

@@ -4,6 +4,7 @@
 
 #include "chaos/check/txn/txn.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/histories.h"
 
 /* Behind "cobra" stand the logs of a folder, apart by "====". */
 static int parse(const char *text, size_t size, struct txn_history *history, struct error *error)

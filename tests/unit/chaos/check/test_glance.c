@@ -3,6 +3,7 @@
 
 #include "chaos/check/collections.h"
 #include "chaos/history/txn.h"
+#include "tests/lib/histories.h"
 
 enum { LINES_MAX = 12 };
 

@@ -8,6 +8,7 @@
 
 #include "chaos/check/kv/kv.h"
 #include "proxy/base/text_file.h"
+#include "tests/lib/histories.h"
 
 /* ---- told --------------------------------------------------------------------------------------
  */

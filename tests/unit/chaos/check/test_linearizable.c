@@ -7,6 +7,7 @@
 #include "chaos/check/check.h"
 #include "chaos/check/register/register.h"
 #include "proxy/base/monotonic.h"
+#include "tests/lib/histories.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
 static enum check_verdict verdict_of(const struct history *history)

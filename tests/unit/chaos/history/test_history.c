@@ -8,6 +8,7 @@
 
 #include "chaos/history/history.h"
 #include "proxy/base/random.h"
+#include "tests/lib/histories.h"
 
 static int parse(const char *text, struct history *history, struct error *error)
 {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/history/kv.h"
+#include "tests/lib/histories.h"
 
 static void assert_value(const struct kv_history *history, size_t operation, const char *expected)
 {

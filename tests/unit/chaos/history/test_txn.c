@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "chaos/history/txn.h"
+#include "tests/lib/histories.h"
 #include "tests/lib/test.h"
 
 static struct txn_history parse(const char *text)
