@@ -9,6 +9,7 @@ import socket
 import socketserver
 import sys
 import threading
+import time
 
 
 class Store:
@@ -105,8 +106,17 @@ def serve(kind, way, address, port):
     Server((address, int(port)), Client).serve_forever()
 
 
+def connect(address, port):
+    """Waits for the server, which starts at the same time as its client."""
+    while True:
+        try:
+            return socket.create_connection((address, int(port)))
+        except ConnectionRefusedError:
+            time.sleep(0.02)
+
+
 def ask(address, port):
-    server = socket.create_connection((address, int(port)))
+    server = connect(address, port)
     answers = server.makefile()
     for line in sys.stdin:
         server.sendall(line.encode())

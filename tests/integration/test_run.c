@@ -649,10 +649,10 @@ static void who_ends_after_the_timeline_is_no_pass(void **state)
         "'{dir}', --enable-debug-command, 'yes']\n"
         "  ports: {client: 6379}\n"
         "  environment: {ASK: 'redis-cli -h {address} -p {port.client}'}\n"
-        "  also: {beside: [sh, -c, 'until [ 0$($ASK SCARD set) -ge 5 ]; do sleep 0.1; "
-        "done; $ASK DEBUG SLEEP 4 & sleep 3; exit 7']}\n"
+        "  also: {beside: [sh, -c, 'until [ 0$($ASK SCARD set) -ge 1 ]; do sleep 0.1; "
+        "done; $ASK DEBUG SLEEP 6 & sleep 5; exit 7']}\n"
         "workload: {kind: set, clients: 1, rate: 20, timeout: 300ms, final: n1}\n"
-        "duration: 1s\nexpect: [acknowledged writes lost at most 0]\n",
+        "duration: 3s\nexpect: [acknowledged writes lost at most 0]\n",
         "");
     expect_code(run("beside.yaml", "beside", NULL, &output), CANNOT_RUN, &output);
     expect_text(&output,
