@@ -106,7 +106,7 @@ void maelstrom_destroy(struct maelstrom *test)
     if (test->state)
         test->workload->free_state(test->state);
     for (size_t i = 0; i < test->options->fault_count; i++)
-        free(test->nemeses[i].cut);
+        cluster_rule_free(&test->nemeses[i].rule);
     for (size_t i = 0; i < test->change_count; i++)
         free(test->changes[i].what);
     free(test->changes);

@@ -61,9 +61,7 @@ static const char *meet_faults(struct maelstrom *test, const struct sim_packet *
     const struct sim_datagram *message = packet->datagram;
     struct maelstrom_node *node = &test->nodes[message->to];
     if (packet->link->cut) {
-        for (struct maelstrom_nemesis *each = test->nemeses;
-             each < test->nemeses + test->options->fault_count; each++)
-            each->touched += each->on && each->cut[message->from * test->node_count + message->to];
+        packet->link->cut_packets++;
         return "cut";
     }
     /* A restarted node reads init first. Until it has responded, it may exchange messages with

@@ -12,6 +12,7 @@
 
 #include "chaos/maelstrom/services.h"
 #include "chaos/maelstrom/workload.h"
+#include "chaos/nemesis/cluster.h"
 #include "chaos/sim/network.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
@@ -34,15 +35,14 @@ struct maelstrom_record {         /* of a message */
     char body[MAELSTROM_EXCERPT_BYTES];
 };
 
-struct maelstrom_nemesis { /* what one fault of the options does and did */
+struct maelstrom_nemesis { /* The state and the totals of one fault of --nemesis. */
     struct maelstrom *test;
     const struct maelstrom_fault *fault;
     struct random_stream random;
     struct sim_timer timer;
     bool on;
-    bool *cut;                   /* [from * node_count + to] */
-    char name[RULESET_NAME_MAX]; /* in the ruleset: a new one each time, for new draws */
-    uint64_t counted;            /* The part of the network's counter that is not new. */
+    struct cluster_rule rule; /* The active partition or link fault. */
+    size_t node;              /* The node that it has killed, paused or skewed. */
     uint64_t since_ns, total_ns;
     size_t times, touched;
 };
@@ -205,7 +205,10 @@ void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw bo
 bool maelstrom_response_fits(const struct maelstrom_function *function, struct raw body,
                              struct text *why);
 
-/* nemesis.c */
+/* cluster.c: the context of these operations is a struct maelstrom_nemesis. */
+extern const struct cluster_operations maelstrom_cluster_operations;
+
+/* schedule.c */
 void maelstrom_nemesis_begin(struct maelstrom *test);
 void maelstrom_nemesis_heal(struct maelstrom *test);
 /* Adds the time and the messages of an active fault to its totals. */

@@ -6,6 +6,13 @@
 
 #include "chaos/workload/resp.h"
 
+void cluster_rule_free(struct cluster_rule *rule)
+{
+    ruleset_partition_free(&rule->partition);
+    free(rule->faults);
+    free(rule->links);
+}
+
 void cluster_change_apply(const struct cluster_change *change, struct ruleset *ruleset)
 {
     for (size_t i = 0; i < change->removed_count; i++) {

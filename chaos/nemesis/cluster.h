@@ -1,8 +1,8 @@
 /* The interface between the nemesis and the cluster that it injects faults into.
  *
  * The nemesis decides what happens and when. An implementation of this interface carries it out and
- * supplies the evidence: chaos/cluster does so for real nodes, and chaos/sim for simulated ones.
- * The nemesis does not know which implementation it has.
+ * supplies the evidence: chaos/cluster does so for real nodes, chaos/sim for simulated ones, and
+ * chaos/maelstrom for its own. The nemesis does not know which implementation it has.
  *
  * Nodes are numbered as in the experiment, and a set of nodes is an array with one bool for each.
  * Functions that can fail return 0, or a negative errno with a message in *error.
@@ -114,6 +114,7 @@ struct cluster {
     bool signals_are_slow;
 };
 
+void cluster_rule_free(struct cluster_rule *rule);
 /* Applies a change to the partitions and faults of a ruleset, without checking the result. */
 void cluster_change_apply(const struct cluster_change *change, struct ruleset *ruleset);
 /* Returns the number of the node with this name, or the number of nodes if there is none. */

@@ -75,7 +75,6 @@ int nemesis_commit(struct nemesis *nemesis, struct error *error);
 int nemesis_look_for_proof(struct nemesis *nemesis, struct error *error);
 /* Derives the cut links and the number of faults in nemesis->state from the active rules. */
 void nemesis_derive_cuts(struct nemesis *nemesis);
-void nemesis_free_rule(struct cluster_rule *rule);
 
 /* ---- nemesis.c ------------------------------------------------------------------------------- */
 

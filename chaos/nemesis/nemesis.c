@@ -47,7 +47,7 @@ void nemesis_destroy(struct nemesis *nemesis)
         free(nemesis->records[i].evidence);
     }
     for (size_t i = 0; i < nemesis->rule_count; i++)
-        nemesis_free_rule(&nemesis->rules[i].rule);
+        cluster_rule_free(&nemesis->rules[i].rule);
     free(nemesis->records);
     free(nemesis->rules);
     free(nemesis->exits);

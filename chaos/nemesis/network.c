@@ -15,13 +15,6 @@ const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t in
     return &nemesis->rules[index].rule;
 }
 
-void nemesis_free_rule(struct cluster_rule *rule)
-{
-    ruleset_partition_free(&rule->partition);
-    free(rule->faults);
-    free(rule->links);
-}
-
 /* A link is open only while no partition cuts it. A cut to the outside world does not divide the
  * cluster, so it counts as a fault. */
 void nemesis_derive_cuts(struct nemesis *nemesis)
@@ -113,7 +106,7 @@ static void note_change(struct nemesis *nemesis, const struct cluster_change *ch
     for (size_t i = 0; i < nemesis->rule_count; i++) {
         struct nemesis_rule *rule = &nemesis->rules[i];
         if (rule->stage == RULE_ENDING) {
-            nemesis_free_rule(&rule->rule);
+            cluster_rule_free(&rule->rule);
             continue;
         }
         if (rule->stage == RULE_STAGED)

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "chaos/sim/rules.h"
 #include "chaos/sim/world.h"
 
 enum { STOP_CHECK_EVENTS = 1024 }; /* so many are played between two checks of setup->stop */
@@ -119,52 +120,16 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
 
 /* ---- the network ----------------------------------------------------------------------------- */
 
-/* Reads the counters of a partition's links, and returns how many packets the faults affected. */
-static uint64_t read_counters(const struct sim_world *world, struct cluster_rule *rule)
-{
-    const struct experiment_cluster *cluster = &world->experiment->cluster;
-    uint64_t affected = 0;
-    for (size_t i = 0; i < rule->link_count; i++) {
-        struct ruleset_link link = ruleset_partition_link(&rule->partition, i);
-        rule->links[i].now.dropped =
-            sim_link_at(&world->network, cluster_find_node(cluster, link.from),
-                        cluster_find_node(cluster, link.to))
-                ->cut_packets;
-    }
-    for (size_t i = 0; i < rule->fault_count; i++)
-        affected += sim_network_touched(&world->network, rule->faults[i].name);
-    return affected;
-}
-
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
 {
-    struct sim_world *world = context;
-    struct ruleset before;
-    ruleset_copy(&before, &world->network.ruleset);
-    cluster_change_apply(change, &world->network.ruleset);
-    int code = sim_network_apply(&world->network, &before, error);
-    for (size_t i = 0; code == 0 && i < change->added_count; i++) {
-        struct cluster_rule *rule = change->added[i];
-        rule->link_count = rule->partition.link_count;
-        rule->links = memory_allocate_zeroed(rule->link_count, sizeof(*rule->links));
-        rule->affected_before = read_counters(world, rule);
-        for (size_t k = 0; k < rule->link_count; k++)
-            rule->links[k].before = rule->links[k].now;
-    }
-    return code;
+    return sim_rules_change(&((struct sim_world *)context)->network, change, error);
 }
 
 static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error)
 {
-    uint64_t affected = read_counters(context, rule) - rule->affected_before;
     (void)error;
-    if (rule->fault_count)
-        text_append(evidence, "affected %llu packet%s", (unsigned long long)affected,
-                    affected == 1 ? "" : "s");
-    else
-        proof_describe_links(rule->links, rule->link_count, evidence);
-    return affected > 0 || proof_count_effective(rule->links, rule->link_count) > 0;
+    return sim_rules_measure(&((struct sim_world *)context)->network, rule, evidence);
 }
 
 const struct cluster_operations sim_cluster_operations = {

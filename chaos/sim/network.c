@@ -207,7 +207,7 @@ int sim_network_apply(struct sim_network *network, struct ruleset *before, struc
 
 uint64_t sim_network_touched(const struct sim_network *network, const char *fault)
 {
-    uint16_t slot = fault_plan_fault_slot(network->plan, fault, NULL);
+    uint16_t slot = network->plan ? fault_plan_fault_slot(network->plan, fault, NULL) : UINT16_MAX;
     return slot < RULESET_FAULTS_MAX ? network->touched[slot] : 0;
 }
 

@@ -1,4 +1,5 @@
-/* Lines, latencies, faults, topologies and seeds. */
+/* These tests cover the lines, latencies, faults, topologies and seeds of a Maelstrom test. */
+#include "chaos/nemesis/nemesis.h"
 #include "tests/unit/chaos/maelstrom/nodes.h"
 
 #define GOSSIP "-w broadcast --node-count 5 --time-limit 20 --rate 10"
@@ -56,7 +57,7 @@ static void in_a_ring_each_reaches_a_majority_but_not_all(void **state)
         for (size_t from = 0; from < count; from++) {
             size_t reached = 0;
             for (size_t to = 0; to < count; to++)
-                reached += !rig.test->nemeses[0].cut[from * count + to];
+                reached += !sim_link_at(&rig.test->network, from, to)->cut;
             assert_in_range(reached, count / 2 + 1, count - 1);
         }
         count++;
@@ -214,6 +215,63 @@ static void ids_made_of_the_wall_clock_repeat_when_it_goes_back(void **state)
            "%s clock --bin right --rate 0.001 -w echo", ids);
 }
 
+static void advance_nemesis(void *nemesis, uint64_t number)
+{
+    struct error error;
+    uint64_t next_ns;
+    if (nemesis_advance(nemesis, &next_ns, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
+    if (next_ns)
+        sim_events_add(&rig.test->events, next_ns, advance_nemesis, nemesis, number);
+}
+
+static void the_nemesis_plays_and_proves_a_timeline(void **state)
+{
+    static const char text[] = "name: timeline\n"
+                               "duration: 9s\n"
+                               "cluster: {nodes: [n0, n1, n2], network: lab, command: [raftkv],\n"
+                               "          ports: {client: 6379}}\n"
+                               "workload: {kind: register, clients: 3, keys: 1, rate: 30}\n"
+                               "timeline:\n"
+                               "  - {at: 1s, isolate: n0}\n"
+                               "  - {at: 2s, heal: all}\n"
+                               "  - {at: 3s, loss: {link: n1->n2, by: 100%}}\n"
+                               "  - {at: 3s, clock: {node: n1, offset: 1s}}\n"
+                               "  - {at: 4s, clear: all}\n"
+                               "  - {at: 5s, pause: n1}\n"
+                               "  - {at: 5500ms, resume: n1}\n"
+                               "  - {at: 6s, pause: n2}\n"
+                               "  - {at: 6500ms, kill: n2}\n"
+                               "  - {at: 7s, restart: n2}\n"
+                               "  - {at: 8s, restart: n0}\n"
+                               "expect: [linearizable]\n";
+    struct experiment experiment;
+    struct error error;
+    size_t count, proved = 0;
+    (void)state;
+    if (experiment_parse(text, strlen(text), "timeline", &experiment, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
+    rig_begin("-w g-set --bin right --node-count 3 --time-limit 10 --rate 30");
+    struct maelstrom_nemesis totals = {.test = rig.test};
+    struct nemesis *nemesis =
+        nemesis_create(&(struct nemesis_setup){.experiment = &experiment,
+                                               .cluster = {&maelstrom_cluster_operations, &totals},
+                                               .start_ns = 1});
+    sim_events_add(&rig.test->events, NS_PER_MS, advance_nemesis, nemesis, 0);
+    rig_finish();
+    assert_false(rig.test->results.crashed);
+    assert_int_equal(nemesis_finish(nemesis, &error), 0);
+    const struct nemesis_record *records = nemesis_records(nemesis, &count);
+    for (size_t i = 0; i < count; i++)
+        proved += records[i].proof == NEMESIS_PROVED;
+    assert_int_equal(proved, count - 2); /* Heal and clear need no proof. */
+    assert_compare(totals.touched, >, 0u);
+    assert_compare(rig.test->nodes[0].restarted_ns, >, 8 * NS_PER_S);
+    assert_null(rig.test->nodes[2].pauser);
+    nemesis_destroy(nemesis);
+    experiment_free(&experiment);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +279,7 @@ int main(void)
         cmocka_unit_test(faults_that_delay_messages_lose_none),
         cmocka_unit_test(damage_is_delivered_with_repair),
         cmocka_unit_test(in_a_ring_each_reaches_a_majority_but_not_all),
+        cmocka_unit_test(the_nemesis_plays_and_proves_a_timeline),
         cmocka_unit_test(a_duplicate_arrives_twice),
         cmocka_unit_test(a_one_way_cut_leaves_the_other_way),
         cmocka_unit_test(a_killed_node_starts_again_with_nothing),
