@@ -31,7 +31,7 @@ int adopted_blame_restart(const struct real_cluster *lab, size_t node, struct er
 /* site.c. Moves the node to the location that severd reported. The first call needs a
  * single-threaded process, because it may change the user namespace. */
 int site_take(struct real_cluster *lab, size_t node, struct error *error);
-/* As cluster_go_to_node. */
+/* Works like cluster_go_to_node. */
 int site_enter(const struct real_cluster *lab, size_t node, struct error *error);
 /* Whether its process has; false where none is known. */
 bool site_has_ended(const struct cluster_site *site);

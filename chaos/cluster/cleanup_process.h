@@ -10,9 +10,9 @@
 /* Returns the descriptor that leads to it, or -errno. Call with one thread, before process_init and
  * before any namespace is entered. */
 int cleanup_process_start(struct error *error);
-/* As runtime_do, and fails unless the container is then as the verb wants it. node: the same number
- * for the same container, below EXPERIMENT_NODES_MAX. -ECANCELED as soon as abort_fd is readable,
- * which it has to stay. */
+/* Works like runtime_do, but fails unless the container reaches the requested state. `node`
+ * identifies the container and is below EXPERIMENT_NODES_MAX. Returns -ECANCELED as soon as
+ * abort_fd is readable, which it must remain. */
 int cleanup_process_ask(int cleanup_process, int abort_fd, size_t node,
                         const struct runtime_container *container, enum runtime_verb verb,
                         struct runtime_state *state, struct error *error);

@@ -25,7 +25,7 @@
 
 extern char **environ;
 
-#define LEFT_PATIENCE_NS (2 * NS_PER_S) /* for what guards have left */
+#define LEFT_PATIENCE_NS (2 * NS_PER_S) /* Limits the wait for what reapers have left. */
 
 enum { SOCKET_PATH_MAX = 107, SEVERD_START_S = 20, SEVERD_END_S = 2, START_PAUSE_MS = 10 };
 

@@ -1,7 +1,7 @@
-/* The real cluster of a run: severd and the nodes. The nodes are processes on loopback addresses
- * (subnet.h), processes in a lab of severd (network.h), or running containers that severd adopts.
- * Only the thread that created the cluster may call these functions, except for
- * cluster_node_state, cluster_query_info, cluster_go_to_node and cluster_go_to_client. */
+/* A run's cluster consists of severd, its ruleset and the nodes. The nodes are processes on private
+ * loopback addresses (subnet.h) or in a lab (network.h), or they already run and severd adopts
+ * them. Only the thread that created the cluster may call these functions, except for
+ * cluster_node_state, cluster_query_info and cluster_go_to_*. */
 #ifndef SEVER_CHAOS_CLUSTER_CLUSTER_H
 #define SEVER_CHAOS_CLUSTER_CLUSTER_H
 
@@ -47,8 +47,9 @@ struct cluster_setup {
 
 struct real_cluster;
 
-/* Starts severd and puts nodes, clients and what connects them in force. Call before threads start:
- * in a lab this process may change its user namespace. On failure nothing is left. */
+/* Starts severd and configures the nodes, the clients and their network. Call it before any thread
+ * starts, because a lab may change this process's user namespace. A failure leaves nothing
+ * behind. */
 int cluster_create(const struct cluster_setup *setup, struct real_cluster **cluster,
                    struct error *error);
 /* Of adopted nodes, last before cluster_destroy, which else does it in silence: their cables are
@@ -57,14 +58,14 @@ int cluster_leave(struct real_cluster *cluster, struct error *error);
 /* Ends everything that was started, and waits until it is gone. */
 void cluster_destroy(struct real_cluster *cluster);
 
-/* Starts every node that is not adopted: its files are written, init runs to its end, and then the
- * processes. `first` answers before the others are begun. -ETIMEDOUT, -ECANCELED, -ECHILD. */
+/* Starts every node that is not adopted: writes its files, runs its init, and starts its processes.
+ * `first` must respond before the others start. Fails with -ETIMEDOUT, -ECANCELED or -ECHILD. */
 int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
-/* SIGTERM to every node's processes; cluster_poll_exit tells when they end. */
+/* Sends SIGTERM to every node's processes. cluster_poll_exit reports when they exit. */
 void cluster_ask_to_end(struct real_cluster *cluster);
-/* Until each node answers directly, is ready (experiment.h) and, if it is to be led and the
- * experiment names a leader line, one shows it. -ETIMEDOUT, -ECANCELED, or -ECHILD when a node or
- * severd ended, with the end of its log. */
+/* Waits until each node responds directly and is ready (experiment.h), and, if a leader is required
+ * and the experiment has a leader line, until one node shows it. Fails with -ETIMEDOUT, -ECANCELED,
+ * or -ECHILD and the log tail if a node or severd exited. */
 int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline_ns,
                        struct error *error);
 /* Asked now, directly. */
@@ -85,7 +86,7 @@ enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, s
 /* The workload's port of a node: as clients reach it, and the process itself. */
 const struct address *cluster_public_addresses(const struct real_cluster *cluster);
 uint16_t cluster_sentinel_port(const struct real_cluster *cluster); /* 0: none */
-/* Of system: client, whose answers they are; else NULL. */
+/* Returns the client programs of `system: client`, and otherwise NULL. */
 struct programs *cluster_programs(const struct real_cluster *cluster);
 /* What they last wrote to standard error, a line for each node where that is anything. */
 void cluster_append_client_words(const struct real_cluster *cluster, struct text *out);
@@ -93,9 +94,9 @@ void cluster_append_client_words(const struct real_cluster *cluster, struct text
 const struct address *cluster_private_address(const struct real_cluster *cluster, size_t node);
 /* Per client of the workload: where it dials from; NULL: any address, from where it is. */
 const struct address *cluster_client_addresses(const struct real_cluster *cluster);
-/* What the calling thread, and threads that it starts later, open from now on are sockets of this
- * node, which then reaches itself directly, and of this client of the workload. Any thread; a
- * lab's only, elsewhere the addresses alone tell. -ESRCH when severd is gone. */
+/* From now on, sockets that the calling thread and its later threads open belong to this node,
+ * which they reach directly, or to this client. Any thread may call these. They matter only in a
+ * lab, because addresses suffice elsewhere. They return -ESRCH if severd is gone. */
 int cluster_go_to_node(const struct real_cluster *cluster, size_t node, struct error *error);
 int cluster_go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error);
 /* Adds the node, and the clients that are cut with it, to a group of a partition. */
@@ -138,15 +139,15 @@ bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *
 bool cluster_reads_clock(const struct real_cluster *cluster, size_t index,
                          const struct experiment_programs *except, struct text *evidence);
 
-/* Finds a node that ended by itself since the last call, -1 when none did. what: how it ended, and
- * its last words; CLUSTER_EXIT_TEXT_MAX is enough. cluster_node_status tells the status. */
+/* Returns a node that exited by itself since the last call, or -1. `what` (CLUSTER_EXIT_TEXT_MAX
+ * bytes) gets how it exited and its log tail. cluster_node_status returns the status. */
 int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size);
 /* Kills all nodes that are not adopted, for the run is over. Those that had ended by themselves
  * until then are for cluster_poll_exit to find: nobody ends unseen. */
 void cluster_end_nodes(struct real_cluster *cluster);
-/* Finds a process of a node that has crashed since the last call (ended by SIGSEGV, SIGABRT or the
- * like) though the node's command went on: it is one of several, or was started again. As
- * cluster_poll_exit. It takes Linux 6.15 to tell, and a process that has lived for a second. */
+/* Works like cluster_poll_exit, but finds a process that crashed (by SIGSEGV, SIGABRT or the like)
+ * while the node's command kept running, because it is one of several or was restarted. This needs
+ * Linux 6.15, and a process that has lived for a second. */
 int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size);
 /* -ECHILD when severd has ended. */
 int cluster_check_severd(struct real_cluster *cluster, struct error *error);
@@ -161,8 +162,8 @@ void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct tex
  * length of the part that has kept its offsets, if that node's own log is one of them. */
 void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *warnings,
                                uint64_t *intact_bytes);
-/* Whether severd has had all packets of adopted nodes since the last call, and only steps have
- * started them. faulty: a cut or fault was in force meanwhile. -EREMOTE, -ECHILD. */
+/* Checks that no packet bypassed severd since the last call (-EREMOTE), and that only steps started
+ * adopted nodes (-ECHILD). `faulty` says that a cut or fault was active meanwhile. */
 int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *error);
 
 #endif

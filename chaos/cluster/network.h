@@ -27,15 +27,16 @@ struct network {
     void (*give_back)(struct real_cluster *lab);
     /* "127.20.7.0/24" */
     void (*describe)(const struct real_cluster *lab, struct text *out);
-    /* As cluster_go_to_node and cluster_go_to_client. */
+    /* These implement cluster_go_to_node and cluster_go_to_client. */
     int (*go_to_node)(const struct real_cluster *lab, size_t node, struct error *error);
     int (*go_to_client)(const struct real_cluster *lab, unsigned client, struct error *error);
     /* Adds the names of the clients of this node to a group of a partition. NULL: they have
      * none. */
     void (*append_clients)(const struct real_cluster *lab, size_t node, json_t *group);
-    /* As cluster_check_bypass; may be NULL. */
+    /* Implements cluster_check_bypass, and may be NULL. */
     int (*check_bypass)(struct real_cluster *lab, struct error *error);
-    /* As cluster_fault_useless and cluster_fault_unavailable; the second may be NULL. */
+    /* These implement cluster_fault_useless and cluster_fault_unavailable. The second may be
+     * NULL. */
     const char *(*useless)(const struct ruleset_fault *fault);
     const char *(*unavailable)(const struct real_cluster *lab, const struct ruleset_fault *fault);
 };

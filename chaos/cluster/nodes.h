@@ -1,5 +1,5 @@
-/* The operations that differ between nodes that Sever starts and nodes that it adopts. faults.c has
- * what is the same for both. */
+/* This interface hides the difference between nodes that Sever starts and nodes that it adopts.
+ * faults.c has what is the same for both. */
 #ifndef SEVER_CHAOS_CLUSTER_NODES_H
 #define SEVER_CHAOS_CLUSTER_NODES_H
 

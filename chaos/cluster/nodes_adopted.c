@@ -1,5 +1,5 @@
-/* Nodes that somebody else has started. Only a container engine can kill or pause them in a way
- * that can be undone. The cleanup process sends the requests to the engine. */
+/* Controls adopted nodes. Only a container runtime can kill and pause them reversibly, so the
+ * cleanup process sends these requests to it. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -62,7 +62,7 @@ static int prepare(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
-/* Engines name it by the container's id. What can't be read is left to the engine to refuse. */
+/* Runtimes name it after the container's ID. If it is unreadable, the runtime decides. */
 static bool has_cgroup(const struct real_cluster *cluster, size_t i)
 {
     char path[64];
@@ -91,7 +91,7 @@ static const char *unable(const struct real_cluster *cluster, size_t i,
 
 /* ---- ends ------------------------------------------------------------------------------------ */
 
-/* -1 when nobody knows it, or not any more. The engine hears of the end later than we do. */
+/* Returns -1 if the exit code is unknown. The runtime learns of the exit later than sever does. */
 static int find_exit_code(const struct real_cluster *cluster, size_t i, pid_t pid)
 {
     uint64_t deadline_ns = monotonic_now_ns() + STATUS_PATIENCE_NS;
@@ -104,7 +104,7 @@ static int find_exit_code(const struct real_cluster *cluster, size_t i, pid_t pi
     return state.pid ? -1 : state.exit_code;
 }
 
-/* In a bare namespace the port is all that tells of the server. */
+/* In a bare namespace, only the port shows whether the server runs. */
 static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
 {
     const struct cluster_site *site = cluster->nodes[i].site;

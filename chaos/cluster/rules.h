@@ -10,8 +10,8 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
 int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
                          struct text *evidence, struct error *error);
 
-/* Fills `now` of each link from the answer of GET /v1/links, and `before` too for a baseline. Links
- * that the answer does not have keep their values. */
+/* Fills `now` of each link from the response to GET /v1/links, and `before` too for a baseline.
+ * Links that the response lacks keep their values. */
 void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bool baseline);
 
 #endif

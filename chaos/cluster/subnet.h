@@ -34,7 +34,7 @@ const char *subnet_private(const struct subnet *subnet, size_t node, char *buffe
 const char *subnet_public(const struct subnet *subnet, size_t node, char *buffer);
 const char *subnet_client(const struct subnet *subnet, size_t client, char *buffer);
 
-/* Whose is this address (host order)? *index: the node or client address, from 0. */
+/* Classifies an address (in host order), and sets *index to its node or client address, from 0. */
 enum subnet_role subnet_role_of(const struct subnet *subnet, uint32_t address, size_t *index);
 
 /* Whether a connection goes around severd (addresses in host order, local: the dialling end). */

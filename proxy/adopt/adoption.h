@@ -42,7 +42,7 @@ json_t *adoption_take_news(struct adoption *adoption);
 /* Requests, one at a time; each is all or nothing. words: as in target.h, copied. name "": all. */
 void adoption_adopt(struct adoption *adoption, json_t *words);
 void adoption_release(struct adoption *adoption, const char *name);
-/* Of the last one; -EINPROGRESS until it has ended. */
+/* Returns the outcome of the last request, or -EINPROGRESS until it has ended. */
 int adoption_outcome(const struct adoption *adoption, struct error *error);
 
 /* The nodes, then those that stand for what is beyond them; NULL behind the last. */

@@ -61,7 +61,7 @@ static int take_process(struct follow *follow, pid_t pid, struct error *error)
     return 0;
 }
 
-/* Whose network it has, as an id; or NULL. */
+/* Returns the ID of the container whose network this one uses, or NULL. */
 static const char *lender_of(const char *mode)
 {
     static const char shared[] = "container:";

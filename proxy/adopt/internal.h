@@ -132,7 +132,7 @@ void adoption_request_cancel(struct adoption *adoption);
 
 /* view.c: under the lock */
 
-/* As it is for users: it has joined when its cables are in use. */
+/* Returns the state that users see, in which a node has joined once its cables are in use. */
 enum adopted_state adopted_state_of(const struct adopted *node);
 
 #endif

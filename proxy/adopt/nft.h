@@ -22,7 +22,7 @@ int nft_commit(struct nft *nft, int fd);
 void nft_add_table(struct nft *nft); /* which goes with the socket */
 void nft_add_chain(struct nft *nft, const char *name, uint32_t hook, const char *device,
                    int priority);
-/* Of devices or of Ethernet addresses. With a timeout it is filled by rules. */
+/* Adds a set of devices or Ethernet addresses. Rules fill a set that has a timeout. */
 void nft_add_set(struct nft *nft, const char *name, uint32_t key_bytes, uint64_t timeout_ms);
 /* It has the elements that follow, and no others. */
 void nft_refill_set(struct nft *nft, const char *name);

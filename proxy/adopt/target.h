@@ -47,9 +47,10 @@ bool target_is_meant(const struct target *target, const char *what);
 /* Reads a runtime's description of the named container. *pid is 0 if it is not running. Fails with
  * -ENOENT. */
 int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
-/* The same from a list, which has no process. */
+/* Finds the container's ID in a list, which does not give its process. */
 int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX]);
-/* Of an inspection: "host", "container:ID", "bridge", ...; and whether it publishes ports. */
+/* These read from an inspection the network mode ("host", "container:ID", "bridge", ...), and
+ * whether the container publishes ports. */
 const char *target_network_mode(json_t *answer);
 bool target_publishes(json_t *answer);
 void target_read_ports(json_t *answer, struct target_ports *ports);

@@ -164,8 +164,8 @@ void api_choose_name(const struct ruleset *ruleset, const char *prefix,
 /* Activates `next` and notifies the listeners. Returns 0, or a negative errno that status_of maps
  * to a fitting status. error->code may differ, and be that of the failed system call. */
 int api_apply(struct api_call *call, const struct ruleset *next, struct error *error);
-/* As api_apply for a change of one element: "faults[7].delay_ns" becomes "delay_ns",
- * "faults[7]" nothing. */
+/* Works like api_apply for a change of one element. The place "faults[7].delay_ns" becomes
+ * "delay_ns", and "faults[7]" becomes empty. */
 int api_apply_element(struct api_call *call, const struct ruleset *next, const char *array,
                       size_t index, struct error *error);
 

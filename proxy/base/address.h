@@ -20,9 +20,10 @@ struct address {
  * or "localhost", which is 127.0.0.1; no other name is looked up, so this never blocks. A port is
  * needed; 0 is allowed (any free port). -EINVAL with what to write instead. */
 int address_parse(const char *text, struct address *address, struct error *error);
-/* As address_parse, but the host may also be a name, which is not looked up: then address->length
- * is 0 and host (size bytes, ADDRESS_NAME_MAX is enough) has the name, else "". *port has the port.
- * A name is letters, digits, '-', '_' and '.', at most 253 bytes. "localhost" is a name here. */
+/* Works like address_parse, but also accepts a host name, which it does not resolve. For a name,
+ * address->length is 0 and `host` (ADDRESS_NAME_MAX bytes suffice) has it; otherwise `host` is "".
+ * *port gets the port. A name has up to 253 letters, digits, '-', '_' and '.', and may be
+ * "localhost". */
 enum { ADDRESS_NAME_MAX = 254 };
 int address_parse_named(const char *text, struct address *address, char *host, size_t size,
                         uint16_t *port, struct error *error);

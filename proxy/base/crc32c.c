@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* Of each thread: no lock, no moment in which it is half filled. */
+/* Each thread has its own table, so it needs no lock and is never seen half filled. */
 static _Thread_local uint32_t table[8][256];
 
 static void fill_table(void)

@@ -5,9 +5,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Of bytes, continuing from crc (0 to start). */
+/* Returns the checksum of `bytes`, continuing from `crc` (0 to start). */
 uint32_t crc32c(uint32_t crc, const void *bytes, size_t length);
-/* The same, as it is done on processors without an instruction for it. */
+/* Computes the same checksum as on processors without a CRC instruction. */
 uint32_t crc32c_by_table(uint32_t crc, const void *bytes, size_t length);
 
 #endif

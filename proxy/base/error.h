@@ -18,7 +18,7 @@ struct error {
  * code: a negative errno, evaluated once, before anything else. format: printf's, truncated to the
  * field. Macros, so that a compiler or analyser that looks at the caller alone sees the value. */
 #define error_set(error, code, ...) error_set_at(error, code, "", __VA_ARGS__)
-/* As error_set, with a place: text, copied and truncated. */
+/* Works like error_set, and also copies `place`, truncating it if necessary. */
 #define error_set_at(error, code, place, ...)                                                      \
     ({                                                                                             \
         int error_code_ = (code);                                                                  \

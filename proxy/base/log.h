@@ -37,7 +37,7 @@ void log_write(enum log_level level, const char *format, ...) __attribute__((for
 /* A number that nothing else has; 0 while such lines are not written. Any thread. */
 uint64_t log_number(void);
 void log_write_of(uint64_t number, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* As log_debug. */
+/* Works like log_debug, with the number in front. */
 #define log_report(number, ...)                                                                    \
     do {                                                                                           \
         if (log_shows(LOG_LEVEL_DEBUG))                                                            \

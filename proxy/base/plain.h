@@ -15,7 +15,7 @@ enum plain_kind { PLAIN_LINE, PLAIN_LINES };
  * character are spelled out: \x1b, \u202e. What is appended is valid UTF-8, fit for a terminal and
  * for XML 1.0; a JSON text stays the same JSON. */
 void plain_append(struct text *out, const char *bytes, size_t length, enum plain_kind kind);
-/* The same of a string, as a new one; the caller frees it. */
+/* Returns a sanitized copy of a string, which the caller frees. */
 char *plain_copy(const char *text, enum plain_kind kind);
 
 #endif

@@ -19,15 +19,15 @@ enum { UNITS_TEXT_MAX = 48 }; /* enough for every *_format */
 /* Reads "80ms", "1.5s", "250us", "2 minutes", or a sum whose units get smaller ("1m30s", "1h 30m")
  * as nanoseconds. "0" needs no unit. A duration is never negative. */
 int units_parse_duration(const char *text, uint64_t *duration_ns, struct error *error);
-/* The same with an optional sign: "+2ms", "-1.5s". -> nanoseconds */
+/* Parses a duration with an optional sign, such as "+2ms" or "-1.5s", into nanoseconds. */
 int units_parse_offset(const char *text, int64_t *offset_ns, struct error *error);
 /* "80ms±20ms" (also "80ms+-20ms"), or "80ms" alone (jitter 0). */
 int units_parse_duration_spread(const char *text, uint64_t *duration_ns, uint64_t *spread_ns,
                                 struct error *error);
 /* "5%", "0.5%", or a ratio "0.05"; 0 to 100 %. -> parts per billion */
 int units_parse_probability(const char *text, uint32_t *ppb, struct error *error);
-/* The same for a part of some traffic: a 1 without a unit, which some mean as 1 % and others as all
- * of it, is refused. */
+/* Parses a share of traffic. It rejects a 1 without a unit, which some users mean as 1 % and others
+ * as 100 %. */
 int units_parse_share(const char *text, uint32_t *ppb, struct error *error);
 /* "10mbit", "10mbit/s", "10Mbps", "64kbit", "800bit", "125kB/s", "1MB/s", "1MiB/s", "500B/s".
  * Decimal prefixes k, M, G (any case before "bit"), binary Ki, Mi, Gi. -> bytes per second, > 0 */
@@ -40,7 +40,7 @@ int units_parse_drift(const char *text, int64_t *drift_ppb, struct error *error)
 int units_parse_integer(const char *text, int64_t minimum, int64_t maximum, const char *what,
                         int64_t *value, struct error *error);
 
-/* As units_parse_integer, from 0 to 2^64 - 1. */
+/* Works like units_parse_integer, for 0 to 2^64 - 1. */
 int units_parse_unsigned(const char *text, const char *what, uint64_t *value, struct error *error);
 
 /* Returns true if the first word ends in a bare number ("100", "delay=100") and the second is the

@@ -17,8 +17,8 @@ struct capture_record {
     uint64_t left_ns, held_ns;
     uint32_t captured, length;
     uint16_t from, to; /* indices of names; CAPTURE_NO_NAME: to no node */
-    /* Of the bytes: the checksum is that of all from checksum_start on, and goes to checksum_at. 0:
-     * it is there. */
+    /* An offloaded checksum covers the bytes from checksum_start on, and belongs at checksum_at. 0
+     * means that it is already complete. */
     uint16_t checksum_start, checksum_at;
     uint8_t fate;        /* enum capture_fate */
     uint8_t cause;       /* enum fault_cause */

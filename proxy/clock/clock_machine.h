@@ -54,7 +54,7 @@ static inline void machine_enter(struct user_regs_struct *registers, uintptr_t e
     registers->orig_rax = ~0ULL;
 }
 
-/* Of the system call that the thread is in; negative: none. */
+/* Returns the number of the thread's current system call, or a negative value for none. */
 static inline long machine_call_number(const struct user_regs_struct *registers)
 {
     return (long)registers->orig_rax;

@@ -94,7 +94,7 @@ static struct message receive_message(int channel)
 
 /* ---- the worker's parent --------------------------------------------------------------------- */
 
-/* Who looks for the program by its command line must not find its tracer. */
+/* A search for the program by its command line must not find its tracer. */
 static void take_name(void)
 {
     char part[512];

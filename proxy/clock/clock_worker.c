@@ -99,7 +99,8 @@ static bool start_program(struct clock_worker *self, pid_t pid)
            ptrace(PTRACE_SETOPTIONS, pid, 0L, (long)KEEP_OPTIONS) == 0 && interrupt(pid);
 }
 
-/* Who crashes is let go: its handler may call a debugger, and a traced process 1 would not die. */
+/* A crashing process is detached: its handler may call a debugger, and a traced PID 1 would not
+ * die. */
 static bool is_crash(int number)
 {
     return number == SIGSEGV || number == SIGBUS || number == SIGILL || number == SIGFPE;

@@ -65,7 +65,7 @@ static unsigned carrier_between(enum applied_place a, enum applied_place b)
                : 0;
 }
 
-/* Of the packets between any two different nodes that the link means. */
+/* Returns the carriers of packets between any two different nodes that the link covers. */
 static unsigned packet_carriers(const struct ruleset *ruleset, const struct applied_lab *lab,
                                 const struct ruleset_link *link)
 {
@@ -122,8 +122,8 @@ static bool misses_dialling(const struct ruleset *ruleset, const struct ruleset_
     return true;
 }
 
-/* Of the routes that the fault meets (NULL: of all) those on which the kernel refuses a filter:
- * "a", "a and 2 others". False: there is none. */
+/* Names the fault's routes (all if it is NULL) on which the kernel refuses a filter, as "a" or "a
+ * and 2 others". Returns false if there is none. */
 static bool name_refusals(const struct ruleset *ruleset, const struct ruleset_fault *fault,
                           const struct applied_mechanisms *mechanisms,
                           char buffer[REFUSALS_TEXT_MAX])

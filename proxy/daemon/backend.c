@@ -394,7 +394,7 @@ static bool is_unfiltered(const void *context, const char *route)
     return state.unfiltered;
 }
 
-/* As they are now. */
+/* Returns the current mechanisms. */
 static struct applied_mechanisms mechanisms_of(struct backend *backend)
 {
     struct applied_mechanisms mechanisms = backend->options.mechanisms;

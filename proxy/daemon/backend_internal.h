@@ -55,7 +55,7 @@ struct backend {
     char cut[APPLIED_TEXT_MAX];     /* the same, of what a cut is */
 };
 
-/* As api_backend's `change`. */
+/* Implements api_backend's `change`. */
 int backend_change(void *context, const struct ruleset *next, const char *by, struct error *error);
 /* Republishes the active plan with the current ports and captures. */
 void backend_republish(struct backend *backend);

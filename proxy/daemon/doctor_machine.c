@@ -101,7 +101,7 @@ bool doctor_epoll(const struct doctor *doctor, char *found)
     return doctor_report(found, result ? "refused" : "there", result);
 }
 
-/* As the loop sets it, on this thread, and back. */
+/* Sets this thread's timer slack as the loop does, and restores it. */
 bool doctor_timer_slack(const struct doctor *doctor, char *found)
 {
     int before = prctl(PR_GET_TIMERSLACK);

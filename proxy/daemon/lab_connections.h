@@ -13,7 +13,7 @@
  * socket `fd` was created. Returns 0 or -errno. */
 int lab_connections_list(int fd, sock_diag_fn fn, void *context, struct error *error);
 
-/* Of all nodes. Those that a cut holds come first, so it is filled in two rounds. */
+/* Holds the connections of all nodes. It is filled in two rounds, so that cut ones come first. */
 struct lab_connections {
     const struct fault_plan *plan;
     struct wire_lab_connection *list; /* WIRE_LAB_CONNECTIONS_MAX */

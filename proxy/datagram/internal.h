@@ -258,9 +258,9 @@ bool datagram_places_create(struct datagram_plane *plane, uint32_t count);
 /* The socket by which this client hears that port of its upstream; -1: none can be had. Until the
  * next call. */
 int datagram_place_find(struct datagram_session *session, uint16_t port);
-/* The same, if there is one. */
+/* Finds an existing place, and does not create one. */
 int datagram_place_look(const struct datagram_session *session, uint16_t port);
-/* As datagram_plane_drain, each of them. */
+/* Drains each place, as datagram_plane_drain does. */
 void datagram_places_drain(struct datagram_session *session);
 void datagram_places_end(struct datagram_session *session);
 

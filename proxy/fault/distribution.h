@@ -21,8 +21,8 @@ extern const int32_t distribution_pareto[DISTRIBUTION_INTERVALS + 1];
 int64_t distribution_draw(enum ruleset_distribution distribution, uint64_t bits,
                           uint64_t jitter_ns);
 
-/* The same with one of the table's values, each as likely; DISTRIBUTION_TABLE_ONE in it is one
- * jitter. The table has values. */
+/* Draws uniformly from the values of a table, which must not be empty. DISTRIBUTION_TABLE_ONE
+ * stands for one jitter. */
 int64_t distribution_draw_table(const struct ruleset_table *table, uint64_t bits,
                                 uint64_t jitter_ns);
 

@@ -6,7 +6,7 @@
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 
-/* Of both models with states; a flow begins in the good one. */
+/* Both stateful models use these states. A flow starts in GOOD. */
 enum { GOOD, BAD, GOOD_IN_BURST, LOST_IN_BURST, LOST_ALONE };
 
 /* Lost by the state it meets, then the state changes. */

@@ -122,7 +122,7 @@ static uint64_t queue_limit(const struct ruleset_fault *spec)
     return limit;
 }
 
-/* The same for datagrams: a limit in packets is in place of the default. */
+/* Returns the queue limit for datagrams, where a limit in packets replaces the default. */
 static uint64_t datagram_limit(const struct ruleset_fault *spec)
 {
     bool in_packets = spec->rate.queue_packets > 0 && spec->rate.queue_bytes == 0;

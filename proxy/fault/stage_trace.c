@@ -88,7 +88,7 @@ static uint64_t queue_limit(const struct fault_stage *stage)
     return limit;
 }
 
-/* Of datagrams: a limit in packets is in place of the default. */
+/* For datagrams, a limit in packets replaces the default. */
 static bool is_full(const struct fault_stage *stage, const struct fault_unit *unit)
 {
     uint32_t packets = stage->spec->trace.queue_packets;

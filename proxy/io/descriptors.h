@@ -11,8 +11,7 @@ struct descriptors {
     _Atomic int64_t left;
 };
 
-/* Of the limit of open files (RLIMIT_NOFILE) all but a part that is kept: half of it, at most
- * 1024. */
+/* Allows all open files (RLIMIT_NOFILE) except a reserve of half of them, at most 1024. */
 void descriptors_open(struct descriptors *descriptors);
 /* False when there are not so many left. descriptors: NULL means as many as one likes. */
 bool descriptors_take(struct descriptors *descriptors, unsigned count);

@@ -129,7 +129,7 @@ static void emit_keep(struct assembler *to)
     emit(to, BPF_RET | BPF_A, 0);
 }
 
-/* Of a packet with more than one segment, keeps the data before the first lost one. */
+/* Keeps the data before the first lost segment of a packet that has several. */
 static void emit_draw_many(struct assembler *to, uint32_t loss_ppb, uint32_t segment_bytes)
 {
     size_t jumps[SEGMENTS_MAX], count = 0;

@@ -16,7 +16,8 @@
 /* A thread that keeps the core for longer is not about to reply, so the attempt has failed. A woken
  * thread has a better claim to the core than one that polls. */
 #define LINGER_OTHER_NS UINT64_C(30000)
-/* Who keeps it for this long would keep it in the next tries, too: the round has failed. */
+/* A thread that keeps the core this long would do so in later attempts too, so the round has
+ * failed. */
 #define LINGER_BUSY_NS UINT64_C(500000)
 enum {
     LINGER_ROUND = 32, /* tries in a row, in which the scheduler has time to bring threads apart */

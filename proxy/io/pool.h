@@ -30,7 +30,7 @@ void pool_give(struct pool *pool, void *block);
 
 /* What a block of this size counts for against the bound. */
 size_t pool_block_bytes(size_t size);
-/* The same of a taken block. */
+/* Returns the size of a block that was taken. */
 size_t pool_bytes_of(const struct pool *pool, const void *block);
 /* How many blocks of this size can be taken now. */
 uint64_t pool_available(const struct pool *pool, size_t size);

@@ -24,8 +24,8 @@ struct route_spec {
      * The text lives as long as the table. */
     const char *upstream_name;
     uint16_t upstream_port;
-    /* Of a route that is spread over the workers: how many connections it has had, by source node
-     * slot (ROUTE_NODE_SLOTS), counted by all. NULL: the worker counts for itself. */
+    /* For a spread route, all workers count its connections here by source node slot
+     * (ROUTE_NODE_SLOTS). If this is NULL, the worker counts for itself. */
     _Atomic uint32_t *ordinals;
     bool close_unreached; /* a failed dial ends the peer's connection with FIN, not RST */
     bool from_peer;       /* the dialling node is found by the peer's address */

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-/* As calloc: NULL when there is no memory. */
+/* Returns NULL if there is no memory, like calloc. */
 void *sparse_allocate(size_t count, size_t size);
 void sparse_free(void *table); /* may be NULL */
 

@@ -296,7 +296,7 @@ static int add_route(struct nl_sock *socket, int index, const char *destination,
     return result == -NLE_EXIST ? 0 : result;
 }
 
-/* Nobody is asked for its Ethernet address. */
+/* The router's Ethernet address is set statically, so no query is sent for it. */
 static int add_router(struct nl_sock *socket, int index, struct nl_addr *router)
 {
     struct rtnl_neigh *neighbour = rtnl_neigh_alloc();
@@ -375,7 +375,7 @@ static void allow_ping(void)
     kernel_file_write("/proc/sys/net/ipv4/ping_group_range", range);
 }
 
-/* Of the node's device alone. */
+/* Sets a sysctl for the node's device only. */
 static void set_device_sysctl(const struct device_spec *spec, const char *setting,
                               const char *value)
 {

@@ -90,10 +90,10 @@ int lab_remove_node(struct lab *lab, const char *name, struct error *error);
  * there from the first such port on; lab_add_host or lab_add_node must have made it. bound: where
  * it listens. TCP. -EADDRINUSE, ... with place "listen". */
 #define LAB_GATEWAY "gateway"
-/* As lab_add_node, of a gateway that is the host itself: its device is among the host's, each
- * reaches the other at its address, and what runs in the node runs in the host's network. -EINVAL
- * unless severd is root; -EADDRINUSE, with free subnets, when the host has another way to the
- * lab's. */
+/* Works like lab_add_node, for a gateway that is the host itself. Its device is in the host's
+ * network, where the node's processes also run, and host and lab reach each other by address.
+ * Returns -EINVAL unless severd is root, and -EADDRINUSE, naming free subnets, if the host has
+ * another route to the lab's. */
 int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error);
 int lab_add_port(struct lab *lab, const struct address *listen, const char *node, uint16_t port,
                  struct address *bound, struct error *error);

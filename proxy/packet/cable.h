@@ -59,7 +59,7 @@ struct packet_cable_spec {
     size_t subnet_count;
 };
 
-/* Who has an address. */
+/* Identifies the owner of an address. */
 struct packet_owner {
     struct packet_key key;
     uint16_t node;
@@ -93,7 +93,7 @@ void packet_cables_free(struct packet_cables *cables); /* allocated itself; NULL
 
 const struct packet_cable_spec *packet_cables_by_mac(const struct packet_cables *cables,
                                                      const unsigned char *mac); /* or NULL */
-/* Who has this IP address, as seen from the cable. */
+/* Returns the owner of this IP address, as seen from the cable. */
 struct packet_owner packet_cables_owner(const struct packet_cables *cables,
                                         const struct packet_cable_spec *cable,
                                         const struct packet_key *key);

@@ -95,7 +95,7 @@ struct packet_reader {
     struct loop_timer watch_timer; /* tries again what could not be watched */
 };
 
-/* Of a lab. */
+/* Represents a node of a lab. */
 struct packet_node {
     struct packet_plane *plane;
     const struct packet_port_spec *spec; /* NULL: there is none in this slot */
@@ -185,8 +185,8 @@ struct packet_fate {
 
 /* plane.c */
 
-/* Who has it: as its device's own, or as was learned, of several the one that `from` has heard
- * last. NULL when no node has it. mac: FRAME_MAC bytes. */
+/* Returns the node that has `mac` (FRAME_MAC bytes) as its own or a learned address, or NULL. Of
+ * several, it returns the one that `from` heard last. */
 struct packet_node *packet_node_find(struct packet_plane *plane, const unsigned char *mac,
                                      const struct packet_node *from);
 /* The node has sent from this address, which is not its device's own. */

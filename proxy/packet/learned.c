@@ -32,8 +32,7 @@ void learned_note(struct learned *learned, uint64_t address, uint64_t now_ns)
         if (load(&learned->entries[place].seen_ns) < load(&learned->entries[oldest].seen_ns))
             oldest = place;
     }
-    /* Who looks meanwhile may find the new one as old as the one before: it is found at the next.
-     */
+    /* A concurrent reader may see the new address with the old time. Its next lookup is right. */
     store(&learned->entries[oldest].address, address);
     store(&learned->entries[oldest].seen_ns, now_ns);
     store(&learned->seen_ns, now_ns);

@@ -65,8 +65,8 @@ enum {
     ADDRESS_BYTES = 2 * ETH_ALEN, /* what is in front of a VLAN tag */
     HEADER_BYTES = sizeof(struct virtio_net_hdr),
     FLAGGED_BYTES = HEADER_BYTES + ETH_ALEN + 1,
-    /* Of a buffer: in front of the header, and in all, such that not all begin in the same lines of
-     * a cache. */
+    /* These size a buffer's headroom and total length, so that buffers start in different cache
+     * lines. */
     ROOM = 16 - (HEADER_BYTES + ETH_HLEN) % 16,
     BUFFER_BYTES = 65536 + 1280,
 };
@@ -483,8 +483,8 @@ static bool comes_first(const struct ring *small, uint64_t large_ns)
     return ring_has_frame(small) && arrival_of(slot_at(small, small->taken)) <= large_ns;
 }
 
-/* Of both kinds, where the large ones are in a queue. All that were received are taken, but for
- * those that older small ones leave no room for: and these are there to be taken then. */
+/* Takes both kinds of frames when the large ones are in a queue. It takes all received frames,
+ * except those that older small frames leave no room for, which the next call takes. */
 static unsigned take_with_queue(struct packet_port *port, struct packet_frame *frames,
                                 unsigned room)
 {

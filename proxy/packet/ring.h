@@ -37,7 +37,7 @@ enum { PACKET_QUEUE_BYTES = 2 << 20 };
 int packet_sockets_open(int device_index, uint64_t ring_bytes, int fds[PACKET_RINGS],
                         struct error *error);
 
-/* The same of two packet sockets that are there, of protocol 0, for frames with this mark. */
+/* Prepares two existing packet sockets of protocol 0 in the same way, for frames with this mark. */
 int packet_sockets_prepare(const int fds[PACKET_RINGS], int device_index, uint32_t mark,
                            uint64_t ring_bytes);
 

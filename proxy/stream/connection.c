@@ -166,7 +166,7 @@ static void connection_on_timer(struct loop_timer *timer)
         stream_connection_dial(connection);
 }
 
-/* Who is dialling: the route says so, or the peer's address. */
+/* Identifies the connecting node from the route, or else from the peer's address. */
 static uint16_t connection_from(struct stream_connection *connection)
 {
     const struct route_table *table = connection->plane->table;

@@ -384,8 +384,8 @@ static size_t list_nodes(struct stream_filters *filters, const uint64_t nodes[FA
     return count;
 }
 
-/* As list_sources where nothing is lost but by cuts, which is mostly so: the nodes that are cut off
- * stand for their sources, and those are listed, and counted, only for a program that is new. */
+/* Works like list_sources in the common case of cuts without loss. The cut nodes stand for their
+ * sources, which are listed and counted only for a new program. */
 static size_t list_cut_sources(struct stream_listener *listener, struct program_key *key)
 {
     struct stream_filters *filters = listener->plane->filters;

@@ -221,8 +221,8 @@ void stream_end_close(struct stream_end *end, bool reset);
 int stream_end_watch(struct stream_end *end, uint32_t events);
 /* The peer of `end` has reset it, or it failed. */
 bool stream_end_reset(struct stream_end *end);
-/* The same, found out by a write: what the peer had sent before is read first, as it would have
- * been had the event come first. */
+/* Handles a reset that a write discovered. The peer's earlier data is read first, as it would have
+ * been if the event had come first. */
 bool stream_end_broken(struct stream_end *end);
 
 /* dial.c */
@@ -323,7 +323,7 @@ struct stream_chunk *stream_chunk_copy(struct stream_flow *flow, const unsigned 
 /* What is left of its bytes was not sent and never will be. Ends are left alone. */
 void stream_chunk_drop(struct stream_flow *flow, struct stream_chunk *chunk,
                        enum fault_cause cause);
-/* The same of the bytes from `length` on; the chunk lives. */
+/* Drops only the bytes from `length` on, and keeps the chunk. */
 void stream_chunk_truncate(struct stream_flow *flow, struct stream_chunk *chunk, uint32_t length);
 /* Gives the block back. */
 void stream_chunk_release(struct stream_flow *flow, struct stream_chunk *chunk);
@@ -361,7 +361,7 @@ void stream_listener_unfilter(struct stream_listener *listener);
  * (losses: whether the plan has any) not any more; and leaves the socket as it was found. */
 void stream_listener_announce(struct stream_listener *listener, bool losses);
 void stream_listener_unannounce(struct stream_listener *listener);
-/* The same for an end that is about to be connected. */
+/* Announces the segment size on an end that is about to be connected. */
 void stream_end_announce(struct stream_end *end);
 /* The segments that losses of the end are drawn for, in bytes. */
 uint32_t stream_end_segment_bytes(const struct stream_end *end);

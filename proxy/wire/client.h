@@ -35,12 +35,12 @@ const char *wire_client_url(const struct wire_client *client); /* without the to
 int wire_client_request(struct wire_client *client, const char *method, const char *path,
                         json_t *body, json_t **answer, struct error *error);
 
-/* As above with If-Match: version. */
+/* Works like wire_client_request, and adds the header If-Match with `version`. */
 int wire_client_request_matching(struct wire_client *client, const char *method, const char *path,
                                  uint64_t version, json_t *body, json_t **answer,
                                  struct error *error);
 
-/* Of the requests that follow, for the whole exchange; 0: 10 s again. */
+/* Sets the timeout for the whole exchange of later requests. 0 restores the default of 10 s. */
 void wire_client_set_timeout(struct wire_client *client, uint64_t timeout_ns);
 
 /* Later requests call this about once a second while they wait for a response. Returning false

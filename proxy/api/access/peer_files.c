@@ -14,7 +14,7 @@
 
 enum { END_MAX = 48, LINE_MAX_BYTES = 512 };
 
-/* As the file writes it: 32 bits at a time, as they stand in memory. */
+/* Formats an address as the file does, in 32-bit words of the machine's byte order. */
 static void format_end(const struct address *address, bool ipv6, char text[END_MAX])
 {
     uint32_t words[4] = {0};

@@ -338,7 +338,7 @@ const char *toxiproxy_name_of(const struct ruleset_fault *fault)
     return toxiproxy_is_toxic(fault) ? own_name(fault) : fault->name;
 }
 
-/* As the shortest number that a float of 32 bits reads back as the same; whole ones as such. */
+/* Encodes the shortest number that gives the same 32-bit float. Integers stay integers. */
 static json_t *encode_part(uint32_t ppb)
 {
     char text[32];

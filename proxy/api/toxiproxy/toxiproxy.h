@@ -74,9 +74,9 @@ bool toxiproxy_is_toxic(const struct ruleset_fault *fault);
 /* What a client calls the fault: TOXIC when it is one, else its full name. */
 const char *toxiproxy_name_of(const struct ruleset_fault *fault);
 json_t *toxiproxy_encode_toxic(const struct ruleset_fault *fault);
-/* Of that route: upstream before downstream, each in the order in which they act. */
+/* Encodes a route's toxics, upstream before downstream, each in the order in which they act. */
 json_t *toxiproxy_encode_toxics(const struct ruleset *ruleset, const char *route);
-/* The same for many: appends to the "toxics" of each value of `proxies`, whose keys are routes. */
+/* Appends to the "toxics" of each value of `proxies`, whose keys are the names of routes. */
 void toxiproxy_add_toxics(const struct ruleset *ruleset, json_t *proxies);
 
 /* An address to listen on, as the ruleset has it. Without a host it is every address of the machine

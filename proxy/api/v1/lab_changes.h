@@ -25,7 +25,7 @@ struct api_lab_changes {
 bool api_lab_changes_submit(struct api *api, struct api_lab_wait *wait);
 /* Does what the lab wants done on the control thread. */
 void api_lab_changes_run(struct api *api);
-/* Nobody waits any more: severd ends. */
+/* Ends all waits, because severd is exiting. */
 void api_lab_changes_close(struct api *api);
 
 #endif

@@ -10,7 +10,7 @@
 const struct timespec *deadline_convert(clockid_t clock, const struct timespec *deadline,
                                         struct timespec *converted);
 
-/* The same for the time of a timer; its interval stays as it is. flags: timer_settime's. */
+/* Converts the expiry of a timer, and leaves its interval. `flags` are those of timer_settime. */
 const struct itimerspec *deadline_convert_timer(int flags, const struct itimerspec *time,
                                                 struct itimerspec *converted);
 
