@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/check_finding.h"
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
@@ -54,13 +55,9 @@ static uint64_t private_bytes(pid_t process)
 {
     char path[64], line[128] = "", *at = line;
     snprintf(path, sizeof(path), "/proc/%d/statm", (int)process);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return 0;
-    ssize_t length = read(fd, line, sizeof(line) - 1);
-    close(fd);
+    kernel_file_read(path, line, sizeof(line));
     uint64_t pages[3] = {0}; /* all, resident, shared */
-    for (size_t i = 0; i < 3 && length > 0; i++)
+    for (size_t i = 0; i < 3; i++)
         pages[i] = strtoull(at, &at, 10);
     return pages[1] > pages[2] ? (pages[1] - pages[2]) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }

@@ -13,6 +13,7 @@
 #include "chaos/report/html/html.h"
 #include "chaos/run/directory.h"
 #include "proxy/base/safe_path.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text_file.h"
 
 #define PAGE_NAME "maelstrom.html"
@@ -27,9 +28,7 @@ struct past_run {
 static int newest_first(const void *left, const void *right)
 {
     const struct past_run *a = left, *b = right;
-    if (a->ended.tv_sec != b->ended.tv_sec)
-        return a->ended.tv_sec > b->ended.tv_sec ? -1 : 1;
-    return (a->ended.tv_nsec < b->ended.tv_nsec) - (a->ended.tv_nsec > b->ended.tv_nsec);
+    return COMPARE(b->ended.tv_sec, a->ended.tv_sec) ?: COMPARE(b->ended.tv_nsec, a->ended.tv_nsec);
 }
 
 static int append_run(int above, const struct past_run *run, struct text *page, struct error *error)

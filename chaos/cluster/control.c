@@ -9,6 +9,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/rules.h"
+#include "proxy/base/array.h"
 #include "proxy/wire/codec.h"
 
 #define INFO_TIMEOUT_NS (300 * NS_PER_MS)
@@ -80,8 +81,8 @@ static void note_logs(struct cluster_control *control)
         int64_t size = cluster_node_log_size(control->cluster, i);
         if (size < 0 || (log->count && log->marks[log->count - 1].length == (uint64_t)size))
             continue;
-        log->marks = memory_resize(log->marks, log->count + 1, sizeof(*log->marks));
-        log->marks[log->count++] = (struct nemesis_log_mark){monotonic_now_ns(), (uint64_t)size};
+        ARRAY_APPEND(log->marks, log->count,
+                     (struct nemesis_log_mark){monotonic_now_ns(), (uint64_t)size});
     }
 }
 

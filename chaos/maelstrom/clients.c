@@ -3,6 +3,7 @@
  * waits PATIENCE_NS for that client, so that the machine's speed changes no request. Then it takes
  * any idle client, so that a node that hangs does not lower the rate. */
 #include "chaos/maelstrom/world.h"
+#include "proxy/base/array.h"
 
 #define TIMEOUT_NS (5 * NS_PER_S)
 #define CHANCE_NS NS_PER_S /* a node that ran for so long could have answered */
@@ -58,7 +59,7 @@ void maelstrom_ask(struct maelstrom_client *client, size_t function, const char 
     text_append(&body, "%s\"msg_id\":%" PRId64 "}", body.length > bare ? "," : "",
                 ++client->msg_id);
     test->operations =
-        maelstrom_grow(test->operations, test->operation_count, sizeof(*test->operations));
+        array_extend(test->operations, test->operation_count, sizeof(*test->operations));
     client->operation = test->operation_count++;
     client->waits = true;
     test->operations[client->operation] = (struct maelstrom_operation){

@@ -2,6 +2,7 @@
  * succeeded at least once, --availability, and that the faults had an effect. In a strict test, the
  * doubts count too. */
 #include "chaos/maelstrom/world.h"
+#include "proxy/base/sorted.h"
 
 /* ---- for workloads --------------------------------------------------------------------------- */
 
@@ -47,16 +48,10 @@ void maelstrom_need_last_reads(struct maelstrom *test)
             maelstrom_blame(test, test->clients[i].operation);
 }
 
-static int compare_values(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 void maelstrom_quantiles(uint64_t *values, size_t count, uint64_t quantiles[MAELSTROM_QUANTILES])
 {
     static const size_t percents[MAELSTROM_QUANTILES] = {0, 50, 95, 99, 100};
-    qsort(values, count, sizeof(*values), compare_values);
+    qsort(values, count, sizeof(*values), sorted_compare_uint64);
     for (size_t i = 0; i < MAELSTROM_QUANTILES && count > 0; i++)
         quantiles[i] = values[count * percents[i] / 100 - (percents[i] == 100)];
 }

@@ -8,6 +8,7 @@
  * checker: only each client's own sends must advance. The history therefore has no times, and this
  * file checks the rules for a single client. */
 #include "chaos/maelstrom/world.h"
+#include "proxy/base/array.h"
 
 enum { SEND, POLL, COMMIT, LIST };
 enum { FOLLOWED = 3, FOLLOWED_LAST = 32, POLLS_PER_CHOICE = 8 };
@@ -70,8 +71,8 @@ static void free_state(void *state)
 static struct log *log_at(struct kafka *self, size_t key)
 {
     while (self->log_count <= key) {
-        self->logs = maelstrom_grow(self->logs, self->log_count, sizeof(*self->logs));
-        self->logs[self->log_count++] = (struct log){.highest = -1, .committed_ns = SIM_NEVER};
+        ARRAY_APPEND(self->logs, self->log_count,
+                     (struct log){.highest = -1, .committed_ns = SIM_NEVER});
     }
     return &self->logs[key];
 }
@@ -141,8 +142,7 @@ static void ask_send(struct maelstrom *test, struct maelstrom_client *client)
     size_t message, key = maelstrom_draw_key(test, &message);
     struct log *log = log_at(test->state, key);
     maelstrom_ask(client, SEND, "\"key\":\"%zu\",\"msg\":%zu", key, message);
-    log->sent = maelstrom_grow(log->sent, log->count, sizeof(*log->sent));
-    log->sent[log->count++] = (struct sent){.operation = client->operation};
+    ARRAY_APPEND(log->sent, log->count, (struct sent){.operation = client->operation});
 }
 
 static void ask(struct maelstrom *test, struct maelstrom_client *client)

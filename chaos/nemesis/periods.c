@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proxy/base/text.h"
+#include "proxy/base/array.h"
 
 static bool is_partitioned(const struct periods_state *state)
 {
@@ -96,9 +96,8 @@ static void change_cuts(struct periods *periods, uint64_t at_ns, const struct pe
     struct periods_cuts *last = periods->cut_count ? &periods->cuts[periods->cut_count - 1] : NULL;
     if (last && memcmp(last->cut, state->cut, sizeof(last->cut)) == 0)
         return;
-    periods->cuts = memory_resize(periods->cuts, periods->cut_count + 1, sizeof(*periods->cuts));
-    struct periods_cuts *now = &periods->cuts[periods->cut_count++];
-    now->at_ns = at_ns;
+    ARRAY_APPEND(periods->cuts, periods->cut_count, (struct periods_cuts){.at_ns = at_ns});
+    struct periods_cuts *now = &periods->cuts[periods->cut_count - 1];
     memcpy(now->cut, state->cut, sizeof(now->cut));
 }
 
@@ -117,8 +116,7 @@ void periods_change(struct periods *periods, uint64_t at_ns, const struct period
     }
     if (last)
         last->end_ns = at_ns;
-    periods->items = memory_resize(periods->items, periods->count + 1, sizeof(*periods->items));
-    periods->items[periods->count++] = period;
+    ARRAY_APPEND(periods->items, periods->count, period);
 }
 
 void periods_end(struct periods *periods, uint64_t at_ns)

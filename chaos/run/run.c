@@ -25,6 +25,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/events.h"
 #include "chaos/run/signals.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
 #define READY_INTERVAL_NS (2 * NS_PER_S)
@@ -60,8 +61,7 @@ static void on_role(void *context, const struct observer_change *change)
     snprintf(entry.term, sizeof(entry.term), "%s", change->now.term);
     snprintf(entry.leader, sizeof(entry.leader), "%s", change->now.leader);
     pthread_mutex_lock(&run->roles_lock);
-    report->roles = memory_resize(report->roles, report->role_count + 1, sizeof(entry));
-    report->roles[report->role_count++] = entry;
+    ARRAY_APPEND(report->roles, report->role_count, entry);
     pthread_mutex_unlock(&run->roles_lock);
     print_role(&run->teller, change->before.role, &entry);
 }

@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
+#include "proxy/base/sorted.h"
+
 struct tale {
     struct teller *teller;
     const struct sim_result *result;
@@ -29,10 +32,7 @@ struct moments {
 static void add(struct moments *moments, uint64_t at_ns,
                 void (*tell)(struct tale *tale, const struct moment *moment), size_t index)
 {
-    if (moments->count == moments->capacity) {
-        moments->capacity = 2 * moments->capacity + 64;
-        moments->items = memory_resize(moments->items, moments->capacity, sizeof(*moments->items));
-    }
+    ARRAY_RESERVE(moments->items, moments->capacity, moments->count + 1);
     moments->items[moments->count] = (struct moment){at_ns, tell, moments->count, index};
     moments->count++;
 }
@@ -40,8 +40,7 @@ static void add(struct moments *moments, uint64_t at_ns,
 static int compare(const void *left, const void *right)
 {
     const struct moment *a = left, *b = right;
-    return a->at_ns != b->at_ns ? (a->at_ns > b->at_ns) - (a->at_ns < b->at_ns)
-                                : (a->order > b->order) - (a->order < b->order);
+    return COMPARE(a->at_ns, b->at_ns) ?: COMPARE(a->order, b->order);
 }
 
 /* ---- what each tells ------------------------------------------------------------------------- */

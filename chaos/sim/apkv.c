@@ -13,6 +13,7 @@
 #include "chaos/sim/system.h"
 #include "examples/apkv/core/options.h"
 #include "examples/apkv/core/turn.h"
+#include "proxy/base/array.h"
 
 struct disk {
     struct bytes journal;
@@ -195,12 +196,8 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
 
 static void add_response(struct apkv *apkv, unsigned client, size_t length)
 {
-    if (apkv->response_count == apkv->response_capacity) {
-        apkv->response_capacity = apkv->response_capacity ? 2 * apkv->response_capacity : 16;
-        apkv->answers =
-            memory_resize(apkv->answers, apkv->response_capacity, sizeof(*apkv->answers));
-    }
-    apkv->answers[apkv->response_count++] = (struct answer){client, length};
+    ARRAY_PUSH(apkv->answers, apkv->response_count, apkv->response_capacity,
+               (struct answer){client, length});
 }
 
 static void ask(void *context, unsigned client, const void *bytes, size_t length,

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "proxy/base/text.h"
+#include "proxy/base/array.h"
 
 enum { SOON_NS = 1000000 };
 
@@ -17,10 +17,7 @@ static bool is_before(const struct sim_event *a, const struct sim_event *b)
 
 static void add_to_heap(struct sim_events *events, struct sim_event event)
 {
-    if (events->late_count == events->late_capacity) {
-        events->late_capacity = events->late_capacity ? 2 * events->late_capacity : 1024;
-        events->late = memory_resize(events->late, events->late_capacity, sizeof(*events->late));
-    }
+    ARRAY_RESERVE(events->late, events->late_capacity, events->late_count + 1);
     size_t at = events->late_count++;
     for (size_t above; at > 0 && is_before(&event, &events->late[above = (at - 1) / 2]); at = above)
         events->late[at] = events->late[above];

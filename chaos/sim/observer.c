@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/sim/world.h"
+#include "proxy/base/array.h"
 
 #define ROUND_NS (50 * NS_PER_MS)
 
@@ -31,8 +32,7 @@ static void observe(struct sim_node *node)
                  view.leader == SIM_NOBODY ? "none"
                                            : world->experiment->cluster.nodes[view.leader]);
     }
-    result->roles = memory_resize(result->roles, result->role_count + 1, sizeof(now));
-    result->roles[result->role_count++] = now;
+    ARRAY_APPEND(result->roles, result->role_count, now);
 }
 
 static void on_round(void *object, uint64_t number)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/text.h"
 
 struct sim_raft_disk {
@@ -40,14 +41,10 @@ void sim_raft_disk_free(void *context)
 
 static void append_entry(struct sim_raft_disk *disk, const struct raft_entry *entry)
 {
-    if (disk->count == disk->capacity) {
-        disk->capacity = disk->capacity ? 2 * disk->capacity : 64;
-        disk->entries = memory_resize(disk->entries, disk->capacity, sizeof(*disk->entries));
-    }
+    ARRAY_RESERVE(disk->entries, disk->capacity, disk->count + 1);
     if (disk->count == 0 || disk->entries[disk->count - 1].term != entry->term) {
-        disk->stretches =
-            memory_resize(disk->stretches, disk->stretch_count + 1, sizeof(*disk->stretches));
-        disk->stretches[disk->stretch_count++] = (struct sim_stretch){entry->term, disk->count + 1};
+        ARRAY_APPEND(disk->stretches, disk->stretch_count,
+                     (struct sim_stretch){entry->term, disk->count + 1});
     }
     disk->entries[disk->count] = *entry;
     raft_payload_hold(disk->entries[disk->count++].payload);

@@ -6,14 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
+
 static void add(struct recording *recording, struct recording_track *track, const void *item,
                 size_t size)
 {
-    if (track->count == track->capacity) {
-        track->capacity = track->capacity ? 2 * track->capacity : 64;
-        track->items = memory_resize(track->items, track->capacity, size);
-        track->size = size;
-    }
+    track->items = array_reserve(track->items, &track->capacity, track->count + 1, size);
+    track->size = size;
     memcpy((char *)track->items + size * track->count++, item, size);
     if (++recording->notes > RECORDING_NOTES_MAX)
         recording->full = true;

@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/plain.h"
 
 static void add_cell(struct table *table, enum table_colour colour, char *content)
 {
-    table->cells = memory_resize(table->cells, table->cell_count + 1, sizeof(*table->cells));
-    table->cells[table->cell_count++] = (struct table_cell){.content = content, .colour = colour};
+    ARRAY_APPEND(table->cells, table->cell_count,
+                 (struct table_cell){.content = content, .colour = colour});
 }
 
 void table_begin(struct table *table, const char *const headings[])

@@ -84,7 +84,8 @@ struct kv_range kv_makers_of(const struct kv_key *key, const struct kv_place *pl
 {
     const struct kv_text *text = &key->texts[place->text];
     uint32_t low = text->first + text->puts, high = low + text->appends;
-    struct kv_range range = {.first = SORTED_SEARCH(at, low, high, key->latest[at] < place->from)};
+    struct kv_range range;
+    range.first = SORTED_SEARCH(at, low, high, key->latest[at] < place->from);
     range.end = SORTED_SEARCH(at, range.first, high,
                               kv_member(key, key->pieces[at].member)->invoke <= place->by);
     for (int i = 0; i < TRIMMED_MAX && range.first < range.end; i++) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/report/html/data.h"
+#include "proxy/base/sorted.h"
 
 enum { BEFORE, DURING, AFTER, PHASES }; /* the faults */
 
@@ -20,15 +21,7 @@ struct figures {
 /* How many of these are before that moment. */
 static size_t count_before(const double *ends, size_t count, double at)
 {
-    size_t low = 0;
-    while (low < count) {
-        size_t middle = low + (count - low) / 2;
-        if (ends[middle] < at)
-            low = middle + 1;
-        else
-            count = middle;
-    }
-    return low;
+    return SORTED_SEARCH(i, 0, count, ends[i] < at);
 }
 
 static double count_between(const double *ends, size_t count, double begin, double end)
@@ -90,8 +83,8 @@ static struct figures measure(const struct html_report *html)
         times[answered] = 1e3 * (operation->end - operation->begin);
         ends[answered++] = operation->end;
     }
-    qsort(times, answered, sizeof(*times), html_compare_numbers);
-    qsort(ends, answered, sizeof(*ends), html_compare_numbers);
+    qsort(times, answered, sizeof(*times), sorted_compare_double);
+    qsort(ends, answered, sizeof(*ends), sorted_compare_double);
     ends[answered] = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
     for (size_t i = 0; i <= answered; i++) {
         figures.silent = ends[i] - before > figures.silent ? ends[i] - before : figures.silent;

@@ -48,7 +48,6 @@ int html_read(struct html_report *html, const struct html_run *run, struct error
 void html_free(struct html_report *html);
 const char *html_string(const json_t *object, const char *name); /* "" if it is missing */
 double html_seconds(const json_t *object, const char *name);
-int html_compare_numbers(const void *left, const void *right); /* for qsort, of doubles */
 /* Appends escaped text between two pieces of markup. */
 void html_append_between(struct text *out, const char *before, const char *text, const char *after);
 void html_append_bytes(struct text *out, const char *bytes, size_t length);

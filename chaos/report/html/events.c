@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "chaos/report/html/data.h"
+#include "proxy/base/array.h"
+#include "proxy/base/sorted.h"
 
 struct event {
     double at;
@@ -13,16 +15,13 @@ struct event {
 static int compare_events(const void *left, const void *right)
 {
     const struct event *a = left, *b = right;
-    if (a->at != b->at)
-        return a->at < b->at ? -1 : 1;
-    return (a->order > b->order) - (a->order < b->order);
+    return COMPARE(a->at, b->at) ?: COMPARE(a->order, b->order);
 }
 
 static struct event *add_event(struct event **events, size_t *count, double at)
 {
-    *events = memory_resize(*events, *count + 1, sizeof(**events));
-    (*events)[*count] = (struct event){.at = at, .order = *count};
-    return &(*events)[(*count)++];
+    ARRAY_APPEND(*events, *count, (struct event){.at = at, .order = *count});
+    return &(*events)[*count - 1];
 }
 
 static struct event *collect_events(const struct html_report *html, size_t *count)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/report/html/data.h"
+#include "proxy/base/sorted.h"
 
 enum { SHOWN_MAX = 8, REASONS_MAX = 200 };
 
@@ -66,7 +67,7 @@ static struct reason *find_reason(struct reason *reasons, size_t *count, const c
 static int compare_reasons(const void *left, const void *right)
 {
     const struct reason *a = left, *b = right;
-    return (a->count < b->count) - (a->count > b->count);
+    return COMPARE(b->count, a->count);
 }
 
 void html_append_reasons(const struct html_report *html)

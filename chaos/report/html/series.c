@@ -4,6 +4,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "proxy/base/sorted.h"
+
 static double any(const struct html_operation *operation)
 {
     (void)operation;
@@ -114,12 +116,6 @@ static void add_rate(const struct maker *maker)
     }
 }
 
-int html_compare_numbers(const void *left, const void *right)
-{
-    double a = *(const double *)left, b = *(const double *)right;
-    return (a > b) - (a < b);
-}
-
 /* Adds the percentiles of the operations that began in each bucket. */
 static void add_percentiles(const struct maker *maker)
 {
@@ -133,7 +129,7 @@ static void add_percentiles(const struct maker *maker)
         for (; next < end && bucket_of(maker, next->begin) <= i; next++)
             if (counts(maker, next, next->began_in_minority))
                 values[count++] = maker->kind->value(next);
-        qsort(values, count, sizeof(*values), html_compare_numbers);
+        qsort(values, count, sizeof(*values), sorted_compare_double);
         for (size_t k = 0; k < SERIES_PERCENTILES && lines[k]; k++) {
             size_t rank = (maker->kind->percentiles[k].of_hundred * count + 99) / 100;
             lines[k]->values[i] = count ? values[rank ? rank - 1 : 0] : NAN;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/report/html/data.h"
+#include "proxy/base/sorted.h"
 
 enum { SHOWN_MAX = 12, STAGES_MAX = 300, LINKED_MAX = 16 /* nodes: more lines are no picture */ };
 #define BLINK 0.06 /* seconds */
@@ -99,12 +100,6 @@ static bool is_blink(const struct stage *stage, const struct stage *next)
     return next->begin - stage->begin < BLINK && has_same_links(stage, next);
 }
 
-static int compare_numbers(const void *left, const void *right)
-{
-    double a = *(const double *)left, b = *(const double *)right;
-    return (a > b) - (a < b);
-}
-
 /* When anything may have changed, in order; the caller frees them. */
 static double *collect_times(const struct past *past, size_t *count)
 {
@@ -118,7 +113,7 @@ static double *collect_times(const struct past *past, size_t *count)
     json_array_foreach(cuts, i, cut) times[(*count)++] = html_seconds(cut, "time_ns");
     for (i = 0; i < past->count; i++)
         times[(*count)++] = past->leads[i].at;
-    qsort(times, *count, sizeof(*times), compare_numbers);
+    qsort(times, *count, sizeof(*times), sorted_compare_double);
     return times;
 }
 

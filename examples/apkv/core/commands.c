@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "examples/apkv/core/replica_state.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 struct call {
@@ -403,11 +404,8 @@ static int compare_members(const void *left, const void *right)
 {
     const struct cell *a = *(const struct cell *const *)left;
     const struct cell *b = *(const struct cell *const *)right;
-    if (a->stamp != b->stamp)
-        return a->stamp < b->stamp ? -1 : 1;
-    if (a->writer != b->writer)
-        return a->writer < b->writer ? -1 : 1;
-    return (a->hash > b->hash) - (a->hash < b->hash);
+    int order = COMPARE(a->stamp, b->stamp) ?: COMPARE(a->writer, b->writer);
+    return order ?: COMPARE(a->hash, b->hash);
 }
 
 static void run_smembers(const struct call *call)

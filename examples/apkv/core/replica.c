@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "examples/apkv/core/replica_state.h"
+#include "proxy/base/array.h"
 #include "proxy/base/text.h"
 
 struct replica *replica_create(const struct replica_config *config, uint64_t now_ns)
@@ -160,11 +161,7 @@ struct replica_status replica_get_status(const struct replica *replica, uint64_t
 
 struct bytes *replica_send(struct replica_output *output, uint8_t peer)
 {
-    if (output->message_count == output->message_capacity) {
-        output->message_capacity = output->message_capacity ? 2 * output->message_capacity : 8;
-        output->messages =
-            memory_resize(output->messages, output->message_capacity, sizeof(*output->messages));
-    }
+    ARRAY_RESERVE(output->messages, output->message_capacity, output->message_count + 1);
     struct replica_message *message = &output->messages[output->message_count++];
     *message = (struct replica_message){.peer = peer};
     return &message->bytes;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proxy/base/random.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
 enum {
@@ -87,15 +88,7 @@ static const struct leaf *get_leaf(const struct table *table, uint64_t number)
 /* The first slot whose hash is not below. */
 static uint32_t search_leaf(const struct leaf *leaf, uint64_t hash)
 {
-    uint32_t low = 0, high = leaf->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (leaf->slots[middle].hash < hash)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SORTED_SEARCH(at, 0, leaf->count, leaf->slots[at].hash < hash);
 }
 
 static struct cell *find(const struct table *table, const struct cell *key, enum item_kind kind,
@@ -171,7 +164,7 @@ static int compare_values(const struct cell *cell, const struct item *item)
     int order = shorter ? memcmp(item->value.bytes, cell->value, shorter) : 0;
     if (order)
         return order;
-    return (item->value.length > cell->value_length) - (item->value.length < cell->value_length);
+    return COMPARE(item->value.length, cell->value_length);
 }
 
 /* A clock that stands or goes back gives two writes of one replica the same stamp: then the values

@@ -14,6 +14,7 @@
 #include "examples/apkv/core/item.h"
 #include "examples/common/store/store.h"
 #include "proxy/base/log.h"
+#include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 
@@ -98,7 +99,7 @@ static int make_directory(const char *directory, struct error *error)
 static int compare_numbers(const void *a, const void *b)
 {
     const uint32_t *left = a, *right = b;
-    return (*left > *right) - (*left < *right);
+    return COMPARE(*left, *right);
 }
 
 static int find_logs(struct journal *journal, struct error *error)
