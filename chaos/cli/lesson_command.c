@@ -14,10 +14,12 @@
 #include "chaos/run/run.h"
 #include "proxy/base/safe_path.h"
 
+static struct lesson_list lessons;
+
 static void append_lessons(struct text *out)
 {
-    for (size_t i = 0; i < lesson_count; i++)
-        text_append(out, "  %-10s %s\n", lessons[i].name, lessons[i].what);
+    for (size_t i = 0; i < lessons.count; i++)
+        text_append(out, "  %-10s %s\n", lessons.items[i].name, lessons.items[i].summary);
 }
 
 static const struct command_line command_line = {
@@ -77,11 +79,11 @@ static void ask(const struct lesson *lesson)
 }
 
 /* Runs the lesson's experiment, and puts the results into the subdirectory `run`. */
-static enum report_outcome play(const struct lesson *lesson, const char *folder)
+static enum report_outcome play(const struct lesson *lesson, const char *directory)
 {
     struct text file = {0}, out = {0};
-    text_append(&file, "%s/%s", folder, lesson->files[0].name);
-    text_append(&out, "%s/run", folder);
+    text_append(&file, "%s/%s", directory, lesson->files[0].name);
+    text_append(&out, "%s/run", directory);
     struct run_options options = {
         .file = file.data, .out = out.data, .extra = (char **)(uintptr_t)lesson->arguments};
     while (lesson->arguments[options.extra_count])
@@ -119,24 +121,24 @@ static int make_directory(const struct lesson *lesson, char **shown, char **abso
 static int write_files(const struct lesson *lesson, char **shown, struct error *error)
 {
     char *absolute = NULL;
-    int folder = make_directory(lesson, shown, &absolute, error);
-    int code = folder < 0 ? folder : 0;
+    int directory = make_directory(lesson, shown, &absolute, error);
+    int code = directory < 0 ? directory : 0;
     for (size_t i = 0; code == 0 && i < INIT_FILES_MAX && lesson->files[i].name; i++)
-        code = init_write_file(folder, &lesson->files[i], error);
-    if (folder >= 0)
-        close(folder);
+        code = init_write_file(directory, &lesson->files[i], error);
+    if (directory >= 0)
+        close(directory);
     free(absolute);
     return code;
 }
 
 /* Adds the question and the answer to the run's HTML report. */
-static enum report_outcome add_to_page(const struct lesson *lesson, const char *folder)
+static enum report_outcome add_to_page(const struct lesson *lesson, const char *directory)
 {
     struct text run = {0}, file = {0};
     enum report_outcome outcome = REPORT_CANNOT_RUN;
     json_t *json = json_pack("{s:s, s:s}", "question", lesson->question, "answer", lesson->answer);
-    text_append(&run, "%s/run", folder);
-    text_append(&file, "%s/run/lesson.json", folder);
+    text_append(&run, "%s/run", directory);
+    text_append(&file, "%s/run/lesson.json", directory);
     if (json_dump_file(json, text_get(&file), JSON_INDENT(1)) == 0) {
         char name[] = "report", *argv[] = {name, run.data, NULL};
         printf("\nOpen in a browser: ");
@@ -151,12 +153,12 @@ static enum report_outcome add_to_page(const struct lesson *lesson, const char *
 }
 
 /* The header from "The lesson" on gives the answer away, so it is printed after the run. */
-static enum report_outcome teach(const struct lesson *lesson, const char *folder)
+static enum report_outcome teach(const struct lesson *lesson, const char *directory)
 {
     const char *rest = print_comment(lesson->files[0].content, "The lesson");
     ask(lesson);
     printf("\n");
-    enum report_outcome outcome = play(lesson, folder);
+    enum report_outcome outcome = play(lesson, directory);
     if (outcome == REPORT_CANNOT_RUN)
         return outcome;
     printf("\n");
@@ -168,19 +170,19 @@ static enum report_outcome teach(const struct lesson *lesson, const char *folder
     printf("\n");
     print_paragraph(lesson->question);
     print_paragraph(lesson->answer);
-    return add_to_page(lesson, folder);
+    return add_to_page(lesson, directory);
 }
 
 static enum report_outcome give(const struct lesson *lesson)
 {
     struct error error = {0};
-    char *folder = NULL;
+    char *directory = NULL;
     enum report_outcome outcome = REPORT_CANNOT_RUN;
-    if (write_files(lesson, &folder, &error) < 0)
+    if (write_files(lesson, &directory, &error) < 0)
         command_print_error(&error);
     else
-        outcome = teach(lesson, folder);
-    free(folder);
+        outcome = teach(lesson, directory);
+    free(directory);
     return outcome;
 }
 
@@ -188,27 +190,35 @@ static enum report_outcome give(const struct lesson *lesson)
 static enum report_outcome give_all(void)
 {
     enum report_outcome worst = REPORT_PASS;
-    for (size_t i = 0; i < lesson_count; i++) {
-        printf("%sLesson %zu of %zu: %s\n\n", i ? "\n" : "", i + 1, lesson_count, lessons[i].name);
-        enum report_outcome outcome = give(&lessons[i]);
+    for (size_t i = 0; i < lessons.count; i++) {
+        printf("%sLesson %zu of %zu: %s\n\n", i ? "\n" : "", i + 1, lessons.count,
+               lessons.items[i].name);
+        enum report_outcome outcome = give(&lessons.items[i]);
         worst = outcome > worst ? outcome : worst;
     }
     return worst;
+}
+
+static int give_named(const char *name)
+{
+    const struct lesson *lesson = lessons_find(&lessons, name);
+    if (lesson || strcmp(name, "all") == 0)
+        return (int)(lesson ? give(lesson) : give_all());
+    command_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list", name);
+    return REPORT_CANNOT_RUN;
 }
 
 int lesson_command(int argc, char **argv)
 {
     struct option_words words;
     struct error error = {0};
-    int code = command_parse(&command_line, argc, argv, NULL, &words, &error);
+    int code = lessons_read(lesson_archive, &lessons, &error);
+    if (code == 0)
+        code = command_parse(&command_line, argc, argv, NULL, &words, &error);
     if (code != 0 || words.operand_count == 0)
-        return command_stop(&command_line, code ? code : COMMAND_HELP, &error);
-    if (strcmp(words.operands[0], "all") == 0)
-        return (int)give_all();
-    for (size_t i = 0; i < lesson_count; i++)
-        if (strcmp(words.operands[0], lessons[i].name) == 0)
-            return (int)give(&lessons[i]);
-    command_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list",
-                       words.operands[0]);
-    return REPORT_CANNOT_RUN;
+        code = command_stop(&command_line, code ? code : COMMAND_HELP, &error);
+    else
+        code = give_named(words.operands[0]);
+    lessons_free(&lessons);
+    return code;
 }

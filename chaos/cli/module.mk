@@ -4,6 +4,14 @@ $(eval $(call module,chaos/cli,proxy/base proxy/wire chaos/check chaos/cluster \
 $(eval $(call tests,unit,chaos/cli,chaos/cli,))
 $(eval $(call program,sever,chaos/cli))
 $(BUILD)/obj/chaos/cli/init_files.o: chaos/experiment/experiment.schema.json
-# It has the examples in it.
-$(BUILD)/obj/chaos/cli/init_files.o $(BUILD)/obj/chaos/cli/lessons.o: $(filter-out examples/raftkv/% examples/apkv/%,$(wildcard examples/*/*)) \
-    $(wildcard examples/apkv/*.yaml)
+# `sever init` embeds examples.
+$(BUILD)/obj/chaos/cli/init_files.o: $(filter-out $(addprefix examples/,raftkv/% apkv/% common/%),$(wildcard examples/*/*))
+
+# lessons.h describes the archive. It depends on the directory, so that a removed lesson is noticed.
+LESSONS := $(sort $(wildcard chaos/lessons/*))
+LESSON_FILES := $(sort $(wildcard $(addprefix examples/,$(shell grep -Eho '[a-z0-9_-]+/[A-Za-z0-9_./-]+' $(LESSONS)))))
+$(BUILD)/lessons.archive: chaos/lessons $(LESSONS) $(LESSON_FILES)
+	$(call say,ARCHIVE,$@)for file in $^; do \
+	    [ -d $$file ] || { printf '%s\0' $$file && cat $$file && printf '\0'; } || exit; done >$@
+$(BUILD)/obj/chaos/cli/lessons.o: PKG_CFLAGS += -DLESSON_ARCHIVE='"$(BUILD)/lessons.archive"'
+$(BUILD)/obj/chaos/cli/lessons.o: $(BUILD)/lessons.archive

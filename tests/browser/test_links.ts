@@ -7,7 +7,7 @@ import {formatAddress, parseAddress} from 'chaos/web/simulator/address';
 import {LESSONS} from 'chaos/web/simulator/lessons';
 import {stepOf} from 'chaos/web/simulator/moves';
 import {play, type Scene} from 'chaos/web/simulator/scene';
-import {momentsOf} from 'chaos/web/simulator/story';
+import {momentsOf} from 'chaos/web/simulator/events';
 import {viewOf} from 'chaos/web/simulator/view';
 import {Engine} from 'chaos/web/wasm/engine';
 import {program, test} from 'tests/browser/rig';

@@ -60,7 +60,7 @@ test('a leader that is cut off by mouse steps down, and the majority goes on', a
   await sees(page, card(old), 'Still leads, but reaches only 1 of 3');
   await goTo(page, 5);
   await sees(page, card(old), /Is isolated. A quorum is 2 of 3.*was refused/);
-  await sees(page, '#story', `${old} steps down`);
+  await sees(page, '#event-log', `${old} steps down`);
   await sees(page, card(await leader(page)), /term 2.*Leads n\d.*(read|wrote) \d/);
   await sees(page, '.pill.pass');
 
@@ -110,7 +110,7 @@ test('while all is well, the answers that are not marked as earlier agree', asyn
   let earlier = 0;
   for (let at = 2; at < 6; at += 0.25) {
     await goTo(page, at);
-    const told = (await page.locator('.told').allInnerTexts()).join();
+    const told = (await page.locator('.reply').allInnerTexts()).join();
     const numbers = [...told.matchAll(/Client (?:read|wrote) (\d+)/g)].map(([, number]) => number);
     assert.equal(new Set(numbers).size, 1, told);
     earlier += Number(told.includes('Earlier'));
@@ -142,11 +142,11 @@ test('each entry of the menus takes effect, as in a terminal', async () => {
   for (const [i, [thing, label, told]] of entries.entries()) {
     await goTo(page, i + 1);
     await choose(page, thing, label);
-    await sees(page, '#story li:first-child', told);
+    await sees(page, '#event-log li:first-child', told);
   }
   await goTo(page, 11);
   await press(page, 'Repair all');
-  await sees(page, '#story', /are healed.*n1 restarts. n2 resumes.*correct again/);
+  await sees(page, '#event-log', /are healed.*n1 restarts. n2 resumes.*correct again/);
   await expectSameInTerminal(page);
 });
 
@@ -211,7 +211,7 @@ test('the minority is seen to exit and to come back', async () => {
   await sees(page, '#verdicts', 'Not tested yet: “the minority shuts itself down');
   await goTo(page, 4);
   for (const name of ['n4', 'n5']) await sees(page, card(name), /exited.*shut itself down/);
-  await sees(page, '#story', 'n4 has no quorum and shuts itself down');
+  await sees(page, '#event-log', 'n4 has no quorum and shuts itself down');
   await sees(page, '#verdicts', 'Holds so far');
   await goTo(page, 8);
   for (const name of ['n4', 'n5']) await sees(page, card(name), 'Follows');

@@ -1,4 +1,4 @@
-// Points and lines, in pixels.
+// Computes points and lines, in pixels.
 
 export interface Point {
   x: number;

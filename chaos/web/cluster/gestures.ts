@@ -1,4 +1,4 @@
-// Turns the events of a mouse, pen or finger into drags. What hardly moves stays a click.
+// Turns pointer events into drags. A very small movement remains a click.
 import {distance, type Point} from './geometry';
 
 const CLICK_PIXELS = 7;

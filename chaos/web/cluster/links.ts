@@ -1,4 +1,4 @@
-// Who can reach whom.
+// Computes which nodes can reach each other.
 import type {Cable, Link, View} from './view';
 
 export function has(links: readonly Link[], [from, to]: Link): boolean {

@@ -1,4 +1,5 @@
-// The menus of a server and a cable. They offer all that gestures do, for keyboards too.
+// Builds the menus of servers and links. They offer every action that gestures do, so the page also
+// works with a keyboard.
 import {html} from 'chaos/web/shared/dom';
 import {bothWays, linksOf, touches, without} from './links';
 import {offset, span} from './units';

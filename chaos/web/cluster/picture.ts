@@ -1,8 +1,7 @@
-// The picture of a cluster: servers on a ring, cables between them, and a card beside each server.
-//
-// It keeps no state of the cluster. A gesture only calls the source, and a cable is drawn as cut
-// when the source's next view says so. The ring is SVG in pixels; the cards are HTML, laid out by
-// CSS, so that words wrap and never cover a cable.
+// Draws a cluster as servers on a ring, with links between them and a card beside each. The picture
+// keeps no cluster state: a gesture only calls the source, and a link is drawn as cut when the
+// source's next view says so. The ring is SVG. The cards are HTML laid out by CSS, so their text
+// wraps and never covers a link.
 import {type Child, html, setAttributes, svg} from 'chaos/web/shared/dom';
 import {along, circle, cross, lane, type Line, path, type Point, translate} from './geometry';
 import {type Drag, onDrag} from './gestures';

@@ -1,5 +1,5 @@
-// Where servers stand: on a ring, between two rows of cards. The first half of the servers face
-// the first row, which is on the left in a wide picture and on top in a narrow one.
+// Places the servers on a ring between two rows of cards. The first half of the servers face the
+// first row, which is on the left in a wide picture and at the top in a narrow one.
 import {distance, type Point} from './geometry';
 
 /** How far outside the ring a server stands that is cut off. */

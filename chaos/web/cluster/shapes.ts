@@ -1,10 +1,10 @@
-// The drawings of a server, a cable, a side of a split and a message.
+// Draws servers, links, the sides of a partition, and messages.
 import {svg} from 'chaos/web/shared/dom';
 import {along, distance, lane, type Line, path, type Point, translate} from './geometry';
 import type {Dot, Server} from './view';
 
 const CROSS = 'M-4-4L4 4M4-4L-4 4';
-/** Each look has a sign, so that none is told by colour alone. */
+/** Each look has a sign, so that none is shown by colour alone. */
 const SIGNS: Partial<Record<Server['look'], string>> = {
   leader: 'M-5 4L-6-3L-2.5 0L0-5L2.5 0L6-3L5 4Z',
   asking: 'M-3-3C-3-7 4-7 3-2L0 1M0 5V5.1',

@@ -1,4 +1,4 @@
-// Numbers and lists as people read them.
+// Formats numbers and lists for display.
 
 function scaled(value: number, units: [size: number, name: string][]): string {
   const [size, name] = units.find(([least]) => value >= least) ?? units[units.length - 1];

@@ -1,4 +1,4 @@
-// What the picture of a cluster shows, and what it asks of its source: the simulator or a severd.
+// Defines what the picture shows, and the interface of its source: the simulator or severd.
 
 /** One direction, by the names of its ends. */
 export type Link = readonly [from: string, to: string];

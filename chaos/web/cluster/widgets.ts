@@ -1,4 +1,4 @@
-// Small parts of pages that change while somebody uses them.
+// Provides small page elements that can be updated while they are in use.
 import {type Attributes, type Child, html, one} from 'chaos/web/shared/dom';
 
 export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
@@ -23,7 +23,7 @@ export function button(label: string, act: () => void, attributes: Attributes = 
   return element;
 }
 
-/** Tells what went wrong, until it is closed or `notify()` is called without anything. */
+/** Shows what went wrong, until it is closed or `notify()` is called without anything. */
 export function notify(problem?: unknown): void {
   const text = problem instanceof Error ? problem.message : problem;
   one('#notice').replaceChildren(

@@ -1,5 +1,5 @@
-// Replaces the SVG of each chart by a plot that zooms and tells its values. The numbers are those
-// that chart.c has written: nothing is counted here.
+// Replaces the SVG of each chart with a plot that zooms and shows its values. All numbers come from
+// chart.c, and none are computed here.
 import {LEFT, type Range, type View, WIDE} from 'chaos/web/report/view';
 import {all, colour, html, one} from 'chaos/web/shared/dom';
 import Dygraph, {type dygraphs} from 'dygraphs';
@@ -77,19 +77,19 @@ class Chart {
       dateWindow: [begin, end + 1e-9], // a tick at the very end would have no label
       valueRange: this.scale(),
     });
-    this.tell(this.view.at);
+    this.report(this.view.at);
   }
 
   /** Marks and names the values at a time. */
-  tell(at: number): void {
+  report(at: number): void {
     const {rows, view} = this;
     const index = Math.min(Math.floor(at / view.duration * rows.length), rows.length - 1);
     const sides = ['all', 'minority'].map((side) => this.lines.flatMap((line, i) => {
       const value = rows[index][i + 1];
       return line.side === side && Number.isFinite(value) ? `${line.name} ${value}`.trim() : [];
     }).join(', '));
-    const told = sides[1] ? `majority ${sides[0] || 'none'}; minority ${sides[1]}` : sides[0];
-    this.values.textContent = `${at.toFixed(2)} s: ${told || 'none'}`;
+    const text = sides[1] ? `majority ${sides[0] || 'none'}; minority ${sides[1]}` : sides[0];
+    this.values.textContent = `${at.toFixed(2)} s: ${text || 'none'}`;
     this.plot?.setSelection(index);
   }
 
@@ -156,14 +156,14 @@ class Chart {
 
 export function plotCharts(view: View): void {
   const charts = all('.chart').map((figure) => new Chart(figure, view));
-  const tell = (at: number) => charts.forEach((chart) => chart.tell(at));
+  const report = (at: number) => charts.forEach((chart) => chart.report(at));
   for (const chart of charts) {
     const {place} = chart;
     let pressed = 0, width = place.clientWidth;
     place.addEventListener('mousemove', (event) => {
-      if (event.buttons === 0) tell(view.timeAt(event, place));
+      if (event.buttons === 0) report(view.timeAt(event, place));
     });
-    place.addEventListener('mouseleave', () => tell(view.at));
+    place.addEventListener('mouseleave', () => report(view.at));
     place.addEventListener('pointerdown', (event) => pressed = event.clientX);
     place.addEventListener('click', (event) => {
       if (Math.abs(event.clientX - pressed) < DRAG) view.move(view.timeAt(event, place));

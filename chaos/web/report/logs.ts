@@ -1,4 +1,4 @@
-// The last lines that each node had written at a moment.
+// Shows the last lines that each node had logged at the selected time.
 import type {View} from 'chaos/web/report/view';
 import {all, html} from 'chaos/web/shared/dom';
 

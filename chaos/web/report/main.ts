@@ -1,5 +1,5 @@
-// What a script adds to the page of a run. The page can be read without it, so it brings its own
-// elements.
+// Makes the HTML report interactive. The report is readable without this script, so the script
+// creates its own elements.
 import {plotCharts} from 'chaos/web/report/charts';
 import {Logs} from 'chaos/web/report/logs';
 import {Moment} from 'chaos/web/report/moment';

@@ -1,4 +1,4 @@
-// The slider, with who could reach whom at its moment and what had happened last.
+// Shows the time slider, with the connectivity and the latest event at the selected time.
 import type {View} from 'chaos/web/report/view';
 import {all, html, one, setAttributes} from 'chaos/web/shared/dom';
 
@@ -10,12 +10,12 @@ export class Moment {
   private readonly stages = all('.stage');
   private readonly events = all<HTMLTableRowElement>('tr[data-at]');
   private readonly topology = html('div');
-  private readonly told = html('output');
+  private readonly output = html('output');
   private readonly slider = html('input', {
     type: 'range', 'aria-label': 'Time in the run, in seconds',
   });
   readonly element = html('div', {class: 'moment'}, this.topology,
-    html('label', {}, this.slider, this.told));
+    html('label', {}, this.slider, this.output));
 
   constructor(view: View) {
     this.slider.addEventListener('input', () => view.move(this.slider.valueAsNumber));
@@ -31,7 +31,7 @@ export class Moment {
     markOnly(this.events, event);
     this.topology.replaceChildren(stage ? one('svg', stage).cloneNode(true) : '');
     const state = stage?.querySelector('figcaption span')?.textContent;
-    this.told.textContent = `${at.toFixed(2)} s` + (state ? `: ${state}` : '') +
+    this.output.textContent = `${at.toFixed(2)} s` + (state ? `: ${state}` : '') +
       (event ? `. Last event: ${event.cells[1].textContent?.split(': ')[0]}` : '');
   }
 }

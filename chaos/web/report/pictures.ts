@@ -1,5 +1,5 @@
-// Lets an SVG over time follow the view. All in it is placed by per cent of its width, so it is
-// zoomed by putting it into a wider one, behind a window; letters and outlines keep their size.
+// Zooms SVG timelines with the view. Their content is positioned in percent of the width, so
+// zooming places them in a wider, clipped element. Text and outlines keep their size.
 import {LEFT, type View, WIDE} from 'chaos/web/report/view';
 import {all, setAttributes, svg} from 'chaos/web/shared/dom';
 

@@ -1,4 +1,4 @@
-// What all parts of the page follow: the stretch of the run that is shown, and a moment in it.
+// Holds the visible time range and the selected time, which all parts of the report follow.
 import {all} from 'chaos/web/shared/dom';
 
 /** From and to, in seconds. */

@@ -1,4 +1,4 @@
-// Makes and finds elements. A string always becomes text, never markup.
+// Creates and finds elements. A string always becomes text, never markup.
 
 /** `true` sets an attribute without a value; `false` and `undefined` remove it. */
 export type Attributes = Record<string, string | number | boolean | undefined>;

@@ -1,4 +1,4 @@
-// The lower part of a server's card: its log as a strip, what it holds, and its client.
+// Draws the lower part of a server's card, which shows its log, its data and its client.
 import {offset, seconds} from 'chaos/web/cluster/units';
 import {type Child, html, svg} from 'chaos/web/shared/dom';
 import {MARKS} from './clients';
@@ -25,7 +25,7 @@ function drawLog({node, longest}: SimulatedServer): SVGElement {
 }
 
 export function drawDetails(server: SimulatedServer): Child[] {
-  const {node, told} = server;
+  const {node, reply} = server;
   const values = Object.values(node.values).filter((value) => value !== null);
   const note = (text: string) => html('p', {class: 'quiet'}, text);
   return [
@@ -33,8 +33,8 @@ export function drawDetails(server: SimulatedServer): Child[] {
       : [drawLog(server), note(`log: ${node.commit} of ${logLength(node)} committed`)],
     ...values.length > 1 ? [note(`accounts: ${values.join(', ')}`)] : [],
     ...node.clock ? [note(`clock ${offset(node.clock)}`)] : [],
-    ...told ? [html('p', {class: `told ${told.past ? 'past' : ''}`, title: told.reason},
-      html('b', {class: told.fate}, MARKS[told.fate]), ` ${told.words}`,
-      html('time', {}, told.at === undefined ? '' : seconds(told.at)))] : [],
+    ...reply ? [html('p', {class: `reply ${reply.past ? 'past' : ''}`, title: reply.reason},
+      html('b', {class: reply.fate}, MARKS[reply.fate]), ` ${reply.words}`,
+      html('time', {}, reply.at === undefined ? '' : seconds(reply.at)))] : [],
   ];
 }

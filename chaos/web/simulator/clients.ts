@@ -6,7 +6,7 @@ import type {Operation} from '../wasm/types';
 export const MARKS = {ok: '✓', refused: '✕', unknown: '?', open: '…'};
 export type Fate = keyof typeof MARKS;
 
-export interface Told {
+export interface Reply {
   fate: Fate;
   words: string;
   /** The server's own words. */
@@ -57,7 +57,7 @@ export function tally(operations: Operation[]): string {
   return `${ok} served, ${refused} refused${unknown ? `, ${unknown} unknown` : ''}`;
 }
 
-function toldOne(run: Run, recent: Operation[], all: Operation[], at: number): Told {
+function replyOne(run: Run, recent: Operation[], all: Operation[], at: number): Reply {
   const last = recent.filter(({began, ended}) => ended <= at || at - began > WAIT_MS).at(-1);
   if (!last) return {fate: 'open', words: 'Client is idle'};
   if (last.ended > at) return {fate: 'open', words: 'Client is waiting'};
@@ -71,7 +71,7 @@ function toldOne(run: Run, recent: Operation[], all: Operation[], at: number): T
     words: `${past ? 'Earlier:' : 'Client'} ${describeOperation(run, last)}`};
 }
 
-function toldMany(clients: number, recent: Operation[], at: number): Told {
+function replyMany(clients: number, recent: Operation[], at: number): Reply {
   const over = recent.filter(({ended}) => ended <= at);
   const served = over.filter((operation) => fateOf(operation) === 'ok').length;
   return {fate: served * 2 >= over.length ? 'ok' : 'refused', waiting: recent.length - over.length,
@@ -79,12 +79,12 @@ function toldMany(clients: number, recent: Operation[], at: number): Told {
 }
 
 /** For each server; undefined for one without clients. */
-export function toldAt(run: Run, at: number): (Told | undefined)[] {
+export function replyAt(run: Run, at: number): (Reply | undefined)[] {
   const recent = run.operations(at - RECENT_MS, at).sort((a, b) => a.began - b.began);
   return run.summary.nodes.map((_, i) => {
     const clients = run.summary.clients.filter((node) => node === i).length;
     const own = recent.filter(({node}) => node === i);
     if (clients === 0) return undefined;
-    return clients === 1 ? toldOne(run, own, recent, at) : toldMany(clients, own, at);
+    return clients === 1 ? replyOne(run, own, recent, at) : replyMany(clients, own, at);
   });
 }

@@ -1,4 +1,4 @@
-// The controls of time, and the list of what happened, which leads back to each moment.
+// Provides the playback controls, and the event log that links back to each event.
 import {seconds} from 'chaos/web/cluster/units';
 import {button, setText, update} from 'chaos/web/cluster/widgets';
 import {html, one, setAttributes} from 'chaos/web/shared/dom';
@@ -8,7 +8,7 @@ import {sceneOf} from './scene';
 import {repairMoves} from './source';
 import type {Stage} from './stage';
 
-const STORY_LINES = 8;
+const EVENT_LINES = 8;
 
 const slider = one<HTMLInputElement>('#time');
 
@@ -50,8 +50,8 @@ export function showControls(player: Player): void {
 }
 
 export function showStory(player: Player, [{moments}]: Stage[]): void {
-  const told = moments.filter(({at, sentences}) => at <= player.now && sentences.length > 0);
-  update(one('#story'), told.slice(-STORY_LINES).reverse(), (lines) => lines.length === 0
+  const past = moments.filter(({at, sentences}) => at <= player.now && sentences.length > 0);
+  update(one('#event-log'), past.slice(-EVENT_LINES).reverse(), (lines) => lines.length === 0
     ? [html('li', {}, 'Nothing has happened yet.')]
     : lines.map(({at, sentences}) => html('li', {},
       button(at < 0 ? 'start' : seconds(at), () => player.seek(at), {title: 'Go to this moment'}),

@@ -1,4 +1,4 @@
-// Leads through a lesson: the question, then the run, then the reason.
+// Guides the user through a lesson: it asks the question, plays the run and explains it.
 import {button, update} from 'chaos/web/cluster/widgets';
 import {type Child, html, one} from 'chaos/web/shared/dom';
 import {FREE_PLAY, type Lesson, LESSONS} from './lessons';
@@ -101,7 +101,7 @@ export function showGuide(player: Player, stages: Stage[]): void {
     ...split.map(aboutSplit),
     ...over || split.length > 0 ? [] : [html('p', {}, free && asks
       ? 'These servers now have a bug. Imagine a partition that isolates their leader.'
-      : lesson.story)],
+      : lesson.scenario)],
     ...over ? explain(player, outcome) : asks ? ask(player) : [invitation(split.length > 0)],
     ...takenOver ? [html('p', {class: 'quiet'}, 'Your steps replace the planned ones.')] : [],
     ...over || !asks

@@ -1,4 +1,4 @@
-// Below the picture: what the clients of each server were told, over time.
+// Draws a timeline of the responses that each server's clients received.
 import {update} from 'chaos/web/cluster/widgets';
 import {html, setAttributes, svg} from 'chaos/web/shared/dom';
 import type {Operation} from '../wasm/types';

@@ -1,5 +1,5 @@
-// The simulator's page. Controls change the player; each change asks for one frame, which draws
-// the player's state. While it is paused, nothing runs.
+// Starts the simulator page. The controls change the player, and each change requests one frame
+// that draws its state. Nothing runs while the player is paused.
 import {isMenuOpen} from 'chaos/web/cluster/menu';
 import {notify, reducedMotion} from 'chaos/web/cluster/widgets';
 import {one} from 'chaos/web/shared/dom';

@@ -1,8 +1,6 @@
-// The messages of a moment as dots.
-//
-// A message crosses a cable in a fraction of a millisecond, so its way is stretched for the eye: a
-// request sets out early and arrives on time, an answer leaves on time and arrives late. An answer
-// is thus never seen before its request has arrived.
+// Draws the messages in flight as dots. A message crosses a link in a fraction of a millisecond, so
+// its travel time is stretched: a request leaves early and arrives on time, and a response leaves
+// on time and arrives late. A response therefore never appears before its request has arrived.
 import {has} from 'chaos/web/cluster/links';
 import type {Dot} from 'chaos/web/cluster/view';
 import type {Run} from '../wasm/engine';

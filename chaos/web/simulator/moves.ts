@@ -1,5 +1,5 @@
-// What a user did, as words that fit into an address, and as steps of an experiment.
-// Moves may come from a stranger's link: they become steps through this table alone.
+// Converts the user's moves to words for a URL, and to steps of an experiment. Moves may come from
+// an untrusted link, so only the table in this file can turn them into steps.
 import type {Step} from '../wasm/types';
 
 export interface Move {

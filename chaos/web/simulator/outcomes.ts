@@ -1,4 +1,4 @@
-// Which answer to a lesson's question was right is read from the run, never looked up.
+// Determines the correct answer to a lesson's question from the actual run.
 import type {Finding} from '../wasm/types';
 import {fateOf} from './clients';
 import type {Stage} from './stage';

@@ -1,7 +1,6 @@
-// The state of the page: a scene, its runs, and the moment that is shown.
-//
-// A run is recorded whole, so time is only a number here. A move plays the scene again with one
-// more step; the seed keeps all before it as it was.
+// Holds the state of the page: a scene, its runs and the selected time. Each run is recorded in
+// full, so any time can be shown. A move replays the scene with one more step, and the seed keeps
+// everything before that step the same.
 import {notify} from 'chaos/web/cluster/widgets';
 import type {Engine, Run, Stride} from '../wasm/engine';
 import {FREE_PLAY} from './lessons';
@@ -46,7 +45,7 @@ export class Player {
     this.moveTo(at);
   }
 
-  /** As `load`, but tells the user what can't be played. */
+  /** As `load`, but shows an error if the scene can't be played. */
   change(changes: Partial<Scene>, at = this.now): boolean {
     try {
       this.load({...this.scene, ...changes}, at);

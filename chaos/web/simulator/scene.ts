@@ -1,4 +1,4 @@
-// A scene is all that decides a run: a lesson, its settings and the user's moves.
+// A scene holds everything that determines a run: a lesson, its settings and the user's moves.
 import type {Engine, Run} from '../wasm/engine';
 import type {Experiment, Value} from '../wasm/types';
 import {FREE_PLAY, type Lesson} from './lessons';

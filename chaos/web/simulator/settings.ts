@@ -1,4 +1,4 @@
-// The choice of lesson, store, number of servers and seed, and the switches of raftkv's defects.
+// Lets the user choose the lesson, the store, the number of servers, the seed and raftkv's bugs.
 import {all, html, one} from 'chaos/web/shared/dom';
 import {openLesson} from './guide';
 import {FREE_PLAY, LESSONS} from './lessons';

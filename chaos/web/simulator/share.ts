@@ -1,4 +1,4 @@
-// Takes a scene elsewhere: as a link, as commands for a terminal, as a history.
+// Exports a scene as a link, as terminal commands or as a history.
 import {button, notify, save} from 'chaos/web/cluster/widgets';
 import {type Child, html, one} from 'chaos/web/shared/dom';
 import type {Run} from '../wasm/engine';

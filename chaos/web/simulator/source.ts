@@ -1,4 +1,4 @@
-// From the picture's gestures and menus to moves.
+// Turns the picture's gestures and menu choices into moves.
 import {has, touches, without} from 'chaos/web/cluster/links';
 import type {Cable, Link, Source} from 'chaos/web/cluster/view';
 import type {NodeState} from '../wasm/types';

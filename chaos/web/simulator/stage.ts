@@ -1,4 +1,4 @@
-// One store on the page: its picture, its lanes and its verdict.
+// Shows one store on the page, with its picture, its timeline and its verdict.
 import {Picture} from 'chaos/web/cluster/picture';
 import {reducedMotion, setText, update} from 'chaos/web/cluster/widgets';
 import {html} from 'chaos/web/shared/dom';
@@ -11,7 +11,7 @@ import {FREE_PLAY} from './lessons';
 import {exactDots, stretchedDots} from './messages';
 import type {Player} from './player';
 import {simulatorSource} from './source';
-import {type Moment, momentsOf} from './story';
+import {type Moment, momentsOf} from './events';
 import {drawFindings, headline} from './verdict';
 import {type SimulatedServer, viewOf} from './view';
 

@@ -1,4 +1,4 @@
-// The checkers' findings, and the few operations that show a failure.
+// Shows the checkers' findings, and the operations that demonstrate a failure.
 import {seconds} from 'chaos/web/cluster/units';
 import {type Child, html, svg} from 'chaos/web/shared/dom';
 import type {Run} from '../wasm/engine';

@@ -1,17 +1,17 @@
-// From a moment of a run to what the picture shows.
+// Converts the state of a run at one time to the view that the picture shows.
 import {pairs} from 'chaos/web/cluster/links';
 import {count} from 'chaos/web/cluster/units';
 import type {Link, Server, View} from 'chaos/web/cluster/view';
 import type {Run} from '../wasm/engine';
 import type {NodeState, State} from '../wasm/types';
-import {type Told, toldAt} from './clients';
+import {type Reply, replyAt} from './clients';
 import {describeRole} from './roles';
 
 export interface SimulatedServer extends Server {
   node: NodeState;
   /** The longest log of all, so that strips can be compared. */
   longest: number;
-  told?: Told;
+  reply?: Reply;
 }
 
 export interface NamedFault {
@@ -60,12 +60,12 @@ export function viewOf(run: Run, at: number): View<SimulatedServer> {
   const names = run.summary.nodes;
   const cuts = cutsOf(run, state);
   const longest = Math.max(...state.nodes.map(logLength));
-  const told = toldAt(run, at);
+  const reply = replyAt(run, at);
   return {
     servers: state.nodes.map((node, i) => ({
       name: names[i], ...describeRole({names, nodes: state.nodes, cuts}, i),
       ...hasExited(run, state, i, at) ? EXITED : {},
-      node, longest, told: told[i], crowd: names.length === 1 ? told[i]?.waiting : 0,
+      node, longest, reply: reply[i], crowd: names.length === 1 ? reply[i]?.waiting : 0,
       caption: node.state === 'down' ? undefined : holdings(run, node),
     })),
     cables: pairs(names),

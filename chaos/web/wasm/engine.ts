@@ -1,5 +1,5 @@
-// The simulator in a browser: exports.c with types. A run is played to its end at once, and can
-// then be asked about any moment.
+// Wraps exports.c in a typed interface. A run is simulated to its end at once, and its state at any
+// time can then be queried.
 import type {Experiment, Finding, Message, Operation, State, Summary, Value}
   from 'chaos/web/wasm/types';
 

@@ -1,5 +1,5 @@
-/* A tool of the build: of the files that it is given, prints the experiments that the simulator can
- * play as one JSON object. examples/cap/bank.yaml is its member "cap/bank". */
+/* This build tool converts YAML files to one JSON object, in which examples/cap/bank.yaml
+ * becomes the member "cap/bank". It leaves out examples that the simulator cannot run. */
 #include <stdio.h>
 #include <string.h>
 
@@ -32,9 +32,11 @@ static int append_file(const char *path, struct text *out, struct error *error)
     int code = text_file_read(path, EXPERIMENT_TEXT_MAX, &content, error);
     if (code == 0)
         code = document_parse(text_get(&content), content.length, path, &document, error);
-    if (code == 0)
+    bool is_example = strncmp(path, "examples/", 9) == 0;
+    if (code == 0 && is_example)
         code = experiment_read(&document, path, &experiment, error);
-    if (code == 0 && sim_check(&(struct sim_setup){.experiment = &experiment}, NULL) == 0)
+    if (code == 0 && document.root &&
+        (!is_example || sim_check(&(struct sim_setup){.experiment = &experiment}, NULL) == 0))
         append_value(document.root, text_get(&name), out);
     experiment_free(&experiment);
     document_free(&document);

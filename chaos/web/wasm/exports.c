@@ -1,8 +1,7 @@
-/* Theory of operation
- *
- * What engine.ts calls. There is no YAML reader for WebAssembly, so an experiment comes as the tree
- * that one would make, value by value; from there on the code is that of `sever sim`. A text that
- * is returned is valid until the next call. Times are milliseconds since the clients began. */
+/* These are the functions that engine.ts calls. WebAssembly has no YAML parser here, so an
+ * experiment arrives as a document tree, one value at a time. From there on, the code is that of
+ * `sever sim`. A returned text is valid until the next call. Times are milliseconds since the
+ * clients started. */
 #include <math.h>
 #include <stdlib.h>
 
@@ -91,7 +90,7 @@ EXPORT(destroy) void destroy(struct run *run)
     free(run);
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- queries --------------------------------------------------------------------------------- */
 
 /* The nearest moment of the run. */
 static uint64_t to_ns(const struct run *run, double ms)

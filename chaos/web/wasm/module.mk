@@ -1,4 +1,4 @@
-# The simulator as WebAssembly, and the page around it. Plain `make` needs nothing of this.
+# This builds the simulator as WebAssembly, and the page around it. Plain `make` needs neither.
 $(eval $(call module,chaos/web/wasm,pure proxy/base chaos/experiment chaos/sim examples/raftkv/core/raft.h,))
 WASM_CC ?= clang
 WASM := $(BUILD)/wasm
@@ -33,6 +33,12 @@ $(WASM)/list-examples: $(BUILD)/obj/chaos/web/wasm/examples.o $$(call all_archiv
 	$(call say,LINK,$@)$(call link)
 $(WASM)/examples.json: $(WASM)/list-examples $(sort $(filter-out examples/ci/% examples/compose/%,$(wildcard examples/*/*.yaml)))
 	$(call say,LIST,$@)$^ >$@
+
+$(WASM)/lessons.json: $(WASM)/list-examples chaos/lessons $(LESSONS)
+	$(call say,LIST,$@)$< $(LESSONS) >$@
+LESSON_BUNDLES := $(BUILD)/web/chaos/web/simulator/main.js $(addprefix $(BUILD)/tests/browser/,test_links test_scene)
+$(LESSON_BUNDLES): BUNDLE_FLAGS = --alias:lesson-files=$(abspath $(WASM)/lessons.json)
+$(LESSON_BUNDLES): $(WASM)/lessons.json
 
 $(SIM_PAGE): chaos/web/wasm/page.sh chaos/web/simulator/index.html \
     $(addprefix $(BUILD)/web/chaos/web/simulator/main.,css js) $(WASM)/sim.wasm $(WASM)/examples.json

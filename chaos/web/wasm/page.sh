@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the simulator's page as one file: its two marked lines are replaced by all that it needs.
+# Prints the simulator page as one file. It replaces two marked lines with the styles and scripts.
 #   usage: page.sh INDEX.html STYLE.css SCRIPT.js MODULE.wasm EXAMPLES.json
 set -eu
 

@@ -1,5 +1,5 @@
-/* qsort and qsort_r that leave equal items in their order, as glibc's do and WASI's qsort does not:
- * a browser then finds the same evidence as a terminal. A merge sort of pointers. */
+/* Implements qsort and qsort_r as a stable merge sort of pointers. WASI's qsort is not stable,
+ * unlike glibc's, so the browser would otherwise find different evidence than the terminal. */
 #include "chaos/web/wasm/sort.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* WASI's C library lacks qsort_r. This is put in front of each file that is compiled for it. */
+/* WASI's C library lacks qsort_r, so this header is included in every file compiled for it. */
 #ifndef SEVER_CHAOS_WEB_WASM_SORT_H
 #define SEVER_CHAOS_WEB_WASM_SORT_H
 

@@ -1,5 +1,5 @@
-// A run of the page as commands for a shell. Its steps may come from a stranger's link: whatever
-// they hold stays text, in YAML and in the shell.
+// Writes a run as shell commands. Its steps may come from an untrusted link, so all values are
+// quoted for both YAML and the shell.
 import type {Experiment, Value} from 'chaos/web/wasm/types';
 
 const FILE = 'scene.yaml';

@@ -1,6 +1,6 @@
-// What the simulator takes and tells in a browser. Times are milliseconds, with fractions, since
-// the clients began, as `at` in a timeline: the first election has negative times. Nodes are
-// indexes into `Summary.nodes`.
+// Defines the inputs and outputs of the simulator in the browser. Times are fractional milliseconds
+// since the clients started, like `at` in a timeline, so the first election has negative times.
+// Nodes are indexes into `Summary.nodes`.
 
 /** A value of an experiment's file. Those of the examples are all strings: `nodes: "3"`. */
 export type Value = string | number | readonly Value[] | {readonly [key: string]: Value};

@@ -1,4 +1,4 @@
-// What happened in a run, as sentences: the differences between one state and the next.
+// Describes the events of a run in sentences, by comparing each state with the next.
 import {pairs, sides, touches} from 'chaos/web/cluster/links';
 import {list, offset} from 'chaos/web/cluster/units';
 import type {Link} from 'chaos/web/cluster/view';
@@ -54,7 +54,7 @@ function differences(run: Run, was: State, is: State, at: number): string[] {
     ({name, type}) => type !== 'cut' && !other.faults.some((fault) => fault.name === name))
     .map(({links, label}) => `${links[0].join('–')}: ${label}.`);
   const cuts = cutsOf(run, is);
-  const isStep = run.summary.steps.some((step) => step.at === at); // a drift is told only then
+  const isStep = run.summary.steps.some((step) => step.at === at); // a drift is reported only then
   return [
     ...cutsOf(run, was).join() === cuts.join() ? [] : [describeCuts(names, cuts)],
     ...onlyIn(was, is).map((words) => `Fault removed from ${words}`),
