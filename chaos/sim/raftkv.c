@@ -1,5 +1,5 @@
-/* raftkv under virtual time: the node that its server runs, with a disk in memory. Between nodes go
- * the frames of its wire, one at a time. */
+/* This file runs the node of raftkv's server in virtual time, with a disk in memory. Nodes exchange
+ * the frames of its wire protocol one at a time. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
