@@ -1,3 +1,5 @@
+/* Finds the command that the user asked for, and runs it or prints its help. The completion script
+ * reads the lists under "Commands:", "Options:" and "Types:" from that help. */
 #include "ctl/command.h"
 #include "ctl/input/fault_words.h"
 #include "ctl/synonyms.h"
@@ -11,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proxy/fault/ruleset_parameter_text.h"
 #include "proxy/wire/token.h"
 
 const struct command *command_find(const char *name)
@@ -83,23 +86,6 @@ static void append_options(struct text *text, uint64_t options)
     }
 }
 
-/* Wraps each line of the text at spaces to HELP_WIDTH. Counting bytes is close enough, because the
- * text is almost all ASCII. */
-static void append_wrapped(struct text *text, const char *rest)
-{
-    while (*rest) {
-        size_t length = strcspn(rest, "\n");
-        if (length > HELP_WIDTH) {
-            length = HELP_WIDTH;
-            while (rest[length] != ' ')
-                length--;
-        }
-        text_append(text, "%.*s\n", (int)length, rest);
-        rest += length;
-        rest += *rest != '\0';
-    }
-}
-
 void command_format_overview(struct text *text)
 {
     text_append(
@@ -123,12 +109,21 @@ void command_format_help(struct text *text, const struct command *command)
     text_append(text, "usage: severctl %s%s%s\n\n%c%s.\n", command->name,
                 command->arguments[0] ? " " : "", command->arguments,
                 toupper((unsigned char)command->summary[0]), command->summary + 1);
-    struct text details = {0};
-    text_append(&details, "%s", command->details);
-    if (command->run == run_fault)
-        text_append(&details, "\n\n%s", fault_link_words);
-    append_wrapped(text, text_get(&details));
-    text_free(&details);
+    struct text list = {0};
+    enum ruleset_fault_type type;
+    text_append_wrapped(text, command->details, 0, HELP_WIDTH);
+    if (command->run == run_fault && fault_words_find(command->name, &type)) {
+        text_append(text, "\n");
+        text_append_wrapped(text, fault_link_words, 0, HELP_WIDTH);
+        text_append(text, "\nParameters (see FAULT-MODEL.md):\n  ");
+        ruleset_parameter_list(type, &list);
+    } else if (command->run == run_faults) {
+        text_append(text, "\nTypes:\n  ");
+        for (type = 0; type < RULESET_FAULT_TYPES; type++)
+            text_append(&list, "%s%s", type ? ", " : "", ruleset_fault_type_name(type));
+    }
+    text_append_wrapped(text, text_get(&list), 2, HELP_WIDTH);
+    text_free(&list);
     text_append(text, "\nOptions:\n");
     append_options(text, command->options | OPTION_COMMON);
     text_append(text, "\nExample:\n  %s\n", command->example);

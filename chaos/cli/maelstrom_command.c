@@ -1,4 +1,5 @@
-/* sever maelstrom: nodes that were written for Maelstrom, with its command line and exit codes. */
+/* `sever maelstrom` tests nodes that were written for Maelstrom. It has Maelstrom's command line
+ * and exit codes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -31,9 +32,10 @@ struct attempt {
 
 static void print_usage(FILE *out)
 {
-    struct text options = {0}, faults = {0};
+    struct text options = {0}, list = {0}, faults = {0};
     maelstrom_options_help(&options);
-    maelstrom_options_list_faults(&faults);
+    maelstrom_options_list_faults(&list);
+    text_append_wrapped(&faults, text_get(&list), 11, 90);
     fprintf(
         out,
         "usage: sever maelstrom test -w WORKLOAD --bin FILE [OPTION]... [-- ARGUMENT...]\n"
@@ -43,12 +45,12 @@ static void print_usage(FILE *out)
         "The serve command writes the results to an HTML file and opens it in a browser.\n\n%s\n"
         "workloads: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka,\n"
         "           txn-list-append, txn-rw-register\n"
-        "faults:    partition, one-way, kill, pause, and these, which take values (loss:5%%):\n"
-        "           %s\n"
-        "           clock (clock:-1s, clock:freeze)\n"
+        "faults:    partition, one-way, kill, pause, and these, shown with their default values:\n"
+        "           %s"
         "exit:      0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 crashed\n"
         "See MAELSTROM.md for the manual.\n",
         text_get(&options), text_get(&faults));
+    text_free(&list);
     text_free(&faults);
     text_free(&options);
 }

@@ -68,7 +68,7 @@ int maelstrom_options_parse(int argc, char **argv, maelstrom_read_fn *read,
 void maelstrom_options_free(struct maelstrom_options *options);
 /* Appends a line for each option. */
 void maelstrom_options_help(struct text *out);
-/* Fills an empty text with the words of the faults that can meet messages, a comma behind each. */
+/* Appends the faults that take values, each with its defaults: "delay:200ms, loss:20%, ...". */
 void maelstrom_options_list_faults(struct text *out);
 
 /* Adds one of --nemesis, "loss:5%:link=n0->n1", to options that have their nodes. */

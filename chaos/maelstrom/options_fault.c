@@ -1,4 +1,4 @@
-/* One fault of --nemesis: the words of its severctl command, with colons between them. */
+/* Reads one fault of --nemesis. It is written like its severctl command, with colons for spaces. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,9 +83,14 @@ void maelstrom_options_list_faults(struct text *out)
 {
     for (enum ruleset_fault_type type = 0; type < RULESET_FAULT_TYPES; type++) {
         const struct fault_type *row = fault_type_of(type);
-        if (row->on_datagrams && row->verb.summary)
-            text_append(out, "%s%s,", out->length ? " " : "", row->verb.word);
+        if (!row->on_datagrams || !row->verb.summary)
+            continue;
+        text_append(out, "%s", row->verb.word);
+        for (size_t i = 0; i < FAULT_VALUES_MAX && row->verb.values[i].usual; i++)
+            text_append(out, ":%s", row->verb.values[i].usual);
+        text_append(out, ", ");
     }
+    text_append(out, "clock:-1s");
 }
 
 static int read_type(struct fault_reading *self, const char *word)
@@ -105,8 +110,7 @@ static int read_type(struct fault_reading *self, const char *word)
     struct text words = {0};
     maelstrom_options_list_faults(&words);
     error_set(self->error, -EINVAL,
-              "write partition, one-way, kill or pause without a value, or one of %s clock, as in "
-              "loss:5%%",
+              "write partition, one-way, kill or pause without a value, or one of %s",
               text_get(&words));
     text_free(&words);
     return -EINVAL;

@@ -200,17 +200,9 @@ void option_append_help(const struct option_row *rows, size_t column, struct tex
         text_append(&help, "%s", row->help);
         if (row->fallback)
             text_append(&help, " [%s]", row->fallback);
-        for (const char *at = text_get(&help); *at; at += *at == ' ') {
-            size_t used = out->length - start, length = strlen(at), room = HELP_WIDTH - column;
-            while (length > room && strcspn(at, " ") < length)
-                do
-                    length--;
-                while (at[length] != ' ');
-            text_append(out, "%*s%.*s\n", (int)(used + 2 > column ? 2 : column - used), "",
-                        (int)length, at);
-            start = out->length;
-            at += length;
-        }
+        size_t used = out->length - start;
+        text_append(out, "%*s", (int)(used + 2 > column ? 2 : column - used), "");
+        text_append_wrapped(out, text_get(&help), column, HELP_WIDTH);
         text_free(&help);
     }
 }

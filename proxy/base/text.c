@@ -107,6 +107,17 @@ size_t text_format_decimal(int64_t value, char buffer[TEXT_DECIMAL_MAX])
     return length;
 }
 
+void text_append_wrapped(struct text *text, const char *words, size_t indent, size_t width)
+{
+    for (const char *at = words; *at; at += *at != '\0') {
+        size_t length = strcspn(at, "\n"), first_word = strcspn(at, " \n");
+        while (length > first_word && (indent + length > width || !strchr(" \n", at[length])))
+            length--;
+        text_append(text, "%*s%.*s\n", at == words ? 0 : (int)indent, "", (int)length, at);
+        at += length;
+    }
+}
+
 void text_clear(struct text *text)
 {
     text->length = 0;

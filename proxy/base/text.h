@@ -21,6 +21,10 @@ void text_append(struct text *text, const char *format, ...) __attribute__((form
 void text_append_va(struct text *text, const char *format, va_list args)
     __attribute__((format(printf, 2, 0)));
 void text_append_bytes(struct text *text, const void *bytes, size_t length);
+/* Appends the words, broken at spaces into lines that end before column `width`, and ends the last
+ * line. The caller has filled `indent` columns of the first line; the other lines are indented by
+ * as much. Newlines in the words are kept. Columns are counted in bytes. */
+void text_append_wrapped(struct text *text, const char *words, size_t indent, size_t width);
 void text_clear(struct text *text); /* keeps the memory */
 void text_free(struct text *text);
 

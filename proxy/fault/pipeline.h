@@ -213,16 +213,13 @@ struct fault_stage {
             uint32_t left;            /* bytes that it still carries */
         } trace;
         struct {
-            uint64_t passed_bytes;
-            bool reached;
-        } limit;
-        struct {
             uint64_t segments; /* so far */
             uint8_t state;     /* of the model */
         } loss;
         uint64_t since_ns;      /* flap, ntp: when it was set; timeout, reset_peer: see those */
         uint64_t position;      /* corrupt: in the stream */
         uint64_t pushed_before; /* slicer: the pipeline's pushed when it began */
+        uint64_t own[5]; /* for any other type, which names the indexes in its file; starts as 0 */
     };
 };
 

@@ -16,6 +16,7 @@
 
 #include "proxy/base/clock_rule.h"
 #include "proxy/base/error.h"
+#include "proxy/fault/type_list.h"
 
 enum {
     RULESET_NAME_MAX = 64,        /* bytes with the NUL */
@@ -28,6 +29,7 @@ enum {
     RULESET_FAULTS_MAX = 16384,
     RULESET_PARTITIONS_MAX = 1024,
     RULESET_LINKS_MAX = 1 << 18, /* over all partitions: bounds memory */
+    RULESET_OWN_MAX = 8,         /* the number of elements in ruleset_fault.own */
     RULESET_TABLES_MAX = 64,
     RULESET_VALUES_MAX = 1 << 22, /* over all tables */
 };
@@ -104,17 +106,8 @@ struct ruleset_partition {
     struct ruleset_span span;
 };
 
-/* The types of faults, in the order of their numbers: RULESET_FLAP, whose row (type.h) is
- * fault_type_flap. */
-#define RULESET_FAULT_TYPE_LIST(TYPE)                                                              \
-    TYPE(LATENCY, latency), TYPE(LOSS, loss), TYPE(RATE, rate), TYPE(TRACE, trace),                \
-        TYPE(FLAP, flap), TYPE(CORRUPT, corrupt), TYPE(DUPLICATE, duplicate),                      \
-        TYPE(REORDER, reorder), TYPE(TRUNCATE, truncate), TYPE(SLICER, slicer),                    \
-        TYPE(SLOW_CLOSE, slow_close), TYPE(TIMEOUT, timeout), TYPE(RESET_PEER, reset_peer),        \
-        TYPE(LIMIT_DATA, limit_data), TYPE(ACCEPT_DELAY, accept_delay), TYPE(REJECT, reject),      \
-        TYPE(NOOP, noop), TYPE(NTP, ntp)
-#define RULESET_FAULT_TYPE(NAME, name) RULESET_##NAME
-enum ruleset_fault_type { RULESET_FAULT_TYPE_LIST(RULESET_FAULT_TYPE), RULESET_FAULT_TYPES };
+#define RULESET_FAULT_TYPE(NAME, name) RULESET_##NAME,
+enum ruleset_fault_type { RULESET_FAULT_TYPE_LIST(RULESET_FAULT_TYPE) RULESET_FAULT_TYPES };
 enum ruleset_distribution {
     RULESET_UNIFORM,
     RULESET_NORMAL,
@@ -236,10 +229,14 @@ struct ruleset_fault {
         struct {
             uint32_t probability_ppb; /* of each new connection, or datagram */
         } reject;
-        struct {
-            int64_t offset_ns;
-            int64_t drift_ppb; /* from when it was set */
-        } ntp;
+        /* A type whose parameters are used only in its own file keeps one in each element, and
+         * names the indexes there. Only the types above need members of their own. */
+        union {
+            uint64_t ns, bytes, bytes_per_s;
+            int64_t offset_ns, drift_ppb;
+            uint32_t ppb, count;
+            bool flag;
+        } own[RULESET_OWN_MAX];
     };
     char set_by[RULESET_NAME_MAX];
     int64_t set_at_ns;

@@ -4,6 +4,8 @@
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 
+enum { PASSED_BYTES, REACHED }; /* indexes of fault_stage.own */
+
 static enum stage_verdict push(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                                struct fault_unit *unit, struct stage_outcome *outcome)
 {
@@ -11,21 +13,21 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
     uint64_t limit = stage->spec->limit_data.bytes;
     if (unit->end)
         return STAGE_PASS;
-    if (stage->limit.reached) {
+    if (stage->own[REACHED]) {
         outcome->cause = FAULT_CAUSE_DISCARD;
         return STAGE_DROP;
     }
-    if (stage->limit.passed_bytes >= limit) {
-        stage->limit.reached = true;
+    if (stage->own[PASSED_BYTES] >= limit) {
+        stage->own[REACHED] = true;
         return STAGE_END;
     }
-    stage->limit.reached = unit->bytes >= limit - stage->limit.passed_bytes;
-    if (stage->limit.reached) {
-        unit->bytes = (uint32_t)(limit - stage->limit.passed_bytes);
+    stage->own[REACHED] = unit->bytes >= limit - stage->own[PASSED_BYTES];
+    if (stage->own[REACHED]) {
+        unit->bytes = (uint32_t)(limit - stage->own[PASSED_BYTES]);
         unit->last = true;
     }
-    stage->limit.passed_bytes += unit->bytes;
-    return stage->limit.reached ? STAGE_TOUCH : STAGE_PASS;
+    stage->own[PASSED_BYTES] += unit->bytes;
+    return stage->own[REACHED] ? STAGE_TOUCH : STAGE_PASS;
 }
 
 static const struct stage_operations stage = {

@@ -6,6 +6,8 @@
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"
 
+enum { OFFSET, DRIFT }; /* indexes of ruleset_fault.own */
+
 enum { STRATUM = 1, REFERENCE = 16, RECEIVE = 32, TRANSMIT = 40, HEADER_BYTES = 48 };
 enum { MODE_SERVER = 4, VERSION_MAX = 4, STRATUM_MAX = 15 };
 /* Between receive and transmit time: in interleaved mode as much as a poll interval. */
@@ -48,8 +50,8 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
     if (!bytes || !is_answer(bytes, length))
         return STAGE_PASS;
     int64_t gained_ns =
-        clock_gain((int64_t)(unit->at_ns - stage->since_ns), stage->spec->ntp.drift_ppb);
-    __int128 ahead_ns = clock_add(stage->spec->ntp.offset_ns, gained_ns);
+        clock_gain((int64_t)(unit->at_ns - stage->since_ns), stage->spec->own[DRIFT].drift_ppb);
+    __int128 ahead_ns = clock_add(stage->spec->own[OFFSET].offset_ns, gained_ns);
     uint64_t shift = (uint64_t)(ahead_ns * (INT64_C(1) << 32) / CLOCK_NS_PER_S);
     if (shift == 0)
         return STAGE_PASS;
@@ -67,9 +69,9 @@ static const struct stage_operations stage = {
 #define OFFSET_NS_MAX (UINT64_C(68) * 365 * 86400000000000)
 
 static const struct ruleset_parameter parameters[] = {
-    {"offset_ns", RULESET_PARAMETER_OFFSET, AT(ntp.offset_ns), -OFFSET_NS_MAX, OFFSET_NS_MAX, false,
-     0, "the offset must be within 68 years in either direction"},
-    {"drift_ppb", RULESET_PARAMETER_DRIFT, AT(ntp.drift_ppb), -(uint64_t)CLOCK_DRIFT_PPB_MAX,
+    {"offset_ns", RULESET_PARAMETER_OFFSET, AT(own[OFFSET].offset_ns), -OFFSET_NS_MAX,
+     OFFSET_NS_MAX, false, 0, "the offset must be within 68 years in either direction"},
+    {"drift_ppb", RULESET_PARAMETER_DRIFT, AT(own[DRIFT].drift_ppb), -(uint64_t)CLOCK_DRIFT_PPB_MAX,
      CLOCK_DRIFT_PPB_MAX, false, 0, "the drift must be between -10^9 and 10^9 ppb"},
 };
 

@@ -1,12 +1,13 @@
+/* Finds the description of a fault type by its number. */
 #include "proxy/fault/type.h"
 
 #include <assert.h>
 
-#define ROW(NAME, name) fault_type_##name
-extern const struct fault_type RULESET_FAULT_TYPE_LIST(ROW);
+#define ROW(NAME, name) extern const struct fault_type fault_type_##name;
+RULESET_FAULT_TYPE_LIST(ROW)
 #undef ROW
 
-#define ROW(NAME, name) [RULESET_##NAME] = &fault_type_##name
+#define ROW(NAME, name) [RULESET_##NAME] = &fault_type_##name,
 static const struct fault_type *const types[RULESET_FAULT_TYPES] = {RULESET_FAULT_TYPE_LIST(ROW)};
 
 const struct fault_type *fault_type_of(enum ruleset_fault_type type)

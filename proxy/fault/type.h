@@ -1,10 +1,9 @@
-/* Every type of fault is a row: what documents call it, what it acts on, its parameters, how it is
- * written as a command, and what it does. The row and all behind it stand in one file,
- * stage_NAME.c.
+/* Describes a fault type: its name, the traffic that it acts on, its parameters, its severctl
+ * command and its stage. The description and the stage are defined together in stage_NAME.c.
  *
- * A new type is that file, a name in RULESET_FAULT_TYPE_LIST and its fields in struct ruleset_fault
- * (ruleset.h); what it remembers goes into struct fault_stage. Check, codec, API, experiments,
- * severctl and the tests of their documents read the row; one that is missing doesn't link. */
+ * A new type needs only that file and a line in type_list.h. It keeps its parameters in
+ * ruleset_fault.own and its per-flow state in fault_stage.own. Validation, the API, experiments,
+ * severctl and `sever maelstrom` all work from the description. */
 #ifndef SEVER_FAULT_TYPE_H
 #define SEVER_FAULT_TYPE_H
 

@@ -1,5 +1,5 @@
-/* The command table must agree with --help, the man page, SEVERCTL.md, the completion and the table
- * of faults in API.md. */
+/* The command table must agree with --help, the man page and SEVERCTL.md, and the fault types with
+ * FAULT-MODEL.md. */
 #include "tests/lib/test.h"
 
 #include <ctype.h>
@@ -124,7 +124,11 @@ static void test_man_page_has_each_command_and_common_option(void **state)
     char *page = read_source("ctl/man/severctl.1");
     char wanted[160];
     size_t commands = 0, options = 0;
-    for (const struct command *command; (command = command_at(commands)); commands++) {
+    for (size_t i = 0; command_at(i); i++) {
+        const struct command *command = command_at(i);
+        if (command->run == run_fault)
+            continue;
+        commands++;
         snprintf(wanted, sizeof(wanted), ".It Ic %s\n%c%s.", command->name,
                  toupper((unsigned char)command->summary[0]), command->summary + 1);
         expect_word(page, wanted, "severctl.1");
@@ -150,7 +154,8 @@ static void test_reference_has_each_command_and_option_and_no_other(void **state
     size_t options = 0;
     for (size_t i = 0; command_at(i); i++) {
         snprintf(wanted, sizeof(wanted), "### %s", command_at(i)->name);
-        expect_word(page, wanted, "SEVERCTL.md");
+        if (command_at(i)->run != run_fault)
+            expect_word(page, wanted, "SEVERCTL.md");
     }
     for (const char *p = page; (p = strstr(p, "\n### ")) != NULL; p++) {
         assert_int_equal(sscanf(p, "\n### %31[a-z-]", wanted), 1);
@@ -170,111 +175,29 @@ static void test_reference_has_each_command_and_option_and_no_other(void **state
     free(page);
 }
 
-/* The line of a bash case, "a | b) ...", that names the command; NULL when none does. */
-static char *find_case(char *cases, const char *name)
-{
-    for (char *line = cases; line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL) {
-        char labels[256] = "";
-        if (sscanf(line, " %255[^)\n]", labels) == 1 && has_word(labels, name))
-            return line;
-    }
-    return NULL;
-}
-
-/* The completion: "commands='...'" is the table, in its order; each command's options are in the
- * case that names it. */
-static void test_completion_has_each_command_and_option(void **state)
+/* Each type has a section that begins with its command and its parameters. */
+static void test_fault_model_has_each_command_and_parameter(void **state)
 {
     (void)state;
-    char *script = read_source("ctl/completion/severctl.bash");
-    struct text expected = {0};
-    text_append(&expected, "local commands='");
-    for (size_t i = 0; command_at(i); i++)
-        text_append(&expected, "%s%s", i ? " " : "", command_at(i)->name);
-    text_append(&expected, "'\n");
-    if (!strstr(script, text_get(&expected)))
-        fail_msg("the completion has no line %s", text_get(&expected));
-    text_clear(&expected);
-    text_append(&expected, "local options='");
-    for (size_t j = 0; j < ARGUMENTS_OPTION_COUNT; j++)
-        if (ARGUMENTS_BIT(j) & OPTION_COMMON)
-            text_append(&expected, "%s%s", j ? " " : "", arguments_options[j].name);
-    text_append(&expected, "'\n");
-    assert_non_null(strstr(script, text_get(&expected)));
-    char *cases = strstr(script, "case $command in");
-    assert_non_null(cases);
-    cases = strchr(cases, '\n') + 1;
-    *strstr(cases, "esac") = '\0';
-    for (size_t i = 0; command_at(i); i++) {
-        const struct command *command = command_at(i);
-        text_clear(&expected);
-        for (size_t j = 0; j < ARGUMENTS_OPTION_COUNT; j++)
-            if (ARGUMENTS_BIT(j) & command->options)
-                text_append(&expected, " %s", arguments_options[j].name);
-        char *line = find_case(cases, command->name);
-        if (!line != (expected.length == 0))
-            fail_msg("the completion and the table differ about the options of %s", command->name);
-        if (!line)
-            continue;
-        char given[256];
-        assert_int_equal(sscanf(strstr(line, "+='"), "+='%255[^']", given), 1);
-        for (size_t j = 0; j < ARGUMENTS_OPTION_COUNT; j++)
-            if (ARGUMENTS_BIT(j) & ~(uint64_t)OPTION_COMMON)
-                assert_int_equal(has_word(given, arguments_options[j].name),
-                                 has_word(text_get(&expected), arguments_options[j].name));
-    }
-    text_free(&expected);
-    free(script);
-}
-
-/* What it offers as a fault are the verbs and types that there are. */
-static void test_completion_has_each_verb_and_type(void **state)
-{
-    (void)state;
-    char *script = read_source("ctl/completion/severctl.bash");
-    struct text verbs = {0}, types = {0};
-    text_append(&verbs, "local faults='");
-    text_append(&types, "local types='");
-    for (size_t i = 0; i < RULESET_FAULT_TYPES; i++) {
-        const struct fault_type *type = fault_type_of((enum ruleset_fault_type)i);
-        if (command_find(type->verb.word))
-            text_append(&verbs, "%s%s", i ? " " : "", type->verb.word);
-        text_append(&types, "%s%s", i ? " " : "", type->name);
-    }
-    expect_word(script, text_get(&verbs), "the completion");
-    expect_word(script, text_get(&types), "the completion");
-    text_free(&verbs);
-    text_free(&types);
-    free(script);
-}
-
-/* The parameters' cell of the type in API.md's table: up to the end of its line. */
-static char *find_row(char *page, const char *type)
-{
-    for (char *line = strstr(page, "\n| latency |"); line; line = strstr(line + 1, "\n| ")) {
-        char *cell = strchr(line + 3, '|'), types[64] = "";
-        snprintf(types, sizeof(types), "%.*s", (int)(cell - line), line);
-        if (has_word(types, type))
-            return cell;
-    }
-    fail_msg("API.md has no row for %s", type);
-    return NULL;
-}
-
-static void test_api_document_has_each_parameter(void **state)
-{
-    (void)state;
-    char *page = read_source("proxy/doc/API.md");
-    for (int t = 0; t < RULESET_FAULT_TYPES; t++) {
-        const struct fault_type *type = fault_type_of((enum ruleset_fault_type)t);
-        char *cell = find_row(page, type->name), *end = strchr(cell, '\n'), wanted[64];
+    char *page = read_source("proxy/doc/FAULT-MODEL.md"), wanted[160];
+    for (enum ruleset_fault_type t = 0; t < RULESET_FAULT_TYPES; t++) {
+        const struct fault_type *type = fault_type_of(t);
+        int length = snprintf(wanted, sizeof(wanted), "\n## %s\n\nCommand: `severctl ", type->name);
+        if (type->verb.summary)
+            snprintf(wanted + length, sizeof(wanted) - (size_t)length,
+                     "%s %s`\n\nParameters: ", type->verb.word, type->verb.arguments);
+        const char *section = strcasestr(page, wanted);
+        if (!section)
+            fail_msg("FAULT-MODEL.md has no section that begins with:%s", wanted);
+        char *list = strstr(section, "Parameters: "), *end = strstr(list, "\n\n");
         *end = '\0';
         for (size_t i = 0; i < type->parameter_count; i++) {
             const struct ruleset_parameter *row = &type->parameters[i];
             snprintf(wanted, sizeof(wanted), "**%s**", row->key);
-            expect_word(cell, row->key, "API.md");
-            if (row->required != !!strstr(cell, wanted))
-                fail_msg("API.md is wrong on whether a %s must have %s", type->name, row->key);
+            expect_word(list, row->key, "FAULT-MODEL.md");
+            if (row->required != !!strstr(list, wanted))
+                fail_msg("FAULT-MODEL.md is wrong on whether a %s must have %s", type->name,
+                         row->key);
         }
         *end = '\n';
     }
@@ -309,9 +232,7 @@ int main(void)
         cmocka_unit_test(test_examples_parse),
         cmocka_unit_test(test_man_page_has_each_command_and_common_option),
         cmocka_unit_test(test_reference_has_each_command_and_option_and_no_other),
-        cmocka_unit_test(test_completion_has_each_command_and_option),
-        cmocka_unit_test(test_completion_has_each_verb_and_type),
-        cmocka_unit_test(test_api_document_has_each_parameter),
+        cmocka_unit_test(test_fault_model_has_each_command_and_parameter),
         cmocka_unit_test(test_nearest_command),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

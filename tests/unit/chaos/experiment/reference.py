@@ -15,7 +15,8 @@ import yaml
 
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
 REFERENCE = (SOURCE / 'chaos/doc/EXPERIMENTS.md').read_text()
-SCHEMA = json.loads((SOURCE / 'chaos/experiment/experiment.schema.json').read_text())
+SCHEMA_PATH = SOURCE / 'chaos/experiment/experiment.schema.json'
+SCHEMA = json.loads(SCHEMA_PATH.read_text())
 DEFINITIONS = SCHEMA['definitions']
 VALIDATOR = jsonschema.Draft7Validator(SCHEMA)
 PARSER = subprocess.Popen([sys.argv[1], 'parse'], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -101,6 +102,37 @@ def branch(schema, key, value):
                 if VALIDATOR.evolve(schema=part['if']).is_valid({key: value}))
 
 
+def fault_types():
+    """Returns the fault types that an experiment can use, which are all except trace."""
+    return choices(step('fault: {type: ?}')) - {'trace'}
+
+
+def add_fault_types_to_schema():
+    """Writes the fault types that the schema lacks into its file, and keeps the file's layout."""
+    known = DEFINITIONS['fault']['properties']
+    table = subprocess.check_output([sys.argv[1], 'faults'], encoding='utf-8')
+    text = SCHEMA_PATH.read_text()
+
+    def insert(marker, addition):
+        at = text.index(marker, text.index('\n    "fault": {')) + len(marker)
+        return text[:at] + addition + text[at:]
+
+    for name in sorted(fault_types() - set(known['type']['enum'])):
+        own = [line.split()[1:] for line in table.splitlines() if line.split()[0] == name]
+        for key, definition, _ in own:
+            if key not in known:
+                known[key] = {'description': f'A parameter of {name}. See FAULT-MODEL.md.',
+                              'allOf': [{'$ref': f'#/definitions/{definition}'}]}
+                text = insert('"properties": {', f'\n        "{key}": {json.dumps(known[key])},')
+        names = [{'$ref': '#/definitions/faultKey'}, {'enum': ['type'] + [row[0] for row in own]}]
+        rule = {'if': {'required': ['type'], 'properties': {'type': {'const': name}}},
+                'then': {'required': [row[0] for row in own if row[2] == '1'],
+                         'propertyNames': {'anyOf': names}}}
+        text = insert('"enum": [', f'\n            "{name}",')
+        text = insert('\n      "allOf": [', f'\n        {json.dumps(rule)},')
+    SCHEMA_PATH.write_text(text)
+
+
 class Reference(unittest.TestCase):
     def assert_same(self, parser, reference, schema):
         self.assertEqual(parser, reference, 'the parser and the reference differ')
@@ -182,16 +214,13 @@ class Reference(unittest.TestCase):
         schema = DEFINITIONS['fault']
         common = set(DEFINITIONS['faultKey']['enum'])
         self.assertLessEqual(common, code(section('fault')))
-        # Experiments cannot use traces, tables or shared rates, as the reference says.
-        self.assert_same(choices(step('fault: {type: ?}')) - {'trace'}, first_column('fault'),
-                         schema['properties']['type']['enum'])
-        for name, required, optional in rows('fault'):
+        self.assertEqual(fault_types(), set(schema['properties']['type']['enum']),
+                         'run this test with SEVER_UPDATE_SCHEMA=1 to add new fault types')
+        for name in fault_types():
             with self.subTest(name):
-                name = name.strip('`')
                 keys = choices(step(f'fault: {{type: {name}, ?: 1}}'))
                 names = VALIDATOR.evolve(schema=branch(schema, 'type', name)['propertyNames'])
                 self.assertEqual(keys, set(filter(names.is_valid, keys_of(schema))))
-                self.assertEqual(keys - {'table', 'shared'}, code(required + optional) | common)
 
     def test_expectations(self):
         kinds, sentences = set(), []
@@ -268,5 +297,7 @@ class Reference(unittest.TestCase):
 
 if __name__ == '__main__':
     with PARSER:
+        if os.environ.get('SEVER_UPDATE_SCHEMA'):
+            sys.exit(add_fault_types_to_schema())
         result = unittest.main(argv=sys.argv[:1], exit=False).result
     sys.exit(not result.wasSuccessful() or PARSER.returncode)

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "chaos/experiment/experiment.h"
+#include "proxy/fault/ruleset_parameter_text.h"
 #include "tests/lib/child.h"
 
 static const char *self;
@@ -32,6 +33,28 @@ static int serve_parser(void)
         experiment_free(&experiment);
     }
     free(text);
+    return 0;
+}
+
+/* Prints a line for each parameter of a fault type: the type, the key, the schema's definition of
+ * its value, and 1 if it is required. */
+static int print_fault_parameters(void)
+{
+    static const char *const definitions[RULESET_PARAMETER_TABLE + 1] = {
+        [RULESET_PARAMETER_NS] = "duration",   [RULESET_PARAMETER_OFFSET] = "offset",
+        [RULESET_PARAMETER_DRIFT] = "drift",   [RULESET_PARAMETER_BYTES] = "size",
+        [RULESET_PARAMETER_RATE] = "rate",     [RULESET_PARAMETER_PROBABILITY] = "percentage",
+        [RULESET_PARAMETER_COUNT] = "integer", [RULESET_PARAMETER_FLAG] = "boolean"};
+    for (enum ruleset_fault_type type = 0; type < RULESET_FAULT_TYPES; type++) {
+        size_t count;
+        for (const struct ruleset_parameter *row = ruleset_parameters(type, &count); count--;
+             row++) {
+            const char *name, *definition = definitions[row->kind];
+            int length = (int)ruleset_parameter_name(row, &name);
+            printf("%s %.*s %s %d\n", ruleset_fault_type_name(type), length, name,
+                   definition ? definition : "text", row->required);
+        }
+    }
     return 0;
 }
 
@@ -59,5 +82,7 @@ int main(int argc, char **argv)
     self = argv[0];
     if (argc > 1 && strcmp(argv[1], "parse") == 0)
         return serve_parser();
+    if (argc > 1 && strcmp(argv[1], "faults") == 0)
+        return print_fault_parameters();
     return cmocka_run_group_tests_name("reference", tests, NULL, NULL);
 }

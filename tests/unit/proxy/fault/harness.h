@@ -11,6 +11,7 @@
 #include "proxy/fault/pipeline.h"
 #include "proxy/fault/plan.h"
 #include "proxy/fault/ruleset.h"
+#include "proxy/fault/ruleset_parameter_text.h"
 
 #define US UINT64_C(1000)
 #define MS UINT64_C(1000000)
@@ -287,5 +288,11 @@ static inline void harness_run(struct harness *harness, uint64_t now_ns)
         assert_int_equal((harness)->records[index].cause, FAULT_CAUSES);                           \
         assert_int_equal((harness)->records[index].at_ns, (time_ns));                              \
     } while (0)
+
+/* Sets a parameter by its name. The value is in the unit of its field. */
+static inline void set_parameter(struct ruleset_fault *fault, const char *name, uint64_t value)
+{
+    ruleset_parameter_set(ruleset_parameter_find(fault->type, name, strlen(name)), fault, value);
+}
 
 #endif

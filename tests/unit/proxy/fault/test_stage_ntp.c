@@ -32,8 +32,8 @@ static void expect_change(int64_t offset_ms, int64_t drift_ppb, uint32_t length,
 {
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 2);
     struct ruleset_fault fault = fault_of("t", RULESET_NTP);
-    fault.ntp.offset_ns = offset_ms * 1000000;
-    fault.ntp.drift_ppb = drift_ppb;
+    set_parameter(&fault, "offset", (uint64_t)(offset_ms * 1000000));
+    set_parameter(&fault, "drift", (uint64_t)drift_ppb);
     harness_apply(harness, &fault, 1, SECOND);
     harness->pipeline.sink.payload = payload;
     message = sent;

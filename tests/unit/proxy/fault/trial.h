@@ -13,6 +13,7 @@
 #include <inttypes.h>
 
 #include "proxy/base/random.h"
+#include "proxy/fault/type.h"
 
 enum { UNITS = 500, CAPACITY = 40 * UNITS, FAULTS = 6 };
 
@@ -92,7 +93,43 @@ static inline void draw_rate(struct trial *trial, struct ruleset_fault *fault)
     fault->rate.queue_packets = fault->route[0] ? 0 : (uint32_t)below(trial, 3) * 4;
 }
 
-/* The parameters of the fault, within its type. */
+static inline uint64_t draw_value(struct trial *trial, const struct ruleset_parameter *parameter)
+{
+    switch (parameter->kind) {
+    case RULESET_PARAMETER_NS:
+        return below(trial, 2) * below(trial, below(trial, 4) ? 20 * MS : SECOND);
+    case RULESET_PARAMETER_OFFSET:
+    case RULESET_PARAMETER_DRIFT:
+        return below(trial, 2000) - 1000;
+    case RULESET_PARAMETER_PROBABILITY:
+        return chance(trial);
+    case RULESET_PARAMETER_FLAG:
+        return below(trial, 2);
+    default:
+        return below(trial, below(trial, 2) ? 100 : 3000);
+    }
+}
+
+/* Draws each parameter from the type's description. If the type keeps refusing the combination,
+ * the fault becomes a noop. */
+static inline void draw_described(struct trial *trial, struct ruleset_fault *fault)
+{
+    const struct fault_type *type = fault_type_of(fault->type);
+    const char *key;
+    for (int attempt = 0; attempt < 20; attempt++) {
+        for (size_t i = 0; i < type->parameter_count; i++) {
+            const struct ruleset_parameter *row = &type->parameters[i];
+            uint64_t value = draw_value(trial, row);
+            ruleset_parameter_set(row, fault,
+                                  ruleset_parameter_allows(row, value) ? value : row->minimum);
+        }
+        if (!type->check || !type->check(fault, &key))
+            return;
+    }
+    fault->type = RULESET_NOOP;
+}
+
+/* Draws the parameters of the fault. Only types with tables or special ranges need a case. */
 static inline void draw_parameters(struct trial *trial, struct ruleset_fault *fault)
 {
     switch (fault->type) {
@@ -110,40 +147,11 @@ static inline void draw_parameters(struct trial *trial, struct ruleset_fault *fa
         fault->trace.queue_bytes = below(trial, 3) * 5000;
         fault->trace.queue_packets = (uint32_t)below(trial, 3) * 4;
         break;
-    case RULESET_FLAP:
-        fault->flap.up_ns = 2 + below(trial, 20 * MS);
-        fault->flap.down_ns = 2 + below(trial, 20 * MS);
-        fault->flap.jitter_ns = below(trial, 2); /* at most half of either */
-        break;
-    case RULESET_REORDER:
-        fault->reorder.delay_ns = 1 + below(trial, 20) * MS;
-        fault->reorder.probability_ppb = chance(trial);
-        break;
-    case RULESET_TRUNCATE:
-        fault->truncate.probability_ppb = chance(trial);
-        fault->truncate.bytes = below(trial, 100);
-        break;
-    case RULESET_NTP:
-        fault->ntp.offset_ns = (int64_t)below(trial, 2000) - 1000;
-        break;
-    case RULESET_SLICER:
-        fault->slicer.average_bytes = below(trial, 3000);
-        fault->slicer.variation_bytes = below(trial, 1000);
-        fault->slicer.delay_ns = below(trial, 2) * below(trial, 3 * MS);
-        break;
     case RULESET_LIMIT_DATA: /* rarely met, so that something goes on */
         fault->limit_data.bytes = below(trial, 6) ? RULESET_LIMIT_MAX : below(trial, 300000);
         break;
-    case RULESET_TIMEOUT:
-    case RULESET_RESET_PEER:
-    case RULESET_SLOW_CLOSE:
-    case RULESET_ACCEPT_DELAY: /* one field, in one place */
-        fault->timeout.timeout_ns = below(trial, 2) * below(trial, SECOND);
-        break;
-    default: /* probability and perhaps correlation */
-        fault->corrupt.probability_ppb = chance(trial);
-        fault->corrupt.correlation_ppb =
-            fault->type == RULESET_CORRUPT || fault->type == RULESET_DUPLICATE ? chance(trial) : 0;
+    default:
+        draw_described(trial, fault);
     }
 }
 
@@ -295,6 +303,10 @@ static inline void check_queues(struct trial *trial)
 static inline void check(struct trial *trial)
 {
     const struct harness *harness = trial->harness;
+    /* A pushed unit can set an alarm for its own arrival, which the caller's next run rings. */
+    for (size_t i = 0; i < harness->pipeline.stage_count; i++)
+        if (harness->pipeline.stages[i].alarm_ns == trial->world->now_ns)
+            harness_run(trial->harness, trial->world->now_ns);
     for (; trial->checked < harness->record_count; trial->checked++)
         check_record(trial, &harness->records[trial->checked]);
     check_queues(trial);
