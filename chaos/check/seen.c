@@ -209,7 +209,7 @@ static bool has_unexpected(const struct checking *self, bool all)
 {
     const struct reads_walk *walk = &self->walk;
     for (size_t i = 0; i < (all ? walk->elements.count : walk->entered.count); i++) {
-        int64_t value = all ? walk->elements.entries[i].value : walk->entered.items[i];
+        int64_t value = all ? walk->elements.entries[i].key : walk->entered.items[i];
         if (reads_walk_has(walk, value) &&
             !elements_last_addition(elements_find(&self->elements, value), self->read->return_ns))
             return true;

@@ -8,6 +8,7 @@
 #include "chaos/check/collections.h"
 #include "chaos/check/elements.h"
 #include "chaos/history/reads.h"
+#include "proxy/base/hash_table.h"
 #include "proxy/base/text.h"
 
 struct checking {
@@ -101,7 +102,7 @@ static void check_element(struct checking *self, const struct element *element, 
 static void check_final_read(struct checking *self)
 {
     const struct history_final *final = &self->history->final;
-    struct tally there = {0};
+    struct hash_table there = {0};
     for (size_t i = 0; i < final->count; i++) {
         const struct element *element = elements_find(&self->elements, final->values[i]);
         bool again = tally_add(&there, final->values[i], 1) > 1;
@@ -111,7 +112,7 @@ static void check_final_read(struct checking *self)
     for (size_t i = 0; i < self->elements.count; i++)
         check_element(self, &self->elements.items[i],
                       tally_get(&there, self->elements.items[i].value) > 0);
-    tally_free(&there);
+    hash_table_free(&there);
 }
 
 static bool has_queue(const struct history *history)

@@ -15,16 +15,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/history/flight.h"
 #include "chaos/history/jepsen.h"
 #include "chaos/history/names.h"
+#include "proxy/base/array.h"
+#include "proxy/base/hash_table.h"
+#include "proxy/base/sorted.h"
 
 #define NAMED_PROCESS UINT32_C(0x80000000) /* Named processes count from here while reading. */
 
 struct pairing {
     const struct event_source *source;
     struct calls *calls;
-    struct flight flight;
+    struct hash_table flight;
     struct names processes;
     uint32_t next_process; /* It is higher than all numeric processes. */
     size_t events;
@@ -197,17 +199,14 @@ static struct call *begin_call(struct pairing *pairing, const struct event *even
 {
     struct calls *calls = pairing->calls;
     size_t capacity = calls->capacity;
-    if (calls->count == calls->capacity) {
-        calls->capacity = calls->capacity ? 2 * calls->capacity : 64;
-        calls->items = memory_resize(calls->items, calls->capacity, sizeof(*calls->items));
-    }
+    ARRAY_RESERVE(calls->items, calls->capacity, calls->count + 1);
     if (calls->timed) {
         if (capacity != calls->capacity)
             calls->origins =
                 memory_resize(calls->origins, calls->capacity, sizeof(*calls->origins));
         calls->origins[calls->count] = (struct call_origin){event->node, event->client};
     }
-    *flight_find(&pairing->flight, process) = calls->count;
+    *hash_table_at(&pairing->flight, process, 0) = (int64_t)calls->count;
     calls->items[calls->count] = (struct call){.name = event->function,
                                                .key = event->key,
                                                .argument = event->value,
@@ -246,8 +245,8 @@ static int end_call(struct pairing *pairing, const struct event *event, struct c
 static int pair(struct pairing *pairing, const struct event *event, uint32_t process, bool invoke)
 {
     struct calls *calls = pairing->calls;
-    size_t latest = *flight_find(&pairing->flight, process);
-    struct call *call = latest == FLIGHT_NONE ? NULL : &calls->items[latest];
+    int64_t latest = hash_table_get(&pairing->flight, process, -1);
+    struct call *call = latest < 0 ? NULL : &calls->items[latest];
     bool open = call && call->end_line == 0;
     calls->uninvoked |= calls->count == 0 && !invoke;
     if (invoke && calls->uninvoked)
@@ -300,7 +299,7 @@ static bool is_fault(struct pairing *pairing, const struct event *event)
     if (event->process.type == EDN_INTEGER)
         return edn_integer(event->process) == -1;
     return edn_name(event->process).length > 0 && take_process(pairing, event, &process) == 0 &&
-           process >= NAMED_PROCESS && *flight_find(&pairing->flight, process) == FLIGHT_NONE;
+           process >= NAMED_PROCESS && hash_table_get(&pairing->flight, process, -1) < 0;
 }
 
 static int take_event(void *context, const struct event *event)
@@ -331,7 +330,7 @@ int calls_read(const struct event_source *source, struct calls *calls)
         if (*process >= NAMED_PROCESS && *process != CALL_NO_PROCESS)
             *process = *process - NAMED_PROCESS + pairing.next_process;
     }
-    flight_free(&pairing.flight);
+    hash_table_free(&pairing.flight);
     names_free(&pairing.processes);
     if (!result && calls->conflict_line && pairing.untimed_line)
         return event_refuse(source, calls->conflict_line,
@@ -348,16 +347,10 @@ struct moment {
     uint64_t *position;
 };
 
-static int compare_numbers(uint64_t a, uint64_t b)
-{
-    return (a > b) - (a < b);
-}
-
 static int compare_moments(const void *left, const void *right)
 {
     const struct moment *a = left, *b = right;
-    int order = (a->time > b->time) - (a->time < b->time);
-    return order ? order : compare_numbers(*a->position, *b->position);
+    return COMPARE(a->time, b->time) ?: COMPARE(*a->position, *b->position);
 }
 
 void calls_renumber_by_time(struct calls *calls)
@@ -380,9 +373,8 @@ void calls_renumber_by_time(struct calls *calls)
 static int compare_calls(const void *left, const void *right)
 {
     const struct call *a = left, *b = right;
-    int order = compare_numbers(a->part, b->part);
-    order = order ? order : compare_numbers(a->invoke, b->invoke);
-    return order ? order : compare_numbers(a->number, b->number);
+    int order = COMPARE(a->part, b->part) ?: COMPARE(a->invoke, b->invoke);
+    return order ?: COMPARE(a->number, b->number);
 }
 
 void calls_sort(struct calls *calls)

@@ -15,6 +15,7 @@
 
 #include "chaos/history/jepsen.h"
 #include "chaos/history/txn_reader.h"
+#include "proxy/base/sorted.h"
 
 enum {
     SPLIT_BY_KEY = HISTORY_KIND_COUNTER | HISTORY_KIND_SET | HISTORY_KIND_QUEUE,
@@ -104,8 +105,7 @@ static int compare_keys(const void *left, const void *right, void *context)
 {
     const struct history_operation *operations = context;
     size_t a = *(const size_t *)left, b = *(const size_t *)right;
-    int order = strcmp(operations[a].key, operations[b].key);
-    return order ? order : (a > b) - (a < b);
+    return strcmp(operations[a].key, operations[b].key) ?: COMPARE(a, b);
 }
 
 static int split_by_key(struct history_file *file)

@@ -10,6 +10,9 @@
 
 #include "chaos/history/reads.h"
 #include "chaos/history/txn.h"
+#include "proxy/base/array.h"
+#include "proxy/base/sorted.h"
+#include "proxy/base/utf8.h"
 
 const char *history_function_name(enum history_function function)
 {
@@ -54,32 +57,18 @@ void history_free(struct history *history)
 
 void history_add(struct history *history, const struct history_operation *operation)
 {
-    if (history->count == history->capacity) {
-        history->capacity = history->capacity ? history->capacity * 2 : 256;
-        history->operations =
-            memory_resize(history->operations, history->capacity, sizeof(history->operations[0]));
-    }
-    history->operations[history->count++] = *operation;
+    ARRAY_PUSH(history->operations, history->count, history->capacity, *operation);
 }
 
 void history_add_missed(struct history *history, const struct history_missed *missed)
 {
-    if (history->missed_count == history->missed_capacity) {
-        history->missed_capacity = history->missed_capacity ? history->missed_capacity * 2 : 64;
-        history->missed =
-            memory_resize(history->missed, history->missed_capacity, sizeof(history->missed[0]));
-    }
-    history->missed[history->missed_count++] = *missed;
+    ARRAY_PUSH(history->missed, history->missed_count, history->missed_capacity, *missed);
 }
 
 int64_t history_add_list(struct history *history, const int64_t *elements, size_t count)
 {
     size_t at = history->element_count, needed = at + count + 1;
-    if (needed > history->element_capacity) {
-        history->element_capacity = needed < 512 ? 512 : 2 * needed;
-        history->elements = memory_resize(history->elements, history->element_capacity,
-                                          sizeof(history->elements[0]));
-    }
+    ARRAY_RESERVE(history->elements, history->element_capacity, needed);
     history->elements[at] = (int64_t)count; /* stands before them */
     if (count)
         memcpy(history->elements + at + 1, elements, count * sizeof(elements[0]));
@@ -119,18 +108,11 @@ void history_copy(struct history *history, const struct history *from, size_t in
     history_add(history, &operation);
 }
 
-static int compare_u64(uint64_t a, uint64_t b)
-{
-    return (a > b) - (a < b);
-}
-
 static int compare_operations(const void *left, const void *right)
 {
     const struct history_operation *a = left, *b = right;
-    int order = compare_u64(a->invoke_ns, b->invoke_ns);
-    if (!order)
-        order = compare_u64(a->return_ns, b->return_ns);
-    return order ? order : compare_u64(a->process, b->process);
+    int order = COMPARE(a->invoke_ns, b->invoke_ns) ?: COMPARE(a->return_ns, b->return_ns);
+    return order ?: COMPARE(a->process, b->process);
 }
 
 void history_sort(struct history *history)
@@ -161,8 +143,8 @@ void history_begin_with(struct history *history, int64_t value)
 static int compare_lines(const void *left, const void *right)
 {
     const struct history_line *a = left, *b = right;
-    int order = compare_u64(a->time_ns, b->time_ns);
-    return order ? order : compare_u64(2 * a->index + !a->invoke, 2 * b->index + !b->invoke);
+    int order = COMPARE(a->time_ns, b->time_ns);
+    return order ?: COMPARE(2 * a->index + !a->invoke, 2 * b->index + !b->invoke);
 }
 
 struct history_line *history_lines(const struct history *history, size_t *count)
@@ -179,22 +161,13 @@ struct history_line *history_lines(const struct history *history, size_t *count)
     return lines;
 }
 
-/* True when all of it is UTF-8 (RFC 3629). */
 static bool is_utf8(const char *text)
 {
-    for (const unsigned char *p = (const unsigned char *)text; *p;) {
-        size_t more = *p < 0x80 ? 0 : *p >= 0xf0 ? 3 : *p >= 0xe0 ? 2 : 1;
-        if (more && (*p < 0xc2 || *p > 0xf4))
-            return false;
-        if ((*p == 0xe0 && p[1] < 0xa0) || (*p == 0xed && p[1] > 0x9f) ||
-            (*p == 0xf0 && p[1] < 0x90) || (*p == 0xf4 && p[1] > 0x8f))
-            return false;
-        for (size_t i = 1; i <= more; i++)
-            if ((p[i] & 0xc0) != 0x80)
-                return false;
-        p += more + 1;
-    }
-    return true;
+    uint32_t code;
+    size_t left = strlen(text), size;
+    for (; left && (size = utf8_decode(text, left, &code)); left -= size)
+        text += size;
+    return left == 0;
 }
 
 static void append_string(struct text *out, const char *text)

@@ -6,6 +6,8 @@
 
 #include "chaos/history/jepsen.h"
 #include "chaos/history/tally.h"
+#include "proxy/base/hash_table.h"
+#include "proxy/base/sorted.h"
 
 static const char *key_of(struct history_file *file, const struct call *call)
 {
@@ -150,7 +152,7 @@ static void add_to_final(struct history *history, const struct call *call,
 static void intersect_final_reads(struct history *history, const struct ending *ending)
 {
     struct history_final *final = &history->final;
-    struct tally added = {0}, removed = {0}, found = {0};
+    struct hash_table added = {0}, removed = {0}, found = {0};
     int64_t reads = 0;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
@@ -174,9 +176,9 @@ static void intersect_final_reads(struct history *history, const struct ending *
             final->values[kept++] = element;
     }
     final->count = kept;
-    tally_free(&added);
-    tally_free(&removed);
-    tally_free(&found);
+    hash_table_free(&added);
+    hash_table_free(&removed);
+    hash_table_free(&found);
 }
 
 /* Counts the acknowledged changes that began after the final read. For a set they matter only if a
@@ -184,7 +186,7 @@ static void intersect_final_reads(struct history *history, const struct ending *
 static size_t count_unverified(struct history_file *file, const struct call *calls, size_t count,
                                const struct ending *ending)
 {
-    struct tally dequeued = {0};
+    struct hash_table dequeued = {0};
     size_t unverified = 0;
     bool matters = file->kind == HISTORY_KIND_QUEUE;
     for (const struct call *call = calls; call < calls + count; call++) {
@@ -197,7 +199,7 @@ static size_t count_unverified(struct history_file *file, const struct call *cal
         unverified += call->outcome == HISTORY_OK && call->function->has_argument &&
                       call->invoke > ending->last->end &&
                       tally_add(&dequeued, number_of(file, call->argument), -1) < 0;
-    tally_free(&dequeued);
+    hash_table_free(&dequeued);
     return unverified;
 }
 
@@ -355,7 +357,7 @@ static int add_transfer(struct history_file *file, const struct call *call,
 static int compare_accounts(const void *left, const void *right)
 {
     const struct txn_operation *a = left, *b = right;
-    return (a->key > b->key) - (a->key < b->key);
+    return COMPARE(a->key, b->key);
 }
 
 /* A read returns a map from accounts to balances, or a list of the balances of 0, 1 and so on. */

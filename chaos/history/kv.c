@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
+
 void kv_history_free(struct kv_history *history)
 {
     free(history->operations);
@@ -13,12 +15,7 @@ void kv_history_free(struct kv_history *history)
 
 void kv_add(struct kv_history *history, const struct kv_operation *operation)
 {
-    if (history->count == history->capacity) {
-        history->capacity = history->capacity ? history->capacity * 2 : 256;
-        history->operations =
-            memory_resize(history->operations, history->capacity, sizeof(history->operations[0]));
-    }
-    history->operations[history->count++] = *operation;
+    ARRAY_PUSH(history->operations, history->count, history->capacity, *operation);
 }
 
 struct kv_string kv_keep(struct kv_history *history, const char *bytes, size_t length)

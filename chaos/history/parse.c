@@ -12,18 +12,22 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/history/flight.h"
 #include "chaos/history/history.h"
 #include "chaos/history/reads.h"
 #include "chaos/history/scan.h"
+#include "proxy/base/hash_table.h"
+
+/* These values of `flight` are not indexes. A process retires after an unknown outcome. */
+enum { FLIGHT_NONE = -1, FLIGHT_RETIRED = -2 };
 
 struct parser {
     const char *file;
     size_t line;
     uint64_t time_ns; /* of the line before */
     struct history *history;
-    struct flight flight;
-    struct tally difference_lines; /* maps the index of a read to the line of its "difference" */
+    struct hash_table flight;
+    /* This maps the index of a read to the line of its "difference". */
+    struct hash_table difference_lines;
     struct error *error;
 };
 
@@ -235,14 +239,14 @@ static int on_invoke(struct parser *parser, const json_t *line, uint64_t process
                                           .return_ns = HISTORY_NEVER,
                                           .settled_ns = HISTORY_NEVER};
     uint64_t client = process;
-    size_t *flight = flight_find(&parser->flight, (uint32_t)process);
+    int64_t *flight = hash_table_at(&parser->flight, (uint32_t)process, FLIGHT_NONE);
     if (*flight == FLIGHT_RETIRED)
         return refuse(parser,
                       "process %u can't go on after an \"info\": its operation may still happen",
                       operation.process);
     if (*flight != FLIGHT_NONE)
         return refuse(parser, "process %u has an operation in flight already", operation.process);
-    *flight = parser->history->count;
+    *flight = (int64_t)parser->history->count;
     int result = read_function(parser, line, &operation.function);
     if (!result)
         result = read_key(parser, line, &operation);
@@ -292,7 +296,7 @@ static bool may_differ(enum history_function function)
 static int on_end(struct parser *parser, const json_t *line, const char *type, uint64_t process,
                   uint64_t time_ns)
 {
-    size_t *flight = flight_find(&parser->flight, (uint32_t)process);
+    int64_t *flight = hash_table_at(&parser->flight, (uint32_t)process, FLIGHT_NONE);
     if (*flight == FLIGHT_NONE || *flight == FLIGHT_RETIRED)
         return refuse(parser, "process %u has no operation in flight", (unsigned)process);
     struct history_operation *operation = &parser->history->operations[*flight];
@@ -394,7 +398,7 @@ static bool copy(const struct scan_string *string, size_t size, char *value)
     return true;
 }
 
-static bool scan_invoke(struct parser *parser, const struct scan_line *line, size_t *flight)
+static bool scan_invoke(struct parser *parser, const struct scan_line *line, int64_t *flight)
 {
     struct history_operation operation = {.process = line->process,
                                           .client = line->client,
@@ -410,12 +414,12 @@ static bool scan_invoke(struct parser *parser, const struct scan_line *line, siz
         !copy(&line->key, sizeof(operation.key), operation.key) ||
         !copy(&line->node, sizeof(operation.node), operation.node))
         return false;
-    *flight = parser->history->count;
+    *flight = (int64_t)parser->history->count;
     history_add(parser->history, &operation);
     return true;
 }
 
-static bool scan_end(struct parser *parser, const struct scan_line *line, size_t *flight)
+static bool scan_end(struct parser *parser, const struct scan_line *line, int64_t *flight)
 {
     if (*flight == FLIGHT_NONE || *flight == FLIGHT_RETIRED)
         return false;
@@ -447,7 +451,7 @@ static bool scan(struct parser *parser, const char *text, size_t length)
     if (!scan_line(text, length, &line) || line.time_ns < parser->time_ns ||
         line.key.length >= HISTORY_KEY_MAX || parser->history->final.read)
         return false;
-    size_t *flight = flight_find(&parser->flight, line.process);
+    int64_t *flight = hash_table_at(&parser->flight, line.process, FLIGHT_NONE);
     if (!(line.type == SCAN_INVOKE ? scan_invoke : scan_end)(parser, &line, flight))
         return false;
     parser->time_ns = line.time_ns;
@@ -487,8 +491,8 @@ int history_parse(const char *text, size_t length, const char *file, struct hist
     }
     if (!result && parser.difference_lines.count > 0)
         result = check_differences(&parser);
-    tally_free(&parser.difference_lines);
-    flight_free(&parser.flight);
+    hash_table_free(&parser.difference_lines);
+    hash_table_free(&parser.flight);
     if (result)
         history_free(history);
     return result;

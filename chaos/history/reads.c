@@ -9,6 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
+#include "proxy/base/hash_table.h"
+#include "proxy/base/sorted.h"
+
 enum { HEADER = 3 };
 
 struct reads_response reads_response_of(const struct history *history,
@@ -30,11 +34,7 @@ struct reads_response reads_response_of(const struct history *history,
 
 static void push(struct reads_values *values, int64_t value)
 {
-    if (values->count == values->capacity) {
-        values->capacity = values->capacity ? 2 * values->capacity : 16;
-        values->items = memory_resize(values->items, values->capacity, sizeof(*values->items));
-    }
-    values->items[values->count++] = value;
+    ARRAY_PUSH(values->items, values->count, values->capacity, value);
 }
 
 int64_t reads_store(struct history *history, const struct reads_response *answer)
@@ -90,7 +90,7 @@ void reads_forget(struct history *history)
 /* Servers mostly keep the order of their elements, so the lists are compared side by side and only
  * the elements that do not line up are counted. Any alignment gives the same counts. */
 static void count_changes(const struct reads_values *before, const int64_t *now, size_t count,
-                          struct tally *changes)
+                          struct hash_table *changes)
 {
     enum { LOOKAHEAD = 8 };
     size_t old = 0;
@@ -114,20 +114,20 @@ static void count_changes(const struct reads_values *before, const int64_t *now,
 static int64_t store_difference(struct history *history, const struct reads_values *before,
                                 const int64_t *elements, size_t count)
 {
-    struct tally changes = {0};
+    struct hash_table changes = {0};
     struct reads_values added = {0}, removed = {0};
     int64_t at = -1;
     count_changes(before, elements, count, &changes);
     for (size_t i = 0; i < changes.count; i++)
-        for (int64_t k = llabs(changes.entries[i].count); k > 0; k--)
-            push(changes.entries[i].count > 0 ? &added : &removed, changes.entries[i].value);
+        for (int64_t k = llabs(changes.entries[i].value); k > 0; k--)
+            push(changes.entries[i].value > 0 ? &added : &removed, changes.entries[i].key);
     if (added.count + removed.count <= count / 2)
         at = reads_store(history, &(struct reads_response){.size = count,
                                                            .added = added.items,
                                                            .added_count = added.count,
                                                            .removed = removed.items,
                                                            .removed_count = removed.count});
-    tally_free(&changes);
+    hash_table_free(&changes);
     free(added.items);
     free(removed.items);
     return at;
@@ -146,10 +146,7 @@ void reads_record(struct history *history, struct history_operation *read, const
     struct reads_values *kept = &latest->elements;
     int64_t at = count > READS_WHOLE_MAX ? store_difference(history, kept, elements, count) : -1;
     read->expected = at >= 0 ? at : history_add_list(history, elements, count);
-    if (count > kept->capacity) {
-        kept->capacity = 2 * count;
-        kept->items = memory_resize(kept->items, kept->capacity, sizeof(*kept->items));
-    }
+    ARRAY_RESERVE(kept->items, kept->capacity, count);
     if (count)
         memcpy(kept->items, elements, count * sizeof(*elements));
     kept->count = count;
@@ -161,16 +158,14 @@ static int compare_readers(const struct history_operation *a, const struct histo
 {
     if (a->client != b->client)
         return a->client < b->client ? -1 : 1;
-    int order = strcmp(a->node, b->node);
-    return order ? order : strcmp(a->key, b->key);
+    return strcmp(a->node, b->node) ?: strcmp(a->key, b->key);
 }
 
 static int compare_reads(const void *left, const void *right)
 {
     const struct history_operation *a = *(const struct history_operation *const *)left;
     const struct history_operation *b = *(const struct history_operation *const *)right;
-    int order = compare_readers(a, b);
-    return order ? order : (a > b) - (a < b);
+    return compare_readers(a, b) ?: COMPARE(a, b);
 }
 
 void reads_walk_open(struct reads_walk *walk, const struct history *history)
@@ -185,22 +180,22 @@ void reads_walk_open(struct reads_walk *walk, const struct history *history)
 }
 
 /* Appends the elements of `these` that `others` lacks. */
-static void push_missing(const struct tally *these, const struct tally *others,
+static void push_missing(const struct hash_table *these, const struct hash_table *others,
                          struct reads_values *out)
 {
     for (size_t i = 0; i < these->count; i++)
-        if (these->entries[i].count > 0 && tally_get(others, these->entries[i].value) <= 0)
-            push(out, these->entries[i].value);
+        if (these->entries[i].value > 0 && tally_get(others, these->entries[i].key) <= 0)
+            push(out, these->entries[i].key);
 }
 
 static void take_whole(struct reads_walk *walk, const struct reads_response *answer)
 {
-    struct tally now = {0};
+    struct hash_table now = {0};
     for (size_t i = 0; i < answer->size; i++)
         tally_add(&now, answer->added[i], 1);
     push_missing(&now, &walk->elements, &walk->entered);
     push_missing(&walk->elements, &now, &walk->left);
-    tally_free(&walk->elements);
+    hash_table_free(&walk->elements);
     walk->elements = now;
     walk->duplicates = answer->size - now.count;
 }
@@ -246,7 +241,7 @@ bool reads_walk_next(struct reads_walk *walk)
     walk->size = answer.size;
     if (walk->starts_run) {
         walk->entered.count = walk->left.count = 0;
-        push_missing(&walk->elements, &(struct tally){0}, &walk->entered);
+        push_missing(&walk->elements, &(struct hash_table){0}, &walk->entered);
     }
     return true;
 }
@@ -261,5 +256,5 @@ void reads_walk_close(struct reads_walk *walk)
     free(walk->reads);
     free(walk->entered.items);
     free(walk->left.items);
-    tally_free(&walk->elements);
+    hash_table_free(&walk->elements);
 }

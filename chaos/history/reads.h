@@ -11,6 +11,7 @@
 
 #include "chaos/history/history.h"
 #include "chaos/history/tally.h"
+#include "proxy/base/hash_table.h"
 
 enum { READS_WHOLE_MAX = 100 }; /* An answer with at most this many elements is stored whole. */
 
@@ -53,7 +54,7 @@ struct reads_walk {
     const struct history *history;
     const struct history_operation **reads;
     size_t count, next;
-    struct tally elements;
+    struct hash_table elements; /* This maps each element to how often it occurs. */
     size_t size;
 };
 void reads_walk_open(struct reads_walk *walk, const struct history *history);

@@ -5,17 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/random.h"
-
-/* Makes room for `more` elements after the first `count`. */
-static void *grow(void *array, size_t count, size_t more, size_t *capacity, size_t size)
-{
-    if (count + more <= *capacity)
-        return array;
-    size_t doubled = *capacity ? *capacity * 2 : 64;
-    *capacity = doubled > count + more ? doubled : count + more;
-    return memory_resize(array, *capacity, size);
-}
 
 void txn_history_free(struct txn_history *history)
 {
@@ -23,7 +14,7 @@ void txn_history_free(struct txn_history *history)
     free(history->operations);
     free(history->elements);
     free(history->name_at);
-    free(history->key_slots);
+    hash_table_free(&history->key_numbers);
     text_free(&history->names);
     *history = (struct txn_history){0};
 }
@@ -34,45 +25,22 @@ const char *txn_key_name(const struct txn_history *history, uint32_t key)
     return text_get(&history->names) + history->name_at[key];
 }
 
-static size_t slot_of(const struct txn_history *history, const char *name)
-{
-    size_t mask = history->key_slot_count - 1;
-    size_t slot = (size_t)random_key_fold_text(0, name) & mask;
-    while (history->key_slots[slot] &&
-           strcmp(txn_key_name(history, history->key_slots[slot] - 1), name) != 0)
-        slot = (slot + 1) & mask;
-    return slot;
-}
-
-static void grow_slots(struct txn_history *history)
-{
-    free(history->key_slots);
-    history->key_slot_count = history->key_slot_count ? history->key_slot_count * 2 : 64;
-    history->key_slots =
-        memory_allocate_zeroed(history->key_slot_count, sizeof(history->key_slots[0]));
-    for (size_t i = 0; i < history->key_count; i++)
-        history->key_slots[slot_of(history, txn_key_name(history, (uint32_t)i))] = (uint32_t)i + 1;
-}
-
 uint32_t txn_key(struct txn_history *history, const char *name)
 {
-    if (history->key_count * 2 >= history->key_slot_count)
-        grow_slots(history);
-    size_t slot = slot_of(history, name);
-    if (history->key_slots[slot])
-        return history->key_slots[slot] - 1;
-    history->name_at = grow(history->name_at, history->key_count, 1, &history->key_capacity,
-                            sizeof(history->name_at[0]));
-    history->name_at[history->key_count] = history->names.length;
+    int64_t hash = (int64_t)(random_key_fold_text(0, name) >> 2);
+    int64_t next = (int64_t)history->key_count, key;
+    /* If another name has the same hash, this one takes the following number. */
+    while ((key = *hash_table_at(&history->key_numbers, hash++, next)) != next)
+        if (strcmp(txn_key_name(history, (uint32_t)key), name) == 0)
+            return (uint32_t)key;
+    ARRAY_PUSH(history->name_at, history->key_count, history->key_capacity, history->names.length);
     text_append_bytes(&history->names, name, strlen(name) + 1);
-    history->key_slots[slot] = (uint32_t)++history->key_count;
-    return history->key_slots[slot] - 1;
+    return (uint32_t)key;
 }
 
 void txn_begin(struct txn_history *history, const struct txn *txn)
 {
-    history->txns =
-        grow(history->txns, history->count, 1, &history->capacity, sizeof(history->txns[0]));
+    ARRAY_RESERVE(history->txns, history->capacity, history->count + 1);
     history->txns[history->count] = *txn;
     history->txns[history->count].operation = (uint32_t)history->operation_count;
     history->txns[history->count++].count = 0;
@@ -81,17 +49,15 @@ void txn_begin(struct txn_history *history, const struct txn *txn)
 void txn_add(struct txn_history *history, const struct txn_operation *operation)
 {
     assert(history->count > 0 && history->operation_count < UINT32_MAX);
-    history->operations = grow(history->operations, history->operation_count, 1,
-                               &history->operation_capacity, sizeof(history->operations[0]));
-    history->operations[history->operation_count++] = *operation;
+    ARRAY_PUSH(history->operations, history->operation_count, history->operation_capacity,
+               *operation);
     history->txns[history->count - 1].count++;
 }
 
 uint64_t txn_add_elements(struct txn_history *history, const int64_t *elements, size_t count)
 {
     uint64_t first = history->element_count;
-    history->elements = grow(history->elements, history->element_count, count,
-                             &history->element_capacity, sizeof(history->elements[0]));
+    ARRAY_RESERVE(history->elements, history->element_capacity, history->element_count + count);
     if (count)
         memcpy(history->elements + first, elements, count * sizeof(elements[0]));
     history->element_count += count;

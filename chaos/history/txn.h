@@ -11,6 +11,7 @@
 
 #include "chaos/history/history.h"
 #include "proxy/base/error.h"
+#include "proxy/base/hash_table.h"
 #include "proxy/base/text.h"
 
 #define TXN_WRITES UINT32_MAX
@@ -58,8 +59,7 @@ struct txn_history {
     struct text names;
     size_t *name_at;
     size_t key_count, key_capacity;
-    uint32_t *key_slots; /* hash table: number of a key + 1 */
-    size_t key_slot_count;
+    struct hash_table key_numbers; /* This maps the hash of a name to its key (see txn_key). */
 };
 
 void txn_history_free(struct txn_history *history);

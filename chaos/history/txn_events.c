@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "chaos/history/jepsen.h"
+#include "proxy/base/array.h"
 
 /* What the keys of a history are. Each micro-operation rules out some of these. */
 enum { REGISTERS = 1, LISTS = 2, ACCOUNTS = 4 };
@@ -76,11 +77,7 @@ static int take_read(struct builder *builder, struct edn result, struct txn_oper
         operation->value = names_number(&builder->file->values, result);
         return narrow(builder, result.type == EDN_INTEGER ? REGISTERS | ACCOUNTS : REGISTERS);
     }
-    if (builder->element_capacity < result.length) {
-        builder->element_capacity = 2 * (size_t)result.length;
-        builder->elements =
-            memory_resize(builder->elements, builder->element_capacity, sizeof(int64_t));
-    }
+    ARRAY_RESERVE(builder->elements, builder->element_capacity, result.length);
     struct edn_reader reader = edn_elements(result);
     for (struct edn element; edn_read(&reader, &element);)
         builder->elements[operation->length++] = names_number(&builder->file->values, element);

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/history/flight.h"
 #include "chaos/history/txn_reader.h"
+#include "proxy/base/hash_table.h"
 
 /* Passes spaces and `mark`, if it isn't 0; reads a whole number. */
 static int take_number(struct txn_reader *reader, char mark, int64_t *number)
@@ -66,17 +66,17 @@ int txn_parse_awdit(struct txn_reader *reader)
 }
 
 /* Its lines must stand together: one in two pieces would be judged as two. */
-static int begin_numbered(struct txn_reader *reader, struct flight *seen, int64_t session,
+static int begin_numbered(struct txn_reader *reader, struct hash_table *seen, int64_t session,
                           int64_t txn)
 {
     if (session < 0 || session > UINT32_MAX || txn < -1 || txn > UINT32_MAX)
         return txn_refuse(reader, "session and transaction must be integers of 0 or more");
-    size_t *entry = txn == -1 ? NULL : flight_find(seen, (uint32_t)txn);
-    if (entry && *entry != FLIGHT_NONE)
+    int64_t *entry = txn == -1 ? NULL : hash_table_at(seen, (uint32_t)txn, -1);
+    if (entry && *entry >= 0)
         return txn_refuse(reader, "the lines of transaction %lld are not consecutive",
                           (long long)txn);
     if (entry)
-        *entry = (size_t)session;
+        *entry = session;
     txn_begin_untimed(reader, (uint32_t)session, txn == -1 ? HISTORY_FAIL : HISTORY_OK);
     return 0;
 }
@@ -97,7 +97,7 @@ int txn_parse_polysi(struct txn_reader *reader)
 {
     int64_t last = -1;
     int result = 0;
-    struct flight seen = {0};
+    struct hash_table seen = {0};
     for (skip_space(reader); !result && reader->at < reader->length; skip_space(reader)) {
         char first = reader->text[reader->at];
         int64_t numbers[4] = {0};
@@ -116,6 +116,6 @@ int txn_parse_polysi(struct txn_reader *reader)
         if (!result)
             txn_add_numbered(reader, first == 'w', numbers[0], numbers[1], numbers[1] != 0);
     }
-    flight_free(&seen);
+    hash_table_free(&seen);
     return result;
 }

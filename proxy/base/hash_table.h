@@ -1,4 +1,4 @@
-/* A growing hash table from integers to integers. Zero it before use.
+/* A growing hash table from integers to integers. It uses linear probing. Zero it before use.
  *
  * The entries are an array in insertion order, so iteration does not depend on the hash function.
  * They cannot be removed. The table aborts the process when memory runs out, so the data path and
@@ -6,8 +6,10 @@
 #ifndef SEVER_BASE_HASH_TABLE_H
 #define SEVER_BASE_HASH_TABLE_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include <stdlib.h>
+
+#include "proxy/base/random.h"
+#include "proxy/base/text.h"
 
 struct hash_entry {
     int64_t key, value;
@@ -20,12 +22,53 @@ struct hash_table {
     size_t slot_count;
 };
 
+/* Returns the slot that has the key, or the empty one where it belongs. */
+static inline uint32_t *hash_table_slot(const struct hash_table *table, int64_t key)
+{
+    size_t mask = table->slot_count - 1, at = (size_t)random_mix((uint64_t)key) & mask;
+    while (table->slots[at] && table->entries[table->slots[at] - 1].key != key)
+        at = (at + 1) & mask;
+    return &table->slots[at];
+}
+
+static inline void hash_table_grow(struct hash_table *table)
+{
+    memory_must(table->count <= UINT32_MAX / 4 ? table : NULL); /* An index must fit a slot. */
+    table->slot_count = table->slot_count ? 4 * table->slot_count : 32;
+    table->entries = memory_resize(table->entries, table->slot_count / 2, sizeof(*table->entries));
+    free(table->slots);
+    table->slots = memory_allocate_zeroed(table->slot_count, sizeof(*table->slots));
+    for (uint32_t i = 0; i < table->count; i++)
+        *hash_table_slot(table, table->entries[i].key) = i + 1;
+}
+
 /* Returns the address of the key's value, which is valid until the next call. A new key is added
  * with the value `initial`. */
-int64_t *hash_table_at(struct hash_table *table, int64_t key, int64_t initial);
+static inline int64_t *hash_table_at(struct hash_table *table, int64_t key, int64_t initial)
+{
+    if (2 * table->count == table->slot_count)
+        hash_table_grow(table);
+    uint32_t *slot = hash_table_slot(table, key);
+    if (!*slot) {
+        table->entries[table->count++] = (struct hash_entry){key, initial};
+        *slot = (uint32_t)table->count;
+    }
+    return &table->entries[*slot - 1].value;
+}
+
 /* Returns the key's value, or `missing` if the table does not have the key. */
-int64_t hash_table_get(const struct hash_table *table, int64_t key, int64_t missing);
+static inline int64_t hash_table_get(const struct hash_table *table, int64_t key, int64_t missing)
+{
+    uint32_t slot = table->count ? *hash_table_slot(table, key) : 0;
+    return slot ? table->entries[slot - 1].value : missing;
+}
+
 /* Leaves the table empty and ready for use. */
-void hash_table_free(struct hash_table *table);
+static inline void hash_table_free(struct hash_table *table)
+{
+    free(table->entries);
+    free(table->slots);
+    *table = (struct hash_table){0};
+}
 
 #endif
