@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "chaos/maelstrom/world.h"
+#include "proxy/base/array.h"
 
 static bool is_between_servers(const struct maelstrom *test, const struct sim_datagram *message)
 {
@@ -134,7 +135,7 @@ static void record(struct maelstrom *test, size_t from, size_t to, struct raw bo
 {
     if (test->record_count == MAELSTROM_RECORDS_MAX)
         return;
-    test->records = maelstrom_grow(test->records, test->record_count, sizeof(*test->records));
+    test->records = array_extend(test->records, test->record_count, sizeof(*test->records));
     struct maelstrom_record *next = &test->records[test->record_count++];
     *next = (struct maelstrom_record){
         .sent_ns = test->events.now_ns, .arrived_ns = SIM_NEVER, .from = from, .to = to};

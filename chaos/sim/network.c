@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/text.h"
 
 enum { BLOCK_PACKETS = 256 };
@@ -23,9 +24,7 @@ struct sim_datagram *sim_datagram_create(size_t from, size_t to, const void *byt
 static void add_block(struct sim_network *network)
 {
     struct sim_packet *block = memory_allocate_zeroed(BLOCK_PACKETS, sizeof(*block));
-    network->blocks =
-        memory_resize(network->blocks, network->block_count + 1, sizeof(*network->blocks));
-    network->blocks[network->block_count++] = block;
+    ARRAY_APPEND(network->blocks, network->block_count, block);
     for (size_t i = 0; i < BLOCK_PACKETS; i++) {
         block[i].next = network->spare;
         network->spare = &block[i];
