@@ -5,22 +5,32 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cli/commands.h"
 #include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
 #include "chaos/report/report.h"
-#include "chaos/run/commands.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
 
 enum { FILE_MAX = 1 << 30 };
 
-static void print_usage(FILE *out)
-{
-    fprintf(out, "usage: sever report RUN-DIR...\n\n"
-                 "Rebuilds report.html in each run directory from its journal.json,\n"
-                 "history.jsonl and node logs.\n\n"
-                 "exit status: 0 success, 2 error\n");
-}
+static const struct command_line report_line = {
+    .usage = "usage: sever report RUN-DIR...\n\n"
+             "Rebuilds report.html in each run directory from its journal.json,\n"
+             "history.jsonl and node logs.\n",
+    .notes = "exit status: 0 success, 2 error\n",
+    .minimum = 1,
+    .maximum = SIZE_MAX,
+};
+
+static const struct command_line diff_line = {
+    .usage = "usage: sever diff RUN-DIR RUN-DIR\n\n"
+             "Compares the verdicts, throughput and latency of two runs. A '*' marks each\n"
+             "row that differs.\n",
+    .notes = "exit status: 0 success, 2 error\n",
+    .minimum = 2,
+    .maximum = 2,
+};
 
 struct run {
     int directory_fd;
@@ -74,18 +84,17 @@ static int rebuild_report(const char *path, struct error *error)
 int report_command(int argc, char **argv)
 {
     enum report_outcome outcome = REPORT_PASS;
-    bool help = argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
-    if (argc < 2 || help) {
-        print_usage(help ? stdout : stderr);
-        return help ? REPORT_PASS : REPORT_CANNOT_RUN;
-    }
-    for (int i = 1; i < argc; i++) {
-        struct error error = {0};
-        if (rebuild_report(argv[i], &error) < 0) {
+    struct option_words runs;
+    struct error error = {0};
+    int code = command_parse(&report_line, argc, argv, NULL, &runs, &error);
+    if (code != 0)
+        return command_stop(&report_line, code, &error);
+    for (size_t i = 0; i < runs.operand_count; i++) {
+        if (rebuild_report(runs.operands[i], &error) < 0) {
             command_print_error(&error);
             outcome = REPORT_CANNOT_RUN;
         } else {
-            command_print_line(stdout, "%s/report.html", argv[i]);
+            command_print_line(stdout, "%s/report.html", runs.operands[i]);
         }
     }
     return (int)command_end_output(outcome);
@@ -97,18 +106,12 @@ int diff_command(int argc, char **argv)
     struct html_run compared[2] = {{0}};
     struct text out = {0};
     struct error error = {0};
-    if (argc != 3 || argv[1][0] == '-') {
-        bool help = argc == 2 && strcmp(argv[1], "--help") == 0;
-        fprintf(help ? stdout : stderr,
-                "usage: sever diff RUN-DIR RUN-DIR\n\n"
-                "Compares the verdicts, throughput and latency of two runs. A '*' marks each\n"
-                "row that differs.\n\n"
-                "exit status: 0 success, 2 error\n");
-        return help ? REPORT_PASS : REPORT_CANNOT_RUN;
-    }
-    int code = 0;
+    struct option_words words;
+    int code = command_parse(&diff_line, argc, argv, NULL, &words, &error);
+    if (code != 0)
+        return command_stop(&diff_line, code, &error);
     for (size_t i = 0; i < 2 && code == 0; i++) {
-        code = read_run(argv[i + 1], &runs[i], &error);
+        code = read_run(words.operands[i], &runs[i], &error);
         compared[i] = (struct html_run){runs[i].journal, &runs[i].history};
     }
     if (code == 0)

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "chaos/run/commands.h"
+#include "chaos/run/command_support.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_process.h"

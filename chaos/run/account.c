@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/cluster.h"
-#include "chaos/run/commands.h"
+#include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
 #include "chaos/run/signals.h"

@@ -21,7 +21,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/account.h"
-#include "chaos/run/commands.h"
+#include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/events.h"
 #include "chaos/run/signals.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "chaos/run/account.h"
-#include "chaos/run/commands.h"
+#include "chaos/run/command_support.h"
 #include "chaos/run/search.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/sim_events.h"

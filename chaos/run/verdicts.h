@@ -3,7 +3,7 @@
 #define SEVER_CHAOS_RUN_VERDICTS_H
 
 #include "chaos/report/report.h"
-#include "chaos/run/commands.h"
+#include "chaos/run/command_support.h"
 
 /* Sets a run error if the clients did no useful work, because such a run proves nothing. */
 void check_clients(struct report *report);

@@ -1,3 +1,4 @@
+/* Prints to the terminal, and runs long computations in a thread that can be stopped. */
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -5,7 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "chaos/run/commands.h"
+#include "chaos/run/command_support.h"
 #include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -28,14 +29,14 @@ int command_read_file(const char *path, size_t limit, char **content, size_t *le
 
 void command_print_line(FILE *out, const char *format, ...)
 {
-    struct text said = {0}, line = {0};
+    struct text message = {0}, line = {0};
     va_list args;
     va_start(args, format);
-    text_append_va(&said, format, args);
+    text_append_va(&message, format, args);
     va_end(args);
-    plain_append(&line, text_get(&said), said.length, PLAIN_LINE);
+    plain_append(&line, text_get(&message), message.length, PLAIN_LINE);
     fprintf(out, "%s\n", text_get(&line));
-    text_free(&said);
+    text_free(&message);
     text_free(&line);
 }
 

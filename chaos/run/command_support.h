@@ -1,0 +1,39 @@
+/* Provides what a run and the subcommands of `sever` both need: output to the terminal, and long
+ * computations that report their progress. */
+#ifndef SEVER_CHAOS_RUN_COMMAND_SUPPORT_H
+#define SEVER_CHAOS_RUN_COMMAND_SUPPORT_H
+
+#include <stddef.h>
+#include <stdio.h>
+
+#include "chaos/check/finding.h"
+#include "chaos/report/report.h"
+#include "proxy/base/error.h"
+
+/* Reads a whole file, at most limit bytes, as text_file_read does. */
+int command_read_file(const char *path, size_t limit, char **content, size_t *length,
+                      struct error *error);
+/* Prints one line and its newline. Control characters are escaped (see proxy/base/plain.h). */
+void command_print_line(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Prints "sever: place: message" on standard error. */
+void command_print_error(const struct error *error);
+/* Flushes standard output and returns the outcome. If the output could not be written, it prints an
+ * error, and any outcome other than a failure becomes REPORT_CANNOT_RUN. */
+enum report_outcome command_end_output(enum report_outcome outcome);
+/* Returns the width of the terminal on standard output, or 100 if there is no terminal. */
+unsigned command_width(void);
+
+/* Is called every two seconds with the elapsed time. Where it is NULL, the work is done on the
+ * caller's thread without progress reports. */
+typedef void (*command_progress_fn)(void *context, double seconds);
+/* Calls run(argument) in a thread and waits for it. Sets *stop after timeout_ns, unless that is 0.
+ * Returns false if there is no thread, in which case nothing was run. */
+bool command_run_bounded(void *(*run)(void *), void *argument, atomic_bool *stop,
+                         uint64_t timeout_ns, command_progress_fn progress, void *context);
+/* Calls check(argument, settings) with settings that let the checkers use all cores, and that stop
+ * them after timeout_ns. With a timeout of 0, a number of steps bounds each search. */
+void command_run_checks(void (*check)(void *argument, const struct check_settings *settings),
+                        void *argument, struct check_settings settings, uint64_t timeout_ns,
+                        command_progress_fn progress, void *context);
+
+#endif
