@@ -94,12 +94,12 @@ static void change_node(struct maelstrom_nemesis *self)
     static const enum experiment_action actions[][2] = {
         [MAELSTROM_KILL] = {EXPERIMENT_KILL, EXPERIMENT_RESTART},
         [MAELSTROM_PAUSE] = {EXPERIMENT_PAUSE, EXPERIMENT_RESUME}};
+    static const struct clock_rule true_time;
     const struct maelstrom_fault *fault = self->fault;
     bool nodes[MAELSTROM_NODES_MAX] = {0};
     nodes[self->node] = true;
     if (fault->kind == MAELSTROM_CLOCK)
-        cluster->set_clock(self, self->node, self->on ? &(struct clock_rule){0} : &fault->clock,
-                           NULL);
+        cluster->set_clock(self, self->node, self->on ? &true_time : &fault->clock, NULL);
     else
         cluster->signal(self, &(struct experiment_step){.action = actions[fault->kind][self->on]},
                         nodes, NULL);
