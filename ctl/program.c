@@ -39,15 +39,15 @@ static void find_program(const char *command, struct text *path)
         text_append(path, "%s", command);
         return;
     }
-    for (const char *folder = directories ? directories : "/bin:/usr/bin"; folder;) {
-        const char *end = strchrnul(folder, ':');
-        int length = (int)(end - folder);
+    for (const char *directory = directories ? directories : "/bin:/usr/bin"; directory;) {
+        const char *end = strchrnul(directory, ':');
+        int length = (int)(end - directory);
         text_clear(path);
-        text_append(path, "%.*s%s%s", length, folder, length ? "/" : "./", command);
+        text_append(path, "%.*s%s%s", length, directory, length ? "/" : "./", command);
         if (stat(text_get(path), &status) == 0 && S_ISREG(status.st_mode) &&
             access(text_get(path), X_OK) == 0)
             return;
-        folder = *end ? end + 1 : NULL;
+        directory = *end ? end + 1 : NULL;
     }
     text_clear(path);
 }

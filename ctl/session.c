@@ -25,9 +25,9 @@ static int exit_code_of(int code)
 }
 
 int session_request(struct session *session, const char *method, const char *path, json_t *body,
-                    json_t **answer)
+                    json_t **response)
 {
-    int code = wire_client_request(session->client, method, path, body, answer, &session->error);
+    int code = wire_client_request(session->client, method, path, body, response, &session->error);
     session->changed |= code == 0 && strcmp(method, "GET") != 0;
     return exit_code_of(code);
 }
@@ -110,17 +110,17 @@ void session_end_line(struct session *session)
 }
 
 int session_list(struct session *session, const char *path,
-                 void (*format)(struct text *text, json_t *answer, bool colour))
+                 void (*format)(struct text *text, json_t *response, bool colour))
 {
-    json_t *answer = NULL;
-    int code = session_request(session, "GET", path, NULL, &answer);
+    json_t *response = NULL;
+    int code = session_request(session, "GET", path, NULL, &response);
     if (code)
         return code;
     if (session->json)
-        session_print_json(session, answer);
+        session_print_json(session, response);
     else
-        format(&session->out, answer, session->colour);
-    json_decref(answer);
+        format(&session->out, response, session->colour);
+    json_decref(response);
     return SESSION_DONE;
 }
 

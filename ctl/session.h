@@ -35,7 +35,7 @@ struct session {
 /* One request; as wire_client_request, but returns an exit code. answer: new reference, may be
  * NULL when not wanted. */
 int session_request(struct session *session, const char *method, const char *path, json_t *body,
-                    json_t **answer);
+                    json_t **response);
 
 /* "/v1/COLLECTION/NAME", the name percent-encoded, in buffer (SESSION_PATH_MAX). Returns buffer. */
 const char *session_path(char *buffer, const char *collection, const char *name);
@@ -65,7 +65,7 @@ void session_end_line(struct session *session);
 
 /* GET path, printed by `format` (format.h), or as it is with --json. */
 int session_list(struct session *session, const char *path,
-                 void (*format)(struct text *text, json_t *answer, bool colour));
+                 void (*format)(struct text *text, json_t *response, bool colour));
 
 /* A change: method and body (taken) to path, then prints what it made as `describe` tells it, a
  * line without its end, or as it is with --json. */

@@ -62,19 +62,19 @@ static int write_files(const char *out, const char *name, const struct init_file
         all[count] = files[count];
     all[count++] = init_schema;
 
-    char *told = NULL, *absolute = NULL;
-    int folder = directory_make(out ? out : name, name, &told, &absolute, error);
-    int code = folder < 0 ? folder : 0;
+    char *shown = NULL, *absolute = NULL;
+    int directory_fd = directory_make(out ? out : name, name, &shown, &absolute, error);
+    int code = directory_fd < 0 ? directory_fd : 0;
     for (size_t i = 0; code == 0 && i < count; i++) {
-        code = init_write_file(folder, &all[i], error);
+        code = init_write_file(directory_fd, &all[i], error);
         if (code == 0)
-            command_print_line(stdout, "%s/%s", told, all[i].name);
+            command_print_line(stdout, "%s/%s", shown, all[i].name);
     }
     if (code == 0)
-        command_print_line(stdout, "Run it with: sever run %s/%s", told, files[0].name);
-    if (folder >= 0)
-        close(folder);
-    free(told);
+        command_print_line(stdout, "Run it with: sever run %s/%s", shown, files[0].name);
+    if (directory_fd >= 0)
+        close(directory_fd);
+    free(shown);
     free(absolute);
     text_free(&experiment);
     return code;

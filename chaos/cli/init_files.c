@@ -112,10 +112,10 @@ const struct init_client init_clients[] = {
 };
 const size_t init_client_count = sizeof(init_clients) / sizeof(init_clients[0]);
 
-int init_write_file(int folder, const struct init_file *file, struct error *error)
+int init_write_file(int directory_fd, const struct init_file *file, struct error *error)
 {
     size_t length = strlen(file->content);
-    int fd = openat(folder, file->name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC,
+    int fd = openat(directory_fd, file->name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC,
                     file->executable ? 0755 : 0644);
     int code = fd < 0 || write(fd, file->content, length) != (ssize_t)length ? -errno : 0;
     if (fd >= 0 && close(fd) < 0 && code == 0)

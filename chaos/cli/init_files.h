@@ -29,7 +29,7 @@ struct init_client {
 };
 
 /* Creates the file in an open directory. Fails if the name exists. */
-int init_write_file(int folder, const struct init_file *file, struct error *error);
+int init_write_file(int directory_fd, const struct init_file *file, struct error *error);
 
 extern const struct init_file init_schema; /* The JSON Schema of experiments, for editors. */
 extern const struct init_system init_systems[];

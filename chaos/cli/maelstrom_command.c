@@ -24,9 +24,9 @@ enum { SEEDS = 1000000 }; /* that are drawn: short enough to be typed */
 struct attempt {
     struct maelstrom *test;
     enum maelstrom_verdict verdict;
-    int folder;
-    char *told, *absolute; /* its path */
-    int logs;              /* node-logs, open */
+    int directory_fd;
+    char *shown, *absolute; /* its path */
+    int logs;               /* node-logs, open */
     struct text log_tail;
 };
 
@@ -82,14 +82,14 @@ static void save(const struct attempt *attempt, const char *name,
     struct text content = {0};
     make(attempt->test, &content);
     if (content.length > 0) {
-        int fd = openat(attempt->folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+        int fd = openat(attempt->directory_fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
         FILE *file = fd < 0 ? NULL : memory_must(fdopen(fd, "w"));
         bool written = file && fwrite(content.data, content.length, 1, file) == 1;
         if ((file && fclose(file) != 0) || !written) {
-            command_print_line(stderr, "sever: can't write %s/%s: %s", attempt->told, name,
+            command_print_line(stderr, "sever: can't write %s/%s: %s", attempt->shown, name,
                                strerror(errno));
             if (file) /* a part of it could be mistaken for the whole */
-                unlinkat(attempt->folder, name, 0);
+                unlinkat(attempt->directory_fd, name, 0);
         }
     }
     text_free(&content);
@@ -107,7 +107,7 @@ static void tell(const struct attempt *attempt, const struct maelstrom_options *
     if (out.length)
         fprintf(people, "\nthe last lines of its standard error:\n%s", text_get(&out));
     fputs("\n", people);
-    command_print_line(people, "logs, messages and results are in %s", attempt->told);
+    command_print_line(people, "logs, messages and results are in %s", attempt->shown);
     if (attempt->verdict != MAELSTROM_VALID)
         fprintf(people, "to reproduce the faults and requests, add --seed %" PRIu64 "\n",
                 options->seed);
@@ -140,9 +140,9 @@ static void play(struct attempt *attempt, struct maelstrom_live_setup setup)
 /* Returns the descriptor of the new directory, or -errno. */
 static int make_logs_directory(const struct attempt *attempt, struct error *error)
 {
-    if (mkdirat(attempt->folder, "node-logs", 0755) < 0)
-        return error_set(error, -errno, "%s/node-logs: %s", attempt->told, strerror(errno));
-    return safe_path_open_directory(attempt->folder, "node-logs", error);
+    if (mkdirat(attempt->directory_fd, "node-logs", 0755) < 0)
+        return error_set(error, -errno, "%s/node-logs: %s", attempt->shown, strerror(errno));
+    return safe_path_open_directory(attempt->directory_fd, "node-logs", error);
 }
 
 /* number: from 1; later ones go into folders below --out. */
@@ -156,9 +156,10 @@ static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup,
         text_append(&name, "maelstrom-%" PRIu64, options->seed);
     else if (number > 1)
         text_append(&name, "%s/%zu", options->out, number);
-    attempt.folder = directory_make(options->out && number > 1 ? text_get(&name) : options->out,
-                                    text_get(&name), &attempt.told, &attempt.absolute, &error);
-    if (attempt.folder >= 0)
+    attempt.directory_fd =
+        directory_make(options->out && number > 1 ? text_get(&name) : options->out, text_get(&name),
+                       &attempt.shown, &attempt.absolute, &error);
+    if (attempt.directory_fd >= 0)
         attempt.logs = make_logs_directory(&attempt, &error);
     if (attempt.logs < 0)
         command_print_error(&error);
@@ -166,16 +167,17 @@ static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup,
         play(&attempt, *setup);
     if (attempt.logs >= 0)
         close(attempt.logs);
-    if (attempt.folder >= 0)
-        close(attempt.folder);
-    free(attempt.told);
+    if (attempt.directory_fd >= 0)
+        close(attempt.directory_fd);
+    free(attempt.shown);
     free(attempt.absolute);
     text_free(&attempt.log_tail);
     text_free(&name);
     return attempt.verdict;
 }
 
-/* As in Maelstrom a bare name is a file of this folder; if there is none, a command. Links are not
+/* As in Maelstrom a bare name is a file of this directory; if there is none, a command.
+ * Links are not
  * followed: a program may go by the name that it is called with. */
 static char *find_program(const char *name, struct error *error)
 {

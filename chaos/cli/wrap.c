@@ -26,14 +26,15 @@
 struct wrap {
     struct wrap_options options;
     struct experiment experiment;
-    char *directory; /* as it is printed */
-    int folder;      /* the same, open */
-    bool kept;       /* it was there before */
+    char *directory;  /* as it is printed */
+    int directory_fd; /* the same, open */
+    bool kept;        /* it was there before */
     char *absolute;
     char *file_directory; /* NULL without a file */
     int abort_fd;
     struct real_cluster *lab;
-    bool begun; /* the first node, or what severd says of its own end: the folder has something */
+    bool
+        begun; /* the first node, or what severd says of its own end: the directory has something */
 };
 
 /* ---- output ---------------------------------------------------------------------------------- */
@@ -175,12 +176,12 @@ static void print_moved_ports(const struct wire_lab *made)
 
 static int print_lab(struct wrap *wrap, struct error *error)
 {
-    json_t *answer = NULL;
+    json_t *response = NULL;
     struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
     int code =
-        wire_client_request(cluster_client(wrap->lab), "GET", "/v1/lab", NULL, &answer, error);
+        wire_client_request(cluster_client(wrap->lab), "GET", "/v1/lab", NULL, &response, error);
     if (code == 0)
-        code = wire_decode_lab(answer, made, error);
+        code = wire_decode_lab(response, made, error);
     if (code == 0) {
         print_nodes(wrap, made);
         print_hints(wrap);
@@ -188,7 +189,7 @@ static int print_lab(struct wrap *wrap, struct error *error)
         printf("\nCtrl-C ends everything.\n");
         fflush(stdout);
     }
-    json_decref(answer);
+    json_decref(response);
     free(made);
     return code;
 }
@@ -253,10 +254,10 @@ static int make_directory(struct wrap *wrap, struct error *error)
                                              : command,
                           &name);
     wrap->kept = wrap->options.out && access(wrap->options.out, F_OK) == 0;
-    wrap->folder = directory_make(wrap->options.out, text_get(&name), &wrap->directory,
-                                  &wrap->absolute, error);
+    wrap->directory_fd = directory_make(wrap->options.out, text_get(&name), &wrap->directory,
+                                        &wrap->absolute, error);
     text_free(&name);
-    return wrap->folder < 0 ? wrap->folder : 0;
+    return wrap->directory_fd < 0 ? wrap->directory_fd : 0;
 }
 
 static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const char *listen,
@@ -303,7 +304,7 @@ static int bring_up(struct wrap *wrap, struct error *error)
     struct cluster_setup setup = {
         .experiment = &wrap->experiment,
         .directory = wrap->absolute,
-        .folder = wrap->folder,
+        .folder = wrap->directory_fd,
         .seed = wrap->experiment.seed,
         .extra_arguments = wrap->options.file ? wrap->options.command : NULL,
         .extra_count = wrap->options.file ? wrap->options.command_count : 0,
@@ -346,7 +347,7 @@ static enum report_outcome perform(struct wrap *wrap)
         cluster_destroy(wrap->lab);
     }
     if (!wrap->begun)
-        directory_discard(wrap->folder, wrap->absolute, wrap->kept);
+        directory_discard(wrap->directory_fd, wrap->absolute, wrap->kept);
     return outcome;
 }
 
@@ -373,8 +374,8 @@ int wrap_command(int argc, char **argv)
     }
     signals_close();
     experiment_free(&wrap.experiment);
-    if (wrap.folder > 0)
-        close(wrap.folder);
+    if (wrap.directory_fd > 0)
+        close(wrap.directory_fd);
     free(wrap.directory);
     free(wrap.absolute);
     free(wrap.file_directory);

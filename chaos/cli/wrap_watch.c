@@ -92,15 +92,15 @@ static bool is_restart_requested(json_t *nodes, const char *name)
 
 static void restart_requested(struct real_cluster *lab)
 {
-    json_t *answer = NULL;
+    json_t *response = NULL;
     if (count_running(lab) == cluster_node_count(lab) ||
-        wire_client_request(cluster_client(lab), "GET", "/v1/lab", NULL, &answer, NULL) < 0)
+        wire_client_request(cluster_client(lab), "GET", "/v1/lab", NULL, &response, NULL) < 0)
         return;
     for (size_t i = 0; i < cluster_node_count(lab); i++) {
         const char *name = cluster_node_name(lab, i);
         struct error failure = {0};
         if (cluster_node_state(lab, i) != CLUSTER_DOWN ||
-            !is_restart_requested(json_object_get(answer, "nodes"), name))
+            !is_restart_requested(json_object_get(response, "nodes"), name))
             continue;
         int code = cluster_restart(lab, i, &failure);
         if (code == 0)
@@ -109,7 +109,7 @@ static void restart_requested(struct real_cluster *lab)
             command_print_line(stdout, "%s could not be restarted: %s", name, failure.message);
         report_process(lab, i, code == 0 ? "" : failure.message, NULL);
     }
-    json_decref(answer);
+    json_decref(response);
 }
 
 /* A severd that is killed takes the nodes along well before it has ended itself, because its rings
@@ -118,11 +118,11 @@ static int get_partitions(struct real_cluster *lab, bool *partitioned, struct er
 {
     const uint64_t deadline_ns = monotonic_now_ns() + SEVERD_END_NS;
     struct error silent = {0};
-    json_t *answer = NULL;
+    json_t *response = NULL;
     int code =
-        wire_client_request(cluster_client(lab), "GET", "/v1/partitions", NULL, &answer, &silent);
-    *partitioned = json_array_size(json_object_get(answer, "partitions")) > 0;
-    json_decref(answer);
+        wire_client_request(cluster_client(lab), "GET", "/v1/partitions", NULL, &response, &silent);
+    *partitioned = json_array_size(json_object_get(response, "partitions")) > 0;
+    json_decref(response);
     while (code < 0 && monotonic_now_ns() < deadline_ns) {
         if (cluster_check_severd(lab, error) < 0)
             return code;

@@ -15,20 +15,20 @@ enum { EXEC_NOT_EXECUTABLE = 126 }; /* as shells do */
 
 int clock_environment_find(struct session *session, const char *node, json_t **found)
 {
-    json_t *answer = NULL, *clock;
-    int code = session_request(session, "GET", "/v1/clocks", NULL, &answer);
+    json_t *response = NULL, *clock;
+    int code = session_request(session, "GET", "/v1/clocks", NULL, &response);
     if (code)
         return code;
     size_t index;
     struct text names = {0};
     *found = NULL;
-    json_array_foreach(json_object_get(answer, "clocks"), index, clock)
+    json_array_foreach(json_object_get(response, "clocks"), index, clock)
     {
         text_append(&names, "%s%s", index ? ", " : "", format_string(clock, "node"));
         if (strcmp(format_string(clock, "node"), node) == 0)
             *found = json_incref(clock);
     }
-    json_decref(answer);
+    json_decref(response);
     if (!*found) {
         error_set(&session->error, -ENOENT, "there is no node '%s' (nodes: %s)", node,
                   names.length ? text_get(&names) : "none");

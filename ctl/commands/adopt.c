@@ -52,17 +52,17 @@ static void format_bypasses(struct text *text, json_t *nodes)
 
 void adopt_warn_of_bypasses(struct session *session)
 {
-    json_t *answer = NULL;
+    json_t *response = NULL;
     struct error ignored;
-    if (wire_client_request(session->client, "GET", ADOPTED, NULL, &answer, &ignored) == 0)
-        format_bypasses(&session->out, json_object_get(answer, "nodes"));
-    json_decref(answer);
+    if (wire_client_request(session->client, "GET", ADOPTED, NULL, &response, &ignored) == 0)
+        format_bypasses(&session->out, json_object_get(response, "nodes"));
+    json_decref(response);
 }
 
-static void format_adopted(struct text *text, json_t *answer, bool colour)
+static void format_adopted(struct text *text, json_t *response, bool colour)
 {
     struct table table;
-    json_t *nodes = json_object_get(answer, "nodes"), *notes = json_object_get(answer, "notes");
+    json_t *nodes = json_object_get(response, "nodes"), *notes = json_object_get(response, "notes");
     for (size_t i = 0; json_is_string(json_array_get(notes, i)); i++)
         text_append(text, "%s\n", json_string_value(json_array_get(notes, i)));
     if (json_array_size(nodes) == 0) {
@@ -75,7 +75,7 @@ static void format_adopted(struct text *text, json_t *answer, bool colour)
     table_end(&table, colour, text);
     text_append(
         text, "intercepted by %s; all other addresses belong to the nodes host, peers and world\n",
-        format_string(answer, "way"));
+        format_string(response, "way"));
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         json_t *node = json_array_get(nodes, i);
         if (format_string(node, "problem")[0])
@@ -83,8 +83,8 @@ static void format_adopted(struct text *text, json_t *answer, bool colour)
                         format_string(node, "problem"));
     }
     format_bypasses(text, nodes);
-    if (format_number(answer, "lapses")) {
-        format_count(text, format_number(answer, "lapses"), "fail-open interval");
+    if (format_number(response, "lapses")) {
+        format_count(text, format_number(response, "lapses"), "fail-open interval");
         text_append(
             text, ", in which packets may have bypassed partitions and faults: see severd's log\n");
     }
@@ -101,12 +101,12 @@ static bool print_progress(void *context)
 }
 
 static int request(struct session *session, const char *method, const char *path, json_t *body,
-                   json_t **answer)
+                   json_t **response)
 {
     uint64_t print_ns = monotonic_now_ns() + QUIET_NS;
     wire_client_set_timeout(session->client, CHANGE_TIMEOUT_NS);
     wire_client_set_wait(session->client, isatty(STDERR_FILENO) ? print_progress : NULL, &print_ns);
-    int code = session_request(session, method, path, body, answer);
+    int code = session_request(session, method, path, body, response);
     wire_client_set_wait(session->client, NULL, NULL);
     return code;
 }
@@ -115,19 +115,20 @@ int run_adopt(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count == 1)
         return session_list(session, ADOPTED, format_adopted);
-    json_t *answer = NULL, *targets = json_array(), *body = json_pack("{s:o}", "targets", targets);
+    json_t *response = NULL, *targets = json_array(),
+           *body = json_pack("{s:o}", "targets", targets);
     int code = SESSION_DONE;
     for (size_t i = 1; i < arguments->word_count && !code; i++)
         if (json_array_append_new(targets, json_string(arguments->words[i])))
             code = session_usage(session, "'%s' is not UTF-8", arguments->words[i]);
     if (!code)
-        code = request(session, "POST", ADOPTED, body, &answer);
+        code = request(session, "POST", ADOPTED, body, &response);
     if (!code && session->json)
-        session_print_json(session, answer);
+        session_print_json(session, response);
     else if (!code)
-        format_adopted(&session->out, answer, session->colour);
+        format_adopted(&session->out, response, session->colour);
     json_decref(body);
-    json_decref(answer);
+    json_decref(response);
     return code;
 }
 

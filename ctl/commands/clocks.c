@@ -24,14 +24,14 @@ static int show_clocks(struct session *session, const char *node)
                     : session_request(session, "GET", "/v1/clocks", NULL, &found);
     if (code)
         return code;
-    json_t *answer = node ? json_pack("{s:[o]}", "clocks", found) : found;
-    clock_survey_processes(json_object_get(answer, "clocks"));
-    clock_survey_measure(json_object_get(answer, "clocks"));
+    json_t *response = node ? json_pack("{s:[o]}", "clocks", found) : found;
+    clock_survey_processes(json_object_get(response, "clocks"));
+    clock_survey_measure(json_object_get(response, "clocks"));
     if (session->json)
         session_print_json(session, found);
     else
-        format_clocks(&session->out, answer, session->colour);
-    json_decref(answer);
+        format_clocks(&session->out, response, session->colour);
+    json_decref(response);
     return SESSION_DONE;
 }
 

@@ -5,9 +5,9 @@
 #include "ctl/format/format.h"
 
 /* What severd needs and lacks, as "open files, memory". */
-static void append_lacking(struct text *text, json_t *answer)
+static void append_lacking(struct text *text, json_t *response)
 {
-    json_t *checks = json_object_get(answer, "checks"), *check;
+    json_t *checks = json_object_get(response, "checks"), *check;
     size_t index;
     json_array_foreach(checks, index, check)
     {
@@ -17,33 +17,33 @@ static void append_lacking(struct text *text, json_t *answer)
 }
 
 /* The nodes' clocks with their processes, which only this side can see. */
-static void add_clocks(struct session *session, json_t *answer)
+static void add_clocks(struct session *session, json_t *response)
 {
-    json_t *told = NULL;
-    if (wire_client_request(session->client, "GET", "/v1/clocks", NULL, &told, NULL) == 0) {
-        clock_survey_processes(json_object_get(told, "clocks"));
-        json_object_set(answer, "clocks", json_object_get(told, "clocks"));
+    json_t *shown = NULL;
+    if (wire_client_request(session->client, "GET", "/v1/clocks", NULL, &shown, NULL) == 0) {
+        clock_survey_processes(json_object_get(shown, "clocks"));
+        json_object_set(response, "clocks", json_object_get(shown, "clocks"));
     }
-    json_decref(told);
+    json_decref(shown);
 }
 
 int run_doctor(struct session *session, const struct arguments *arguments)
 {
     (void)arguments;
-    json_t *answer = NULL;
+    json_t *response = NULL;
     struct text lacking = {0};
-    int code = session_request(session, "GET", "/v1/doctor", NULL, &answer);
+    int code = session_request(session, "GET", "/v1/doctor", NULL, &response);
     if (code)
         return code;
-    add_clocks(session, answer);
+    add_clocks(session, response);
     if (session->json) {
-        session_print_json(session, answer);
+        session_print_json(session, response);
     } else {
-        format_doctor(&session->out, answer, session->colour);
-        format_clock_processes(&session->out, answer, session->colour);
+        format_doctor(&session->out, response, session->colour);
+        format_clock_processes(&session->out, response, session->colour);
     }
-    append_lacking(&lacking, answer);
-    json_decref(answer);
+    append_lacking(&lacking, response);
+    json_decref(response);
     code = session_write(session);
     if (code == SESSION_DONE && lacking.length) {
         error_set(&session->error, -ENOSYS, "requirements of severd are missing: %s",

@@ -121,19 +121,19 @@ int run_heal(struct session *session, const struct arguments *arguments)
     const char *name = arguments->word_count > 1 ? arguments->words[1] : NULL;
     if (name && strcmp(name, "all") != 0)
         return heal_one(session, name);
-    json_t *answer = NULL, *partition;
-    int code = session_request(session, "GET", "/v1/partitions", NULL, &answer);
+    json_t *response = NULL, *partition;
+    int code = session_request(session, "GET", "/v1/partitions", NULL, &response);
     if (code)
         return code;
     struct text names = {0};
     size_t index;
     bool named = false;
-    json_array_foreach(json_object_get(answer, "partitions"), index, partition)
+    json_array_foreach(json_object_get(response, "partitions"), index, partition)
     {
         text_append(&names, "%s%s", index ? ", " : "healed ", format_string(partition, "name"));
         named |= name && strcmp(format_string(partition, "name"), name) == 0;
     }
-    json_decref(answer);
+    json_decref(response);
     code = named ? heal_one(session, name)
                  : session_remove(session, "/v1/partitions", "partitions",
                                   names.length ? text_get(&names) : "nothing to heal");

@@ -102,12 +102,12 @@ static void report(struct session *session, const char *path, const struct regio
 {
     struct text *out = &session->out;
     if (session->json) {
-        json_t *answer =
+        json_t *response =
             json_pack("{s:I, s:I, s:O, s:I}", "regions", (json_int_t)(regions ? regions->count : 0),
                       "nodes", (json_int_t)(regions ? regions->node_count : 0), "faults", faults,
                       "removed", (json_int_t)removed);
-        session_print_json(session, answer);
-        json_decref(answer);
+        session_print_json(session, response);
+        json_decref(response);
         return;
     }
     if (regions) {

@@ -40,8 +40,8 @@ static void explain_stale(struct session *session, int64_t saved)
 
 static int put_ruleset(struct session *session, const char *path, json_t *ruleset)
 {
-    json_t *answer = NULL;
-    int code = session_request(session, "PUT", "/v1/ruleset", ruleset, &answer);
+    json_t *response = NULL;
+    int code = session_request(session, "PUT", "/v1/ruleset", ruleset, &response);
     if (code && session->error.code == -ESTALE)
         explain_stale(session, format_number(ruleset, "version"));
     if (code == SESSION_REFUSED && session->error.place[0])
@@ -49,10 +49,10 @@ static int put_ruleset(struct session *session, const char *path, json_t *rulese
     if (code)
         return session->error.code == -EINVAL ? SESSION_USAGE : code;
     if (session->json)
-        session_print_json(session, answer);
+        session_print_json(session, response);
     else
-        report(&session->out, path, answer);
-    json_decref(answer);
+        report(&session->out, path, response);
+    json_decref(response);
     return SESSION_DONE;
 }
 

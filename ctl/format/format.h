@@ -20,21 +20,21 @@ bool format_true(json_t *object, const char *key);
 void format_status(struct text *text, json_t *status, const char *url);
 /* The whole answers of GET /v1/nodes, /links, ... as tables; a sentence when they are empty.
  * colour: with terminal colours. */
-void format_nodes(struct text *text, json_t *answer, bool colour);
-void format_links(struct text *text, json_t *answer, bool colour);
-void format_routes(struct text *text, json_t *answer, bool colour);
-void format_partitions(struct text *text, json_t *answer, bool colour);
-void format_faults(struct text *text, json_t *answer, bool colour);
-void format_clocks(struct text *text, json_t *answer, bool colour);
+void format_nodes(struct text *text, json_t *response, bool colour);
+void format_links(struct text *text, json_t *response, bool colour);
+void format_routes(struct text *text, json_t *response, bool colour);
+void format_partitions(struct text *text, json_t *response, bool colour);
+void format_faults(struct text *text, json_t *response, bool colour);
+void format_clocks(struct text *text, json_t *response, bool colour);
 /* Of answer's "clocks", after an empty line; nothing when they have none. */
-void format_clock_processes(struct text *text, json_t *answer, bool colour);
-void format_tables(struct text *text, json_t *answer, bool colour);
+void format_clock_processes(struct text *text, json_t *response, bool colour);
+void format_tables(struct text *text, json_t *response, bool colour);
 /* GET /v1/lab: its nodes, and its ports if there are any. */
-void format_lab(struct text *text, json_t *answer, bool colour);
+void format_lab(struct text *text, json_t *response, bool colour);
 /* GET /v1/lab/connections. */
-void format_lab_connections(struct text *text, json_t *answer, bool colour);
+void format_lab_connections(struct text *text, json_t *response, bool colour);
 /* GET /v1/doctor: the table, and below it what to do about each check that is not fine. */
-void format_doctor(struct text *text, json_t *answer, bool colour);
+void format_doctor(struct text *text, json_t *response, bool colour);
 
 /* "80ms±20ms normal", "5% toxicity 50%", "10mbit burst 64KiB". */
 void format_fault_parameters(struct text *text, json_t *fault);

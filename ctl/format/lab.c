@@ -126,21 +126,21 @@ static void append_gateway(struct text *text, json_t *lab)
     text_free(&lines);
 }
 
-void format_lab(struct text *text, json_t *answer, bool colour)
+void format_lab(struct text *text, json_t *response, bool colour)
 {
-    if (!format_true(answer, "up")) {
+    if (!format_true(response, "up")) {
         text_append(text, "no lab: severctl lab up 3 starts one\n");
         return;
     }
-    append_nodes(text, answer, colour);
-    append_ports(text, json_object_get(answer, "ports"), colour);
-    append_gateway(text, answer);
-    append_restart_hint(text, answer);
+    append_nodes(text, response, colour);
+    append_ports(text, json_object_get(response, "ports"), colour);
+    append_gateway(text, response);
+    append_restart_hint(text, response);
 }
 
-void format_lab_connections(struct text *text, json_t *answer, bool colour)
+void format_lab_connections(struct text *text, json_t *response, bool colour)
 {
-    json_t *connections = json_object_get(answer, "connections"), *connection;
+    json_t *connections = json_object_get(response, "connections"), *connection;
     size_t index;
     struct table table;
     if (json_array_size(connections) == 0) {
@@ -162,6 +162,6 @@ void format_lab_connections(struct text *text, json_t *answer, bool colour)
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(connection, "retransmits"));
     }
     table_end(&table, colour, text);
-    if (format_number(answer, "more"))
-        text_append(text, "and %" PRId64 " more\n", format_number(answer, "more"));
+    if (format_number(response, "more"))
+        text_append(text, "and %" PRId64 " more\n", format_number(response, "more"));
 }

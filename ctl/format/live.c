@@ -38,11 +38,11 @@ static uint64_t per_second(json_t *now, json_t *before, const char *key, uint64_
 }
 
 /* The same link in an earlier answer: at the same place, as long as no node came or went. */
-static json_t *find_before(json_t *answer, json_t *link, size_t index)
+static json_t *find_before(json_t *response, json_t *link, size_t index)
 {
-    json_t *links = json_object_get(answer, "links"), *other = json_array_get(links, index);
+    json_t *links = json_object_get(response, "links"), *other = json_array_get(links, index);
     const char *name = format_string(link, "link");
-    if (!answer || strcmp(format_string(other, "link"), name) == 0)
+    if (!response || strcmp(format_string(other, "link"), name) == 0)
         return other;
     json_array_foreach(links, index,
                        other) if (strcmp(format_string(other, "link"), name) == 0) return other;
@@ -165,11 +165,11 @@ static void add_row(struct table *table, const struct live_row *row, json_t *by_
 }
 
 /* New reference: each fault by its name. */
-static json_t *index_faults(json_t *answer)
+static json_t *index_faults(json_t *response)
 {
     json_t *by_name = json_object(), *fault;
     size_t index;
-    json_array_foreach(json_object_get(answer, "faults"), index, fault)
+    json_array_foreach(json_object_get(response, "faults"), index, fault)
         json_object_set(by_name, format_string(fault, "name"), fault);
     return by_name;
 }

@@ -127,9 +127,9 @@ void format_status(struct text *text, json_t *status, const char *url)
     append_lateness(text, json_object_get(status, "timer_lateness_ns"));
 }
 
-void format_nodes(struct text *text, json_t *answer, bool colour)
+void format_nodes(struct text *text, json_t *response, bool colour)
 {
-    json_t *nodes = json_object_get(answer, "nodes"), *node;
+    json_t *nodes = json_object_get(response, "nodes"), *node;
     size_t index;
     if (json_array_size(nodes) == 0) {
         text_append(text, "no nodes: add one with severctl nodes add NAME\n");
@@ -173,9 +173,9 @@ static bool links_are_empty(struct text *text, json_t *links)
     return true;
 }
 
-void format_links(struct text *text, json_t *answer, bool colour)
+void format_links(struct text *text, json_t *response, bool colour)
 {
-    json_t *links = json_object_get(answer, "links"), *link;
+    json_t *links = json_object_get(response, "links"), *link;
     size_t index;
     if (links_are_empty(text, links))
         return;
@@ -216,9 +216,9 @@ static void add_route(struct table *table, json_t *route)
         table_add(table, TABLE_GREEN, "%s", listening[0] ? "listening" : "enabled");
 }
 
-void format_routes(struct text *text, json_t *answer, bool colour)
+void format_routes(struct text *text, json_t *response, bool colour)
 {
-    json_t *routes = json_object_get(answer, "routes"), *route;
+    json_t *routes = json_object_get(response, "routes"), *route;
     size_t index;
     if (json_array_size(routes) == 0) {
         text_append(text, "no routes: add one with severctl routes add NAME LISTEN UPSTREAM\n");
@@ -246,9 +246,9 @@ static void append_moment(struct text *text, json_t *thing)
     }
 }
 
-void format_partitions(struct text *text, json_t *answer, bool colour)
+void format_partitions(struct text *text, json_t *response, bool colour)
 {
-    json_t *partitions = json_object_get(answer, "partitions"), *partition;
+    json_t *partitions = json_object_get(response, "partitions"), *partition;
     size_t index;
     if (json_array_size(partitions) == 0) {
         text_append(text, "no partitions: every link is open\n");
@@ -267,9 +267,9 @@ void format_partitions(struct text *text, json_t *answer, bool colour)
     table_end(&table, colour, text);
 }
 
-void format_faults(struct text *text, json_t *answer, bool colour)
+void format_faults(struct text *text, json_t *response, bool colour)
 {
-    json_t *faults = json_object_get(answer, "faults"), *fault;
+    json_t *faults = json_object_get(response, "faults"), *fault;
     size_t index;
     if (json_array_size(faults) == 0) {
         text_append(text, "no faults\n");
@@ -298,12 +298,12 @@ static void add_means(struct table *table, json_t *process, const char *key, con
     table_add(table, means ? TABLE_GREEN : TABLE_RED, "%s", means ? means : none);
 }
 
-void format_clock_processes(struct text *text, json_t *answer, bool colour)
+void format_clock_processes(struct text *text, json_t *response, bool colour)
 {
     json_t *clock, *process;
     size_t index, k, count = 0;
     struct table table;
-    json_array_foreach(json_object_get(answer, "clocks"), index, clock)
+    json_array_foreach(json_object_get(response, "clocks"), index, clock)
     {
         json_array_foreach(json_object_get(clock, "processes"), k, process)
         {
@@ -338,9 +338,9 @@ static void append_measured(struct text *text, json_t *clock)
                                                       : "-");
 }
 
-void format_clocks(struct text *text, json_t *answer, bool colour)
+void format_clocks(struct text *text, json_t *response, bool colour)
 {
-    json_t *clocks = json_object_get(answer, "clocks"), *clock;
+    json_t *clocks = json_object_get(response, "clocks"), *clock;
     size_t index;
     if (json_array_size(clocks) == 0) {
         text_append(text, "no clocks: add a node with severctl nodes add NAME\n");
@@ -357,12 +357,12 @@ void format_clocks(struct text *text, json_t *answer, bool colour)
         table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "page"));
     }
     table_end(&table, colour, text);
-    format_clock_processes(text, answer, colour);
+    format_clock_processes(text, response, colour);
 }
 
-void format_tables(struct text *text, json_t *answer, bool colour)
+void format_tables(struct text *text, json_t *response, bool colour)
 {
-    json_t *tables = json_object_get(answer, "tables"), *row;
+    json_t *tables = json_object_get(response, "tables"), *row;
     size_t index;
     if (json_array_size(tables) == 0) {
         text_append(text, "no tables: add one with severctl tables add NAME FILE\n");
@@ -392,9 +392,9 @@ static void add_check(struct table *table, json_t *check)
     table_add(table, TABLE_PLAIN, "%s", format_string(check, "means"));
 }
 
-void format_doctor(struct text *text, json_t *answer, bool colour)
+void format_doctor(struct text *text, json_t *response, bool colour)
 {
-    json_t *checks = json_object_get(answer, "checks"), *check;
+    json_t *checks = json_object_get(response, "checks"), *check;
     size_t index, advised = 0;
     struct table table;
     table_begin(&table, (const char *const[]){"CHECK", "STATE", "FOUND", "EFFECT", NULL});

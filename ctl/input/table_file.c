@@ -9,7 +9,7 @@
 #include "proxy/fault/ruleset.h"
 #include "proxy/fault/ruleset_text.h"
 
-/* The file's name without folder and ending, as far as a name is long. */
+/* The file's name without directory and ending, as far as a name is long. */
 static void name_after(const char *path, char name[RULESET_NAME_MAX])
 {
     const char *slash = strrchr(path, '/');

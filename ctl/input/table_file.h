@@ -8,7 +8,8 @@
 #include "proxy/fault/table_text.h"
 
 /* Reads a file into the body of POST /v1/tables, {"name", "values"}: a new reference. name: what to
- * call the table; NULL: the file's name without folder and ending. NULL with *error, whose place is
+ * call the table; NULL: the file's name without directory and ending. NULL with *error,
+ * whose place is
  * the file: as table_text_parse, or -errno when it can't be read. */
 json_t *table_file_read(enum table_text_kind kind, const char *path, const char *name,
                         struct error *error);

@@ -73,13 +73,13 @@ static int refuse_ended(struct session *session, const struct wire_lab *lab, con
 
 static int find_node(struct session *session, const char *name, struct program *program)
 {
-    json_t *answer = NULL;
-    int code = session_request(session, "GET", "/v1/lab", NULL, &answer);
+    json_t *response = NULL;
+    int code = session_request(session, "GET", "/v1/lab", NULL, &response);
     if (code)
         return code;
     struct wire_lab *lab = memory_allocate_zeroed(1, sizeof(*lab));
     const struct wire_lab_node *node = NULL;
-    if (wire_decode_lab(answer, lab, &session->error))
+    if (wire_decode_lab(response, lab, &session->error))
         code = SESSION_UNREACHABLE;
     else if (!lab->up)
         code = session_refuse(session, "there is no lab: severctl lab up 3 starts one");
@@ -92,7 +92,7 @@ static int find_node(struct session *session, const char *name, struct program *
         program->node = node->pid;
         program->on_host = node->host;
     }
-    json_decref(answer);
+    json_decref(response);
     free(lab);
     return code;
 }

@@ -36,7 +36,7 @@ struct relay {
 };
 
 static atomic_uint sending; /* relays whose flow out of the node has not ended */
-static atomic_flag told = ATOMIC_FLAG_INIT;
+static atomic_flag shown = ATOMIC_FLAG_INIT;
 static int unprepared; /* -errno: nothing is dialled */
 
 /* Until a stream is whole, closing its socket is a reset: a part must not look like all of it. */
@@ -81,7 +81,7 @@ static int dial_for(int accepted)
     bool ipv6 = asked.storage.ss_family == AF_INET6;
     int first = dial(ipv6, address_port(&asked));
     int fd = first < 0 ? dial(!ipv6, address_port(&asked)) : first;
-    if (fd < 0 && !atomic_flag_test_and_set(&told))
+    if (fd < 0 && !atomic_flag_test_and_set(&shown))
         dprintf(STDERR_FILENO, "severctl: --host-port %u, on the host: %s\n", address_port(&asked),
                 strerror(-first));
     return fd;
