@@ -166,8 +166,9 @@ static struct replacement find_replacement(const struct key *key, uint32_t clien
 static struct replacement find_end(const struct key *key, uint32_t client,
                                    const struct value *value)
 {
-    return value->known_ns == HISTORY_NEVER ? (struct replacement){.done_ns = HISTORY_NEVER}
-                                            : find_replacement(key, client, value->known_ns + 1);
+    if (value->known_ns == HISTORY_NEVER)
+        return (struct replacement){.done_ns = HISTORY_NEVER};
+    return find_replacement(key, client, value->known_ns + 1);
 }
 
 static uint64_t time_since(struct replacement end, const struct register_operation *read)

@@ -57,8 +57,9 @@ static struct fault_reach meet(const struct fault_pipeline *pipeline,
     const struct fault_flow *flow = &pipeline->flow;
     const struct fault_type *type = fault_type_of(stage->type);
     bool before = type->of_connections && (flow->medium == FAULT_STREAM || !type->on_datagrams);
-    return before || flow->connections ? (struct fault_reach){.number = FAULT_REACH_UNCOUNTED}
-                                       : fault_reach_meet(entry, flow, stage->key);
+    if (before || flow->connections)
+        return (struct fault_reach){.number = FAULT_REACH_UNCOUNTED};
+    return fault_reach_meet(entry, flow, stage->key);
 }
 
 /* Takes a stage in with the parameters of its entry: one that was there before, or a zeroed one. */

@@ -51,12 +51,16 @@ tidy() { # the path-sensitive analyzer, ten times the rest, is for what ships
     printf '%s\n' "${chosen[@]}" | grep '^tests/.*\.c$' | tidy_some '-clang-analyzer-*'
 }
 static() {
-    printf '%s\n' "${chosen[@]}" | grep -E '^(proxy|ctl|chaos|examples|tests/lib)/.*\.c$' |
-        xargs -r cppcheck --quiet --std=c11 --enable=warning,portability --inline-suppr \
+    # Some options silence cppcheck altogether, so it must first find a defect that is known.
+    echo 'int f(void) { int *p = 0; return *p; }' >"$findings.c"
+    echo "$findings.c" | cppcheck_some | grep -q nullPointer || echo 'cppcheck misses a null dereference'
+    rm "$findings.c"
+    printf '%s\n' "${chosen[@]}" | grep -E '^(proxy|ctl|chaos|examples|tests/lib)/.*\.c$' | cppcheck_some
+}
+cppcheck_some() { # files on standard input
+    xargs -r cppcheck --quiet --std=c11 --enable=warning,portability --inline-suppr \
         --suppressions-list=tests/lint/cppcheck.txt --template='{file}:{line}: {message} [{id}]' \
-        -D'json_array_foreach(a,i,v)=for(i=0;i<json_array_size(a)&&(v=json_array_get(a,i));i++)' \
-        -D'json_object_foreach(o,k,v)=for(;(v=json_object_next(o,&k));)' \
-        -j "$(nproc)" -I. -D_GNU_SOURCE 2>&1
+        --include=tests/lint/cppcheck.h -j "$(nproc)" -I. -D_GNU_SOURCE 2>&1
 }
 shell() {
     local script
