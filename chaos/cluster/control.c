@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
+#include "chaos/cluster/commands.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/rules.h"
 #include "proxy/base/array.h"
@@ -159,6 +160,18 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     return cluster_confirm(cluster_of(context), step, node, outcome, error);
 }
 
+static int start_command(void *context, const struct experiment_step *step, size_t node,
+                         const char *leader, struct error *error)
+{
+    return commands_start(cluster_of(context), step, node, leader, error);
+}
+
+static int poll_command(void *context, const struct experiment_step *step, size_t node,
+                        struct text *evidence)
+{
+    return commands_poll(cluster_of(context), step, node, evidence);
+}
+
 struct cluster cluster_control_open(struct cluster_control *control, struct real_cluster *cluster)
 {
     static const struct cluster_operations operations = {
@@ -175,6 +188,8 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .uses_clock = uses_clock,
         .signal = send_signal,
         .confirm = confirm,
+        .start_command = start_command,
+        .poll_command = poll_command,
     };
     control->cluster = cluster;
     note_logs(control);

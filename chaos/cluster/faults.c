@@ -1,28 +1,46 @@
-/* Kills, pauses, resumes and restarts nodes, no matter who has started them (nodes.h). A node that
+/* Kills, stops, pauses, resumes and restarts nodes, whoever has started them (nodes.h). A node that
  * is killed or paused must also fall silent, or the step fails. */
 #include <errno.h>
 #include <string.h>
 
+#include "chaos/cluster/commands.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
+#include "chaos/cluster/stop.h"
 #include "chaos/experiment/type.h"
 
 #define SILENCE_NS (100 * NS_PER_MS)
 
-/* A role can turn out to be any node. */
+/* A word such as `leader` can turn out to be any node. */
+static bool may_select(const struct experiment_step *step, const char *name)
+{
+    for (size_t m = 0; step->group_count && m < step->groups[0].count; m++) {
+        const struct experiment_selector *member = &step->groups[0].members[m];
+        if (member->kind != EXPERIMENT_NODE_NAMED || strcmp(member->name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
 int cluster_check_step(const struct real_cluster *cluster, const struct experiment_step *step,
                        struct error *error)
 {
     const struct nodes *nodes = cluster->network->nodes;
     bool hits = step->action == EXPERIMENT_KILL || step->action == EXPERIMENT_RESTART ||
                 step->action == EXPERIMENT_PAUSE || step->action == EXPERIMENT_RESUME;
-    for (size_t i = 0; hits && nodes->unable && i < cluster->node_count; i++) {
+    if (step->command.count && !step->group_count)
+        return commands_check(cluster, step, CLUSTER_HOST, error);
+    for (size_t i = 0; i < cluster->node_count; i++) {
         const char *name = cluster_node_name(cluster, i);
-        bool meant = step->node.kind != EXPERIMENT_NODE_NAMED || strcmp(step->node.name, name) == 0;
-        const char *why = meant ? nodes->unable(cluster, i, step->action) : NULL;
+        if (!may_select(step, name))
+            continue;
+        const char *why = hits && nodes->unable ? nodes->unable(cluster, i, step->action) : NULL;
         if (why)
             return error_set(error, -EOPNOTSUPP, "'%s' can't be applied to %s: %s", step->text,
                              name, why);
+        int code = step->command.count ? commands_check(cluster, step, i, error) : 0;
+        if (code < 0)
+            return code;
     }
     return 0;
 }
@@ -51,14 +69,19 @@ static int require_silence(struct real_cluster *cluster, size_t i, const char *w
         cluster->programs ? "has its ports open" : "answers PING");
 }
 
-static int signal_node(struct real_cluster *cluster, enum experiment_action action, size_t i,
+static int signal_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
                        struct error *error)
 {
+    enum experiment_action action = step->action;
     const struct nodes *nodes = cluster->network->nodes;
     char *evidence = cluster->nodes[i].evidence;
     size_t size = sizeof(cluster->nodes[i].evidence);
-    if (action == EXPERIMENT_RESTART)
-        return cluster_restart(cluster, i, error);
+    if (action == EXPERIMENT_RESTART) {
+        int code = step->command.count ? commands_replace(cluster, step, i, error) : 0;
+        return code < 0 ? code : cluster_restart(cluster, i, error);
+    }
+    if (action == EXPERIMENT_STOP)
+        return cluster_begin_stop(cluster, i, error);
     if (action == EXPERIMENT_KILL)
         return nodes->kill(cluster, i, evidence, size, error);
     if (action == EXPERIMENT_PAUSE) {
@@ -76,13 +99,17 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
 {
     int code = 0;
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
-        code = nodes[i] ? signal_node(cluster, step->action, i, error) : 0;
+        code = nodes[i] ? signal_node(cluster, step, i, error) : 0;
     return code;
 }
 
 int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
                     struct cluster_outcome *outcome, struct error *error)
 {
+    if (step->action == EXPERIMENT_STOP) {
+        int code = cluster_confirm_stop(cluster, i, step->within_ns, outcome);
+        return code < 0 ? code : require_silence(cluster, i, "stopped", error);
+    }
     text_append(&outcome->evidence, "%s", cluster->nodes[i].evidence);
     if (step->action != EXPERIMENT_KILL && step->action != EXPERIMENT_PAUSE)
         return 0;

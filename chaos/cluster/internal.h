@@ -83,6 +83,7 @@ struct real_cluster {
     struct cluster_node *nodes;
     size_t node_count;
     struct crash_watch crashes;
+    struct cluster_command *commands; /* those that `run` steps have started, the latest first */
     struct template_place *places;    /* per node */
     struct address *public_addresses; /* per node */
     struct cluster_clients *clients;  /* of system: client */

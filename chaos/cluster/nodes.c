@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/commands.h"
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/nodes.h"
@@ -145,6 +146,7 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
 
 void cluster_free_nodes(struct real_cluster *cluster)
 {
+    commands_free(cluster);
     cluster_clients_free(cluster);
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];

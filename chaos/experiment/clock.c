@@ -1,4 +1,4 @@
-/* The step `clock`. */
+/* Reads the step `clock`. */
 #include <stdio.h>
 
 #include "chaos/experiment/reader.h"
@@ -53,6 +53,11 @@ int reader_read_clock(const struct reader *reader, const struct document_node *v
                       struct experiment_step *step)
 {
     bool changes = false;
+    if (reader_adopts(reader))
+        return reader_refuse(
+            reader, value,
+            "the clock of an adopted node can't be shifted, because its processes are already "
+            "running: remove the step, or let sever start the cluster");
     int result = reader_check_map(reader, value, "clock", keys, KEYS, 1);
     for (size_t i = FIRST_PART; !result && i <= FREEZE; i++) {
         const struct document_node *part = document_get(value, keys[i]);
@@ -71,5 +76,6 @@ int reader_read_clock(const struct reader *reader, const struct document_node *v
     if (wrong)
         return reader_refuse(reader, value, "%s", wrong);
     const struct document_node *except = document_get(value, "except");
-    return except ? read_exceptions(reader, except, &step->except) : 0;
+    result = except ? read_exceptions(reader, except, &step->except) : 0;
+    return result ? result : reader_read_nodes(reader, document_get(value, "node"), step);
 }

@@ -132,19 +132,20 @@ int experiment_parse_cluster(const char *text, size_t length, const char *file,
     return parse(text, length, file, NULL, experiment, read_cluster_alone, error);
 }
 
+static void free_words(struct experiment_words *words)
+{
+    for (size_t i = 0; i < words->count; i++)
+        free(words->items[i]);
+    free(words->items);
+}
+
 static void free_step(struct experiment_step *step)
 {
     for (size_t i = 0; i < step->group_count; i++)
         free(step->groups[i].members);
     free(step->groups);
     free(step->text);
-}
-
-static void free_words(struct experiment_words *words)
-{
-    for (size_t i = 0; i < words->count; i++)
-        free(words->items[i]);
-    free(words->items);
+    free_words(&step->command);
 }
 
 static void free_launch(struct experiment_launch *launch)

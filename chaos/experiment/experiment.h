@@ -162,13 +162,20 @@ struct experiment_workload {
     unsigned weights[EXPERIMENT_MIX_MAX]; /* of what its mix names (type.h), in that order */
 };
 
+/* The words that select nodes, in the order in which a step resolves them. EXPERIMENTS.md defines
+ * them under "Selecting nodes". */
 enum experiment_selector_kind {
     EXPERIMENT_NODE_NAMED,
     EXPERIMENT_NODE_LEADER,
     EXPERIMENT_NODE_FOLLOWER,
-    EXPERIMENT_NODE_MORE,    /* +count, in groups only */
-    EXPERIMENT_NODE_REST,    /* in groups only */
-    EXPERIMENT_NODE_OUTSIDE, /* host, peers or world, by name; in groups and links only */
+    EXPERIMENT_NODE_MORE, /* +count */
+    EXPERIMENT_NODE_MINORITY,
+    EXPERIMENT_NODE_MAJORITY,
+    EXPERIMENT_NODE_FOLLOWERS,
+    EXPERIMENT_NODE_REST,
+    EXPERIMENT_NODE_ALL,
+    EXPERIMENT_NODE_OUTSIDE, /* host, peers or world, or "*" in a link; `name` says which */
+    EXPERIMENT_NODE_KINDS,
 };
 
 struct experiment_selector {
@@ -194,6 +201,16 @@ enum experiment_action {
     EXPERIMENT_PAUSE,
     EXPERIMENT_RESUME,
     EXPERIMENT_RESTART,
+    EXPERIMENT_STOP,
+    EXPERIMENT_RUN,
+};
+
+enum experiment_shape {
+    EXPERIMENT_SHAPE_NONE,
+    EXPERIMENT_SHAPE_HALVES,
+    EXPERIMENT_SHAPE_BRIDGE,
+    EXPERIMENT_SHAPE_RING,
+    EXPERIMENT_SHAPES,
 };
 
 enum { EXPERIMENT_PROGRAMS_MAX = 8 };
@@ -208,12 +225,16 @@ struct experiment_step {
     /* of the partition or fault (never ""); for heal and clear: which, "" = all */
     char name[RULESET_NAME_MAX];
     char *text; /* the step as written, for reports: "split: leader,+1 / rest" */
-    struct experiment_group *groups; /* split, cut */
+    /* A split or cut has two or more groups, and a fault has the two ends of its link. A shape has
+     * one group, which may be empty, with the nodes that take its first places. Heal, clear and a
+     * run on the host have no group. Every other step has one. */
+    struct experiment_group *groups;
     size_t group_count;
-    struct experiment_selector node;     /* isolate, clock, kill, pause, resume, restart */
-    struct experiment_selector from, to; /* faults */
-    bool both_ways;                      /* split, cut and faults */
-    struct ruleset_fault fault;          /* type and parameters */
+    enum experiment_shape shape;     /* split, cut */
+    bool both_ways;                  /* split, cut and faults */
+    struct experiment_words command; /* run, and restart if it changes the command */
+    uint64_t within_ns;              /* the time limit of stop and run */
+    struct ruleset_fault fault;      /* type and parameters */
     struct clock_rule clock;
     struct experiment_programs except; /* clock: who may keep true time */
     unsigned line, column;             /* in the file */

@@ -1,6 +1,6 @@
-/* The steps that set a fault: delay, loss and rate in a form of their own, and every type by the
- * names of its parameters. Tables are severd's, and an experiment starts its own: what draws from
- * one is refused. */
+/* Reads the steps that inject a fault on a link. `delay`, `loss` and `rate` are short forms, and
+ * `fault` takes any type with the names of its parameters. Faults that need a table are refused,
+ * because an experiment starts its own severd, which has no tables. */
 #include <stdio.h>
 
 #include "chaos/experiment/reader.h"
@@ -28,17 +28,45 @@ static int refuse_table(const struct reader *reader, const struct document_node 
                  : 0;
 }
 
+/* Reads the keys that the three short forms share. */
+static int read_link_and_match(const struct reader *reader, const struct document_node *value,
+                               struct experiment_step *step)
+{
+    const struct document_node *match = document_get(value, "match");
+    const char *text = "";
+    int result = reader_read_link(reader, document_get(value, "link"), step);
+    if (!result && match)
+        result = reader_line(reader, match, "match", RULESET_MATCH_MAX - 1, &text);
+    if (!result)
+        snprintf(step->fault.match, sizeof(step->fault.match), "%s", text);
+    return result;
+}
+
+/* The short forms have the same ranges as `fault`. */
+static int check_ranges(const struct reader *reader, const struct document_node *node,
+                        const struct ruleset_fault *fault)
+{
+    size_t count;
+    const struct ruleset_parameter *rows = ruleset_parameters(fault->type, &count);
+    for (size_t i = 0; i < count; i++)
+        if (rows[i].kind != RULESET_PARAMETER_TABLE &&
+            !ruleset_parameter_allows(&rows[i], ruleset_parameter_get(&rows[i], fault)))
+            return reader_refuse(reader, node, "'%.60s' is out of range: %s", node->text,
+                                 rows[i].range);
+    return 0;
+}
+
 int reader_read_delay(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step)
 {
-    static const char *const keys[] = {"link", "by", "distribution"};
+    static const char *const keys[] = {"link", "by", "distribution", "match"};
     const struct document_node *node;
     const char *text;
     struct error cause = {0};
     step->fault.type = RULESET_LATENCY;
-    int result = reader_check_map(reader, value, "delay", keys, 3, 2);
+    int result = reader_check_map(reader, value, "delay", keys, 4, 2);
     if (!result)
-        result = reader_read_link(reader, document_get(value, "link"), step);
+        result = read_link_and_match(reader, value, step);
     if (!result)
         result = read_parameter(reader, value, "by", &node, &text);
     if (result)
@@ -51,9 +79,10 @@ int reader_read_delay(const struct reader *reader, const struct document_node *v
                              "the delay is zero: write one such as 80ms or 80ms±20ms");
     step->fault.latency.delay_ns = delay_ns;
     step->fault.latency.jitter_ns = jitter_ns;
+    result = check_ranges(reader, node, &step->fault);
     node = document_get(value, "distribution");
-    if (!node)
-        return 0;
+    if (result || !node)
+        return result;
     result = reader_line(reader, node, "distribution", UNITS_TEXT_MAX, &text);
     if (!result && ruleset_parse_distribution(text, &step->fault.latency.distribution, &cause))
         return reader_refuse_as(reader, node, &cause);
@@ -63,14 +92,14 @@ int reader_read_delay(const struct reader *reader, const struct document_node *v
 int reader_read_loss(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
-    static const char *const keys[] = {"link", "by"};
+    static const char *const keys[] = {"link", "by", "match"};
     const struct document_node *node;
     const char *text;
     struct error cause = {0};
     step->fault.type = RULESET_LOSS;
-    int result = reader_check_map(reader, value, "loss", keys, 2, 2);
+    int result = reader_check_map(reader, value, "loss", keys, 3, 2);
     if (!result)
-        result = reader_read_link(reader, document_get(value, "link"), step);
+        result = read_link_and_match(reader, value, step);
     if (!result)
         result = read_parameter(reader, value, "by", &node, &text);
     if (!result && units_parse_share(text, &step->fault.loss.probability_ppb, &cause))
@@ -83,19 +112,19 @@ int reader_read_loss(const struct reader *reader, const struct document_node *va
 int reader_read_rate(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
-    static const char *const keys[] = {"link", "to"};
+    static const char *const keys[] = {"link", "to", "match"};
     const struct document_node *node;
     const char *text;
     struct error cause = {0};
     step->fault.type = RULESET_RATE;
-    int result = reader_check_map(reader, value, "rate", keys, 2, 2);
+    int result = reader_check_map(reader, value, "rate", keys, 3, 2);
     if (!result)
-        result = reader_read_link(reader, document_get(value, "link"), step);
+        result = read_link_and_match(reader, value, step);
     if (!result)
         result = read_parameter(reader, value, "to", &node, &text);
     if (!result && units_parse_rate(text, &step->fault.rate.bytes_per_s, &cause))
         return reader_refuse_as(reader, node, &cause);
-    return result;
+    return result ? result : check_ranges(reader, node, &step->fault);
 }
 
 /* "type", "link" and the names of what the type has; keys: room for KEYS_MAX, names: their text. */

@@ -23,10 +23,15 @@ static const struct document_node *find_part(const struct document_node *cluster
     return own ? own : document_get(cluster, part);
 }
 
-static int read_arguments(const struct reader *reader, const struct document_node *node,
-                          const char *what, struct experiment_words *words)
+int reader_check_argument(const struct reader *reader, const struct document_node *argument)
 {
     bool peers = reader->experiment->cluster.peer_template != NULL;
+    return reader_check_template(reader, argument, argument->text, peers);
+}
+
+static int read_arguments(const struct reader *reader, const struct document_node *node,
+                          const char *what, reader_check_fn *check, struct experiment_words *words)
+{
     int result = reader_check_list(reader, node, what, 1, COMMAND_MAX);
     if (result)
         return result;
@@ -40,21 +45,27 @@ static int read_arguments(const struct reader *reader, const struct document_nod
                                  READER_ARGUMENT_MAX);
         if (i == 0 && item->text[0] == '\0')
             return reader_refuse(reader, item, "the program's name is empty");
-        result = reader_check_template(reader, item, item->text, peers);
+        result = check(reader, item);
         words->items[words->count++] = memory_copy_text(item->text);
     }
+    return result;
+}
+
+int reader_read_command(const struct reader *reader, const struct document_node *node,
+                        const char *what, reader_check_fn *check, struct experiment_words *words)
+{
+    struct document scratch = {0};
+    int result = typing_split_command(reader, &node, &scratch);
+    if (!result)
+        result = read_arguments(reader, node, what, check, words);
+    document_free(&scratch);
     return result;
 }
 
 static int read_words(const struct reader *reader, const struct document_node *node,
                       const char *what, struct experiment_words *words)
 {
-    struct document scratch = {0};
-    int result = typing_split_command(reader, &node, &scratch);
-    if (!result)
-        result = read_arguments(reader, node, what, words);
-    document_free(&scratch);
-    return result;
+    return reader_read_command(reader, node, what, reader_check_argument, words);
 }
 
 static const char *last_part(const char *path)

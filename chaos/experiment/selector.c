@@ -1,13 +1,18 @@
-/* Who a step is about: NODE, GROUP and LINK. Roles (`leader`, `follower`) are known when the step
- * runs; all that can be told from the names alone is refused here. */
+/* Reads the nodes of a step: one list, the groups or the shape of a partition, or the two ends of a
+ * link. All of them are made of the same comma-separated lists. Words such as `leader` are resolved
+ * when the step runs (see chaos/nemesis/select.h), so this file refuses only what is wrong in every
+ * run. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/step.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
+
+enum { LINE_MAX_BYTES = 16384, OUTSIDE_MAX = 4 };
 
 static void trim(const char **text, size_t *length)
 {
@@ -20,123 +25,109 @@ static void trim(const char **text, size_t *length)
 static int refuse_node(const struct reader *reader, const struct document_node *node,
                        const char *name)
 {
+    static const char *const sets[] = {"leader", "follower", "followers", "rest",
+                                       "all",    "minority", "majority"};
+    enum { SETS = sizeof(sets) / sizeof(sets[0]) };
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
-    const char *words[EXPERIMENT_NODES_MAX + 2];
+    const char *words[EXPERIMENT_NODES_MAX + SETS];
     size_t count = 0;
     for (size_t i = 0; i < cluster->node_count; i++)
         words[count++] = cluster->nodes[i];
-    words[count++] = "leader";
-    words[count++] = "follower";
+    for (size_t i = 0; i < SETS; i++)
+        words[count++] = sets[i];
     char list[READER_LIST_MAX];
-    /* Names such as n4 are all one letter from each other: only a slip in a word is guessed. */
+    /* Short names such as n4 all differ by one letter, so a suggestion would be a mere guess. */
     const char *nearest = strlen(name) > 3 ? reader_nearest(name, words, count) : NULL;
     if (nearest)
         return reader_refuse(reader, node, "unknown node '%.60s': did you mean '%s'?", name,
                              nearest);
-    return reader_refuse(reader, node, "unknown node '%.60s': write one of %s, leader, follower",
+    return reader_refuse(reader, node,
+                         "unknown node '%.60s': write one of %s, leader, follower, followers, "
+                         "rest, all, minority, majority",
                          name, reader_node_list(reader, list));
 }
 
-/* Of a group or a link: it may be outside of the cluster. */
-static int read_end(const struct reader *reader, const struct document_node *node, const char *text,
-                    size_t length, struct experiment_selector *selector)
+static int read_more(const struct reader *reader, const struct document_node *node,
+                     const char *word, struct experiment_selector *selector)
 {
-    trim(&text, &length);
-    char name[RULESET_NAME_MAX];
-    *selector = (struct experiment_selector){0};
-    if (length == 0)
-        return reader_refuse(reader, node, "a node is missing: write a name, leader or follower");
-    snprintf(name, sizeof(name), "%.*s", (int)(length < sizeof(name) ? length : sizeof(name)),
-             text);
-    bool leader = strcmp(name, "leader") == 0;
-    if (leader || strcmp(name, "follower") == 0) {
-        if (!reader->experiment->cluster.leader_line)
-            return reader_refuse(reader, node,
-                                 "'%s' needs the key 'leader' in the cluster: the status line that "
-                                 "identifies a leader, such as \"role:leader\"",
-                                 name);
-        selector->kind = leader ? EXPERIMENT_NODE_LEADER : EXPERIMENT_NODE_FOLLOWER;
-        return 0;
-    }
-    bool outside = reader_is_outside(reader, name);
-    if (length >= sizeof(name) || !(outside || reader_is_node(reader, name)))
-        return refuse_node(reader, node, name);
-    selector->kind = outside ? EXPERIMENT_NODE_OUTSIDE : EXPERIMENT_NODE_NAMED;
-    snprintf(selector->name, sizeof(selector->name), "%s", name);
-    return 0;
-}
-
-int reader_read_selector(const struct reader *reader, const struct document_node *node,
-                         const char *text, size_t length, struct experiment_selector *selector)
-{
-    int result = read_end(reader, node, text, length, selector);
-    if (!result && selector->kind == EXPERIMENT_NODE_OUTSIDE)
-        return reader_refuse(reader, node,
-                             "'%s' is outside the cluster, so it can appear only in a group or "
-                             "link, as in cut: \"rest<->%s\"",
-                             selector->name, selector->name);
-    return result;
-}
-
-static int refuse_outside(const struct reader *reader, const struct document_node *node)
-{
-    return reader_refuse(
-        reader, node,
-        "severd sees only the traffic to and from nodes: write a node on at least one side");
-}
-
-/* Reads a member of a group, which may also be "+K" or "rest". */
-static int read_member(const struct reader *reader, const struct document_node *node,
-                       const char *text, size_t length, struct experiment_selector *selector)
-{
-    trim(&text, &length);
-    if (length == 4 && memcmp(text, "rest", 4) == 0) {
-        *selector = (struct experiment_selector){.kind = EXPERIMENT_NODE_REST};
-        return 0;
-    }
-    if (length == 0 || text[0] != '+')
-        return read_end(reader, node, text, length, selector);
-    char digits[8];
     int64_t count;
-    snprintf(digits, sizeof(digits), "%.*s", (int)(length - 1 < 7 ? length - 1 : 7), text + 1);
-    if (units_parse_integer(digits, 1, EXPERIMENT_NODES_MAX, "+K", &count, NULL))
+    if (units_parse_integer(word + 1, 1, EXPERIMENT_NODES_MAX, "+K", &count, NULL))
         return reader_refuse(
             reader, node,
-            "'%.*s' is not a valid +K: write the number of additional nodes, such as +1",
-            (int)(length < 60 ? length : 60), text);
+            "'%.60s' is not a valid +K: write the number of additional nodes, such as +1", word);
     *selector =
         (struct experiment_selector){.kind = EXPERIMENT_NODE_MORE, .count = (unsigned)count};
     return 0;
 }
 
-static const char *word_of(const struct experiment_step *step)
+static int read_member(const struct reader *reader, const struct document_node *node,
+                       const char *text, size_t length, const struct experiment_step *step,
+                       struct experiment_selector *selector)
 {
-    return step->action == EXPERIMENT_CUT ? "cut" : "split";
+    char word[RULESET_NAME_MAX];
+    trim(&text, &length);
+    if (length == 0)
+        return reader_refuse(reader, node, "a node is missing: write a name, leader or follower");
+    snprintf(word, sizeof(word), "%.*s", (int)length, text);
+    if (length >= sizeof(word))
+        return refuse_node(reader, node, word);
+    if (word[0] == '+')
+        return read_more(reader, node, word, selector);
+    bool any = strcmp(word, "*") == 0;
+    /* A node may be called "followers", and then the word means that node. */
+    if (reader_is_outside(reader, word) || (any && step->action == EXPERIMENT_FAULT))
+        selector->kind = EXPERIMENT_NODE_OUTSIDE;
+    else if (any || !reader_is_node(reader, word))
+        selector->kind = step_selector_kind(any ? "all" : word);
+    if (selector->kind == EXPERIMENT_NODE_NAMED && !reader_is_node(reader, word))
+        return refuse_node(reader, node, word);
+    if (selector->kind == EXPERIMENT_NODE_NAMED || selector->kind == EXPERIMENT_NODE_OUTSIDE)
+        memcpy(selector->name, word, length + 1);
+    bool role = selector->kind == EXPERIMENT_NODE_LEADER ||
+                selector->kind == EXPERIMENT_NODE_FOLLOWER ||
+                selector->kind == EXPERIMENT_NODE_FOLLOWERS;
+    if (role && !reader->experiment->cluster.leader_line)
+        return reader_refuse(reader, node,
+                             "'%s' needs the key 'leader' in the cluster: the status line that "
+                             "identifies a leader, such as \"role:leader\"",
+                             word);
+    return 0;
 }
 
-static bool same_selector(const struct experiment_selector *a, const struct experiment_selector *b)
+static bool takes_remainder(const struct experiment_selector *selector)
 {
+    return selector->kind == EXPERIMENT_NODE_REST || selector->kind == EXPERIMENT_NODE_ALL;
+}
+
+/* Each `follower`, +K and `minority` can select other nodes, so these may be repeated. */
+static bool overlap(const struct experiment_selector *a, const struct experiment_selector *b)
+{
+    if (takes_remainder(a) && takes_remainder(b))
+        return true;
     return a->kind == b->kind && a->kind != EXPERIMENT_NODE_FOLLOWER &&
-           a->kind != EXPERIMENT_NODE_MORE && strcmp(a->name, b->name) == 0;
+           a->kind != EXPERIMENT_NODE_MORE && a->kind != EXPERIMENT_NODE_MINORITY &&
+           strcmp(a->name, b->name) == 0;
 }
 
+/* Only the two ends of a fault's link may share nodes. */
 static int check_overlap(const struct reader *reader, const struct document_node *node,
                          const struct experiment_step *step,
                          const struct experiment_selector *member)
 {
-    const char *name = member->kind == EXPERIMENT_NODE_LEADER ? "leader"
-                       : member->kind == EXPERIMENT_NODE_REST ? "rest"
-                                                              : member->name;
-    for (size_t i = 0; i < step->group_count; i++)
+    bool parts = step->group_count > 1 || step->action == EXPERIMENT_SPLIT;
+    size_t first = step->action == EXPERIMENT_FAULT ? step->group_count - 1 : 0;
+    for (size_t i = first; i < step->group_count; i++)
         for (size_t j = 0; j < step->groups[i].count; j++)
-            if (same_selector(&step->groups[i].members[j], member))
-                return reader_refuse(reader, node, "'%s' is in the %s twice: groups can't overlap",
-                                     name, word_of(step));
+            if (overlap(&step->groups[i].members[j], member))
+                return reader_refuse(reader, node, "'%s' is in the %s twice: %s",
+                                     step_selector_word(member), step_action_name(step->action),
+                                     parts ? "groups can't overlap" : "write it once");
     return 0;
 }
 
-static int read_group(const struct reader *reader, const struct document_node *node,
-                      const char *text, size_t length, struct experiment_step *step)
+/* Adds the members of a comma-separated list to the step's last group. */
+static int read_list(const struct reader *reader, const struct document_node *node,
+                     const char *text, size_t length, struct experiment_step *step)
 {
     struct experiment_group *group = &step->groups[step->group_count - 1];
     size_t begin = 0;
@@ -144,12 +135,12 @@ static int read_group(const struct reader *reader, const struct document_node *n
         if (i < length && text[i] != ',')
             continue;
         struct experiment_selector member = {0};
-        int result = read_member(reader, node, text + begin, i - begin, &member);
+        int result = read_member(reader, node, text + begin, i - begin, step, &member);
         if (!result)
             result = check_overlap(reader, node, step, &member);
         if (result)
             return result;
-        if (group->count == EXPERIMENT_NODES_MAX)
+        if (group->count == EXPERIMENT_NODES_MAX + OUTSIDE_MAX)
             return reader_refuse(reader, node, "a group has more members than a cluster can have");
         group->members = memory_resize(group->members, group->count + 1, sizeof(group->members[0]));
         group->members[group->count++] = member;
@@ -158,108 +149,210 @@ static int read_group(const struct reader *reader, const struct document_node *n
     return 0;
 }
 
-/* Are there nodes enough? `rest` stands for at least one. */
+static void add_group(struct experiment_step *step)
+{
+    step->groups = memory_resize(step->groups, step->group_count + 1, sizeof(step->groups[0]));
+    step->groups[step->group_count++] = (struct experiment_group){0};
+}
+
+/* Returns how many nodes the group selects at least, in a cluster of `have` nodes. */
+static size_t least_size(const struct experiment_group *group, size_t have)
+{
+    size_t size = 0, filled = 0;
+    for (size_t i = 0; i < group->count; i++) {
+        const struct experiment_selector *member = &group->members[i];
+        if (member->kind == EXPERIMENT_NODE_MAJORITY)
+            filled = have / 2 + 1;
+        else if (member->kind == EXPERIMENT_NODE_MINORITY)
+            filled = filled ? filled : have > 2 ? (have - 1) / 2 : 1;
+        else if (member->kind != EXPERIMENT_NODE_OUTSIDE)
+            size += member->kind == EXPERIMENT_NODE_MORE ? member->count : 1;
+    }
+    return size > filled ? size : filled;
+}
+
 static int check_size(const struct reader *reader, const struct document_node *node,
                       const struct experiment_step *step)
 {
     size_t wanted = 0, have = reader->experiment->cluster.node_count;
-    for (size_t i = 0; i < step->group_count; i++)
-        for (size_t j = 0; j < step->groups[i].count; j++) {
-            const struct experiment_selector *member = &step->groups[i].members[j];
-            wanted += member->kind == EXPERIMENT_NODE_MORE
-                          ? member->count
-                          : member->kind != EXPERIMENT_NODE_OUTSIDE;
-        }
-    if (wanted == 0)
-        return refuse_outside(reader, node);
-    if (wanted > have && !reader_awaits_nodes(reader))
+    bool any = false;
+    for (size_t i = 0; i < step->group_count; i++) {
+        size_t size = least_size(&step->groups[i], have);
+        wanted = step->action != EXPERIMENT_FAULT ? wanted + size : size > wanted ? size : wanted;
+        for (size_t j = 0; j < step->groups[i].count; j++)
+            any |= step->groups[i].members[j].name[0] == '*';
+    }
+    if (wanted == 0 && !any)
+        return reader_refuse(
+            reader, node,
+            "severd sees only the traffic to and from nodes: write a node on at least one side");
+    if (reader_awaits_nodes(reader))
+        return 0;
+    if (have < 3 && step_uses(step, EXPERIMENT_NODE_MINORITY))
+        return reader_refuse(reader, node, "'minority' needs a cluster of at least three nodes");
+    if (wanted > have)
         return reader_refuse(reader, node,
                              "the %s needs %zu nodes (rest is at least one) and the cluster has "
                              "%zu",
-                             word_of(step), wanted, have);
+                             step_action_name(step->action), wanted, have);
     return 0;
 }
 
-/* What stands between the groups: "<->", "->" or "/"; NULL with a refusal when they are not parted.
- */
-static const char *find_separator(const struct reader *reader, const struct document_node *node,
-                                  const char *text, const struct experiment_step *step)
+/* Alone, `rest` refers to an earlier step, so there must be one that selects nodes. */
+static int check_rest(const struct reader *reader, const struct document_node *node,
+                      const struct experiment_step *step)
 {
-    const char *arrow = strstr(text, "<->") ? "<->" : strstr(text, "->") ? "->" : NULL;
-    if (arrow && strchr(text, '/'))
-        reader_refuse(reader, node,
-                      "groups must be separated either by '/' or by one arrow, not by both");
-    else if (arrow)
-        return arrow;
-    else if (step->action == EXPERIMENT_CUT)
-        reader_refuse(reader, node,
-                      "'%.60s' is not a link: write n1->n2 (one way) or n1<->n2 (both ways), or "
-                      "groups such as leader->rest",
-                      text);
-    else if (strchr(text, '/'))
-        return "/";
-    else
-        reader_refuse(reader, node, "split needs at least two groups, such as \"n1,n2 / rest\"");
-    return NULL;
+    if (step->groups[0].count > 1 || !step_uses(step, EXPERIMENT_NODE_REST))
+        return 0;
+    for (const struct experiment_step *other = reader->experiment->steps; other < step; other++)
+        if (other->group_count && !other->shape && other->action != EXPERIMENT_RUN)
+            return 0;
+    return reader_refuse(reader, node,
+                         "'rest' alone means the nodes that the previous step left out, but no "
+                         "earlier step selects nodes: write all");
+}
+
+int reader_read_nodes(const struct reader *reader, const struct document_node *node,
+                      struct experiment_step *step)
+{
+    bool list = node->kind == DOCUMENT_LIST;
+    int result = list ? reader_check_list(reader, node, "the nodes", 1, EXPERIMENT_NODES_MAX) : 0;
+    add_group(step);
+    for (size_t i = 0; !result && i < (list ? node->count : 1); i++) {
+        const struct document_node *item = list ? node->items[i] : node;
+        const char *text;
+        result = reader_line(reader, item, "the node", LINE_MAX_BYTES, &text);
+        if (!result)
+            result = read_list(reader, item, text, strlen(text), step);
+    }
+    for (size_t i = 0; !result && i < step->groups[0].count; i++) {
+        const struct experiment_selector *member = &step->groups[0].members[i];
+        if (member->kind == EXPERIMENT_NODE_OUTSIDE)
+            return reader_refuse(reader, node,
+                                 "'%s' is outside the cluster, so it can appear only in a group or "
+                                 "link, as in cut: \"rest<->%s\"",
+                                 member->name, member->name);
+    }
+    if (!result)
+        result = check_size(reader, node, step);
+    return result ? result : check_rest(reader, node, step);
+}
+
+/* Returns the shape that the text begins with, sets step->both_ways, and moves *text past it. */
+static enum experiment_shape take_shape(const char **text, struct experiment_step *step)
+{
+    const char *at = *text + strspn(*text, " ");
+    step->both_ways = strncmp(at, "one-way ", strlen("one-way ")) != 0;
+    at += step->both_ways ? 0 : strlen("one-way ");
+    at += strspn(at, " ");
+    size_t length = strcspn(at, " ");
+    for (unsigned shape = EXPERIMENT_SHAPE_HALVES; shape < EXPERIMENT_SHAPES; shape++) {
+        const char *name = step_shape_name((enum experiment_shape)shape);
+        if (strlen(name) == length && memcmp(at, name, length) == 0) {
+            *text = at + length + strspn(at + length, " ");
+            return (enum experiment_shape)shape;
+        }
+    }
+    return EXPERIMENT_SHAPE_NONE;
+}
+
+/* `text` is empty, or lists the nodes that take the first places of the shape. */
+static int read_shape(const struct reader *reader, const struct document_node *node,
+                      const char *text, struct experiment_step *step)
+{
+    static const size_t least[EXPERIMENT_SHAPES] = {
+        [EXPERIMENT_SHAPE_HALVES] = 2, [EXPERIMENT_SHAPE_BRIDGE] = 3, [EXPERIMENT_SHAPE_RING] = 4};
+    size_t have = reader->experiment->cluster.node_count;
+    if (have < least[step->shape] && !reader_awaits_nodes(reader))
+        return reader_refuse(reader, node, "'%s' needs at least %zu nodes, and the cluster has %zu",
+                             step_shape_name(step->shape), least[step->shape], have);
+    add_group(step);
+    if (!*text)
+        return 0;
+    int result = read_list(reader, node, text, strlen(text), step);
+    for (size_t i = 0; !result && i < step->groups[0].count; i++)
+        if (step->groups[0].members[i].kind > EXPERIMENT_NODE_FOLLOWER)
+            return reader_refuse(reader, node,
+                                 "each place of a shape takes one node: write names, leader or "
+                                 "follower, as in \"bridge follower\"");
+    return result ? result : check_size(reader, node, step);
+}
+
+/* Reads groups that are separated by "/", or two groups around an arrow. */
+static int read_separated(const struct reader *reader, const struct document_node *node,
+                          const char *text, const char *separator, struct experiment_step *step)
+{
+    size_t limit = *separator == '/' ? EXPERIMENT_NODES_MAX : 2;
+    step->both_ways = strcmp(separator, "->") != 0;
+    for (;;) {
+        if (step->group_count == limit)
+            return reader_refuse(reader, node, "there are more than %zu groups: write %s", limit,
+                                 limit == 2 ? "one arrow" : "at most one group for each node");
+        const char *end = strstr(text, separator);
+        add_group(step);
+        int result = read_list(reader, node, text, end ? (size_t)(end - text) : strlen(text), step);
+        if (result || !end)
+            return result ? result : check_size(reader, node, step);
+        text = end + strlen(separator);
+    }
+}
+
+static const char *find_arrow(const char *text)
+{
+    return strstr(text, "<->") ? "<->" : strstr(text, "->") ? "->" : NULL;
 }
 
 int reader_read_groups(const struct reader *reader, const struct document_node *node,
                        struct experiment_step *step)
 {
     const char *text;
-    int result = reader_line(reader, node, word_of(step), 8192, &text);
+    int result = reader_line(reader, node, step_action_name(step->action), LINE_MAX_BYTES, &text);
     if (result)
         return result;
-    const char *separator = find_separator(reader, node, text, step), *end;
-    if (!separator)
-        return -EINVAL;
-    step->both_ways = strcmp(separator, "->") != 0;
-    size_t width = strlen(separator), limit = *separator == '/' ? EXPERIMENT_NODES_MAX : 2;
-    step->groups = memory_allocate_zeroed(limit, sizeof(step->groups[0]));
-    do {
-        if (step->group_count == limit)
-            return reader_refuse(reader, node, "there are more than %zu groups: write %s", limit,
-                                 limit == 2 ? "one arrow" : "at most one group for each node");
-        end = strstr(text, separator);
-        step->group_count++;
-        result = read_group(reader, node, text, end ? (size_t)(end - text) : strlen(text), step);
-        text = end ? end + width : text;
-    } while (!result && end);
-    return result ? result : check_size(reader, node, step);
+    const char *arrow = find_arrow(text), *slash = strchr(text, '/');
+    if (arrow && slash)
+        return reader_refuse(reader, node,
+                             "groups must be separated either by '/' or by one arrow, not by both");
+    if (arrow || (slash && step->action == EXPERIMENT_SPLIT))
+        return read_separated(reader, node, text, arrow ? arrow : "/", step);
+    step->shape = slash ? EXPERIMENT_SHAPE_NONE : take_shape(&text, step);
+    if (step->shape)
+        return read_shape(reader, node, text, step);
+    if (step->action == EXPERIMENT_CUT)
+        return reader_refuse(reader, node,
+                             "'%.60s' is not a link: write n1->n2 (one way) or n1<->n2 (both "
+                             "ways), or groups such as leader->rest",
+                             text);
+    return reader_refuse(reader, node,
+                         "split needs at least two groups, such as \"n1,n2 / rest\", or one of the "
+                         "shapes halves, bridge and ring");
 }
 
 int reader_read_link(const struct reader *reader, const struct document_node *node,
                      struct experiment_step *step)
 {
     const char *text;
-    int result = reader_line(reader, node, "link", 2 * RULESET_NAME_MAX + 16, &text);
+    int result = reader_line(reader, node, "link", LINE_MAX_BYTES, &text);
     if (result)
         return result;
-    const char *arrow = strstr(text, "<->");
-    step->both_ways = arrow != NULL;
-    if (!arrow)
-        arrow = strstr(text, "->");
-    if (!arrow)
+    if (!find_arrow(text))
         return reader_refuse(reader, node,
                              "'%.60s' is not a link: write n1->n2 (one way) or n1<->n2 (both ways)",
                              text);
-    const char *to = arrow + (step->both_ways ? 3 : 2);
-    result = read_member(reader, node, text, (size_t)(arrow - text), &step->from);
-    if (!result)
-        result = read_member(reader, node, to, strlen(to), &step->to);
+    result = read_separated(reader, node, text, find_arrow(text), step);
     if (result)
         return result;
-    if (step->from.kind == EXPERIMENT_NODE_MORE || step->to.kind == EXPERIMENT_NODE_MORE)
+    const struct experiment_selector *from = step->groups[0].members, *to = step->groups[1].members;
+    bool alone = step->groups[0].count == 1 && step->groups[1].count == 1;
+    bool one_node = from->kind <= EXPERIMENT_NODE_FOLLOWER || from->kind == EXPERIMENT_NODE_REST;
+    if (alone && one_node && from->kind == to->kind && strcmp(from->name, to->name) == 0)
         return reader_refuse(reader, node,
-                             "+K works only in a split or cut: write a node, leader, follower or "
-                             "rest at each end of the link");
-    if (step->from.kind == EXPERIMENT_NODE_OUTSIDE && step->to.kind == EXPERIMENT_NODE_OUTSIDE)
-        return refuse_outside(reader, node);
-    bool same = step->from.kind == step->to.kind && strcmp(step->from.name, step->to.name) == 0;
-    if (same)
-        return reader_refuse(reader, node,
-                             "both ends of the link are '%.*s': write two different ends (a node's "
+                             "both ends of the link are '%s': write two different ends (a node's "
                              "name, leader, follower or rest)",
-                             (int)strcspn(text, " <-"), text);
+                             step_selector_word(from));
+    for (size_t g = 0; g < 2; g++)
+        for (size_t m = 0; step->groups[g].count > 1 && m < step->groups[g].count; m++)
+            if (step->groups[g].members[m].name[0] == '*')
+                return reader_refuse(reader, node, "'*' includes every node: write it alone");
     return 0;
 }

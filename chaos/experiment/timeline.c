@@ -1,14 +1,16 @@
-/* Theory of operation. Each step is a map with `at`, one action, and for what can be undone by name
- * an optional `name`. A table gives each action its reader. While the steps are read in order, the
- * names in force are kept in two small lists (partitions, faults), so that `heal` and `clear` of a
- * name that isn't in force, and setting one twice, are refused where they stand. What has no name
- * gets "ACTION-N", N being the step's number from 1. When all have been read, it is looked for
- * faults that could have no effect, however the run goes. */
+/* Reads the timeline.
+ *
+ * Each step is a map with `at` and one action. Partitions and link faults may also have a `name`,
+ * which is "ACTION-N" by default, where N counts the steps from 1. A table gives each action its
+ * reader. Two lists hold the names of the partitions and faults that are active, so that ending an
+ * inactive name, or using an active one again, is refused at the right line. A last pass refuses
+ * faults that could not have an effect in any run. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/step.h"
 #include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -27,19 +29,17 @@ struct timeline {
 struct action {
     const char *word;
     enum experiment_action action;
-    int (*read)(struct timeline *timeline, const struct document_node *value,
+    /* This is NULL for heal and clear, which need the active names. */
+    int (*read)(const struct reader *reader, const struct document_node *value,
                 struct experiment_step *step);
-    struct names *(*names)(struct timeline *timeline); /* where its name goes; NULL: has no name */
 };
 
-static struct names *partition_names(struct timeline *timeline)
+/* Returns the list for the name of such a step, or NULL if it has no name. */
+static struct names *names_of(struct timeline *timeline, enum experiment_action action)
 {
-    return &timeline->partitions;
-}
-
-static struct names *fault_names(struct timeline *timeline)
-{
-    return &timeline->faults;
+    if (action == EXPERIMENT_FAULT)
+        return &timeline->faults;
+    return step_is_partition(action) ? &timeline->partitions : NULL;
 }
 
 static size_t find_name(const struct names *names, const char *name)
@@ -50,34 +50,21 @@ static size_t find_name(const struct names *names, const char *name)
     return i;
 }
 
-static int read_parted(struct timeline *timeline, const struct document_node *value,
-                       struct experiment_step *step)
-{
-    return reader_read_groups(timeline->reader, value, step);
-}
-
-static int read_node(struct timeline *timeline, const struct document_node *value,
-                     struct experiment_step *step)
-{
-    const char *text;
-    int result = reader_line(timeline->reader, value, "the node", RULESET_NAME_MAX + 16, &text);
-    return result ? result
-                  : reader_read_selector(timeline->reader, value, text, strlen(text), &step->node);
-}
-
-static int read_isolate(struct timeline *timeline, const struct document_node *value,
+static int read_isolate(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {
-    if (timeline->reader->experiment->cluster.node_count == 1)
-        return reader_refuse(timeline->reader, value,
-                             "isolate needs a cluster of at least two nodes");
-    return read_node(timeline, value, step);
+    if (reader->experiment->cluster.node_count == 1)
+        return reader_refuse(reader, value, "isolate needs a cluster of at least two nodes");
+    return reader_read_nodes(reader, value, step);
 }
 
-/* heal and clear: `all` or a name in force, which then no longer is. */
+/* Reads the value of heal or clear, which is `all` or an active name, and ends that name. */
 static int read_end(struct timeline *timeline, const struct document_node *value,
-                    struct experiment_step *step, struct names *names, const char *what)
+                    struct experiment_step *step)
 {
+    bool heals = step->action == EXPERIMENT_HEAL;
+    struct names *names = heals ? &timeline->partitions : &timeline->faults;
+    const char *what = heals ? "partition" : "fault";
     const char *text;
     int result = reader_line(timeline->reader, value, what, RULESET_NAME_MAX - 1, &text);
     if (result)
@@ -102,69 +89,23 @@ static int read_end(struct timeline *timeline, const struct document_node *value
     return 0;
 }
 
-static int read_heal(struct timeline *timeline, const struct document_node *value,
-                     struct experiment_step *step)
-{
-    return read_end(timeline, value, step, &timeline->partitions, "partition");
-}
-
-static int read_clear(struct timeline *timeline, const struct document_node *value,
-                      struct experiment_step *step)
-{
-    return read_end(timeline, value, step, &timeline->faults, "fault");
-}
-
-static int read_delay(struct timeline *timeline, const struct document_node *value,
-                      struct experiment_step *step)
-{
-    return reader_read_delay(timeline->reader, value, step);
-}
-
-static int read_loss(struct timeline *timeline, const struct document_node *value,
-                     struct experiment_step *step)
-{
-    return reader_read_loss(timeline->reader, value, step);
-}
-
-static int read_rate(struct timeline *timeline, const struct document_node *value,
-                     struct experiment_step *step)
-{
-    return reader_read_rate(timeline->reader, value, step);
-}
-
-static int read_fault(struct timeline *timeline, const struct document_node *value,
-                      struct experiment_step *step)
-{
-    return reader_read_fault(timeline->reader, value, step);
-}
-
-static int read_clock(struct timeline *timeline, const struct document_node *value,
-                      struct experiment_step *step)
-{
-    if (reader_adopts(timeline->reader))
-        return reader_refuse(
-            timeline->reader, value,
-            "the clock of an adopted node can't be shifted, because its processes are already "
-            "running: remove the step, or let sever start the cluster");
-    int result = reader_read_clock(timeline->reader, value, step);
-    return result ? result : read_node(timeline, document_get(value, "node"), step);
-}
-
 static const struct action actions[] = {
-    {"split", EXPERIMENT_SPLIT, read_parted, partition_names},
-    {"isolate", EXPERIMENT_ISOLATE, read_isolate, partition_names},
-    {"cut", EXPERIMENT_CUT, read_parted, partition_names},
-    {"heal", EXPERIMENT_HEAL, read_heal, NULL},
-    {"clear", EXPERIMENT_CLEAR, read_clear, NULL},
-    {"delay", EXPERIMENT_FAULT, read_delay, fault_names},
-    {"loss", EXPERIMENT_FAULT, read_loss, fault_names},
-    {"rate", EXPERIMENT_FAULT, read_rate, fault_names},
-    {"fault", EXPERIMENT_FAULT, read_fault, fault_names},
-    {"clock", EXPERIMENT_CLOCK, read_clock, NULL},
-    {"kill", EXPERIMENT_KILL, read_node, NULL},
-    {"pause", EXPERIMENT_PAUSE, read_node, NULL},
-    {"resume", EXPERIMENT_RESUME, read_node, NULL},
-    {"restart", EXPERIMENT_RESTART, read_node, NULL},
+    {"split", EXPERIMENT_SPLIT, reader_read_groups},
+    {"isolate", EXPERIMENT_ISOLATE, read_isolate},
+    {"cut", EXPERIMENT_CUT, reader_read_groups},
+    {"heal", EXPERIMENT_HEAL, NULL},
+    {"clear", EXPERIMENT_CLEAR, NULL},
+    {"delay", EXPERIMENT_FAULT, reader_read_delay},
+    {"loss", EXPERIMENT_FAULT, reader_read_loss},
+    {"rate", EXPERIMENT_FAULT, reader_read_rate},
+    {"fault", EXPERIMENT_FAULT, reader_read_fault},
+    {"clock", EXPERIMENT_CLOCK, reader_read_clock},
+    {"kill", EXPERIMENT_KILL, reader_read_nodes},
+    {"pause", EXPERIMENT_PAUSE, reader_read_nodes},
+    {"resume", EXPERIMENT_RESUME, reader_read_nodes},
+    {"restart", EXPERIMENT_RESTART, reader_read_restart},
+    {"stop", EXPERIMENT_STOP, reader_read_stop},
+    {"run", EXPERIMENT_RUN, reader_read_run},
 };
 enum { ACTIONS = sizeof(actions) / sizeof(actions[0]) };
 
@@ -195,21 +136,34 @@ static int find_action(const struct reader *reader, const struct document_node *
     if (!*action)
         return reader_refuse(reader, node,
                              "the step has no action: add one of split, isolate, cut, heal, clear, "
-                             "delay, loss, rate, fault, clock, kill, pause, resume, restart");
+                             "delay, loss, rate, fault, clock, kill, pause, resume, restart, "
+                             "stop, run");
     return 0;
 }
 
-/* The step as people wrote it: "split: leader,+1 / rest", "loss: {link: n1->n2, by: 5%}". */
+/* Appends a value on one line, without quotes. The document limits the depth of the recursion. */
+static void append_value(struct text *text, const struct document_node *value)
+{
+    bool map = value->kind == DOCUMENT_MAP;
+    if (value->kind == DOCUMENT_SCALAR) {
+        for (const char *at = value->text; *at; at++)
+            text_append_bytes(text, *at == '\n' ? " " : at, 1);
+        return;
+    }
+    text_append(text, map ? "{" : "[");
+    for (size_t i = 0; i < value->count; i++) {
+        text_append(text, "%s", i == 0 ? "" : map && i % 2 ? ": " : ", ");
+        append_value(text, value->items[i]);
+    }
+    text_append(text, map ? "}" : "]");
+}
+
+/* Returns the step as it was written, such as "loss: {link: n1->n2, by: 5%}". */
 static char *step_text(const char *word, const struct document_node *value)
 {
     struct text text = {0};
     text_append(&text, "%s: ", word);
-    if (value->kind == DOCUMENT_SCALAR)
-        text_append(&text, "%s", value->text);
-    else
-        for (size_t i = 0; i < value->count; i += 2)
-            text_append(&text, "%s%s: %s%s", i ? ", " : "{", value->items[i]->text,
-                        value->items[i + 1]->text, i + 2 == value->count ? "}" : "");
+    append_value(&text, value);
     return text.data;
 }
 
@@ -219,11 +173,11 @@ static int read_name(struct timeline *timeline, const struct document_node *node
     const struct reader *reader = timeline->reader;
     const struct document_node *name = document_get(node, "name");
     const char *text;
-    if (!action->names)
+    struct names *names = names_of(timeline, action->action);
+    if (!names)
         return name ? reader_refuse(reader, name, "'%s' does not take a name: remove the name",
                                     action->word)
                     : 0;
-    struct names *names = action->names(timeline);
     if (!name) {
         snprintf(step->name, sizeof(step->name), "%s-%zu", action->word,
                  reader->experiment->step_count);
@@ -277,7 +231,7 @@ static int read_step(struct timeline *timeline, const struct document_node *node
         return reader_refuse(
             reader, at, "'%s' can have no effect at the very end of the run: the duration is %s",
             action->word, units_format_duration(experiment->duration_ns, before));
-    result = action->read(timeline, value, step);
+    result = action->read ? action->read(reader, value, step) : read_end(timeline, value, step);
     if (!result)
         result = read_name(timeline, node, action, step);
     if (!result)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/step.h"
 #include "proxy/base/units.h"
 
 static struct document_node *add_like(struct document *scratch, enum document_kind kind,
@@ -113,8 +114,18 @@ bool typing_follows_comma(const struct document_node *map, size_t index)
 /* A word that is no member of a group may be a key whose value was forgotten. */
 static bool continues_group(const struct reader *reader, const char *text)
 {
-    return strpbrk(text, "/>+") || reader_is_node(reader, text) || strcmp(text, "leader") == 0 ||
-           strcmp(text, "follower") == 0 || strcmp(text, "rest") == 0;
+    return strpbrk(text, "/>+") || reader_is_node(reader, text) ||
+           step_selector_kind(text) != EXPERIMENT_NODE_NAMED;
+}
+
+static bool takes_nodes(const char *key)
+{
+    static const char *const keys[] = {"split", "cut",    "isolate", "kill",
+                                       "pause", "resume", "restart", "stop"};
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        if (strcmp(key, keys[i]) == 0)
+            return true;
+    return false;
 }
 
 const struct document_node *typing_join_groups(const struct reader *reader,
@@ -126,7 +137,7 @@ const struct document_node *typing_join_groups(const struct reader *reader,
     struct document_node *joined = add_like(scratch, DOCUMENT_MAP, step);
     for (size_t i = 0; i < step->count;) {
         struct document_node *key = step->items[i], *value = step->items[i + 1];
-        bool has_groups = strcmp(key->text, "split") == 0 || strcmp(key->text, "cut") == 0;
+        bool has_groups = takes_nodes(key->text);
         struct text text = {0};
         for (i += 2; has_groups && i < step->count && typing_follows_comma(step, i) &&
                      continues_group(reader, step->items[i]->text);

@@ -17,7 +17,7 @@ int typing_split_command(const struct reader *reader, const struct document_node
  * unquoted comma has ended. YAML reads {a: x,y} as {a: x, y: null}. */
 bool typing_follows_comma(const struct document_node *map, size_t index);
 
-/* Returns the step with the groups of a split or cut joined again, if unquoted commas have
+/* Returns the step with its nodes or groups joined again, if unquoted commas have
  * separated them: {at: 6s, split: n1,n2 / n3}. */
 const struct document_node *typing_join_groups(const struct reader *reader,
                                                const struct document_node *step,

@@ -1,7 +1,8 @@
 /* What each step of the timeline does. schedule.c decides when. */
 #include <errno.h>
-#include <string.h>
+#include <stdlib.h>
 
+#include "chaos/experiment/step.h"
 #include "chaos/nemesis/internal.h"
 #include "proxy/base/clock_words.h"
 #include "proxy/base/units.h"
@@ -13,7 +14,7 @@ struct play {
     struct nemesis_record *record;
     const struct experiment_step *step;
     struct select_view view;
-    struct random_stream stream;
+    struct selection selection;
     struct text became;
 };
 
@@ -35,103 +36,41 @@ int nemesis_find_leader(const struct nemesis *nemesis)
     return best;
 }
 
-/* Fills record->nodes with the nodes of the step, and describes it as "VERB n1,n2". */
-static int choose_nodes(struct play *play, const char *verb, struct error *error)
+/* Describes the step by its selected nodes, as in "kill n1,n2" or "split n1 / n2,n3". */
+static void describe(struct play *play)
 {
-    size_t node = 0;
-    int code = select_step_node(play->step, &play->view, &play->nemesis->last, &play->stream, &node,
-                                error);
-    if (code < 0)
-        return code;
-    play->record->nodes[node] = true;
-    text_append(&play->became, "%s", verb);
-    for (size_t i = 0, count = 0; i < play->view.count; i++) {
-        if (play->record->nodes[i])
-            text_append(&play->became, "%s%s", count++ ? "," : " ", play->view.nodes[i]);
-    }
-    return 0;
+    const struct experiment_step *step = play->step;
+    if (step->action == EXPERIMENT_FAULT)
+        text_append(&play->became, "%s on ", ruleset_fault_type_name(step->fault.type));
+    else if (step->action == EXPERIMENT_RUN)
+        text_append(&play->became, "run %s on %s", step->command.items[0],
+                    step->group_count ? "" : "the host");
+    else
+        text_append(&play->became, "%s ", step_action_name(step->action));
+    selection_describe(step, &play->selection, play->view.nodes, &play->became);
+    if (step->action == EXPERIMENT_RESTART && step->command.count)
+        text_append(&play->became, " with a new command");
 }
 
 /* ---- partitions and faults ------------------------------------------------------------------- */
 
 /* A split or an isolation takes the nodes' clients along, and a cut does not. */
-static struct ruleset_partition *stage_partition(const struct play *play)
+static int add_partition(struct play *play, struct error *error)
 {
     struct cluster_rule *rule = nemesis_stage_rule(play->nemesis, play->index);
+    (void)error;
     rule->cuts_clients = play->step->action != EXPERIMENT_CUT;
-    return &rule->partition;
-}
-
-/* Cuts every link between two groups, or only those from the first to the second. */
-static void cut_between(const struct play *play, const int *group_of, bool both_ways)
-{
-    enum { ENDS_MAX = EXPERIMENT_NODES_MAX + 3 }; /* The outside is host, peers and world. */
-    const char *names[ENDS_MAX], *outside;
-    int groups[ENDS_MAX];
-    size_t count = play->view.count;
-    for (size_t i = 0; i < count; i++) {
-        names[i] = play->view.nodes[i];
-        groups[i] = group_of[i];
-    }
-    for (size_t g = 0; g < play->step->group_count; g++) {
-        for (size_t k = 0;
-             count < ENDS_MAX && (outside = select_outside(&play->step->groups[g], k)); k++) {
-            names[count] = outside;
-            groups[count++] = (int)g;
-        }
-    }
-    struct ruleset_partition *partition = stage_partition(play);
-    for (size_t from = 0; from < count; from++) {
-        for (size_t to = 0; to < count; to++) {
-            int one = groups[from], other = groups[to];
-            if (one >= 0 && other >= 0 && (both_ways ? one != other : one == 0 && other == 1))
-                ruleset_partition_add_link(partition, names[from], names[to]);
-        }
-    }
-}
-
-static int split(struct play *play, struct error *error)
-{
-    const struct experiment_step *step = play->step;
-    bool is_split = step->action == EXPERIMENT_SPLIT;
-    const char *both_ways = is_split ? " / " : "<->";
-    int group_of[EXPERIMENT_NODES_MAX];
-    int code =
-        select_groups(step->groups, step->group_count, &play->view, &play->stream, group_of, error);
-    if (code < 0)
-        return code;
-    text_append(&play->became, "%s ", is_split ? "split" : "cut");
-    select_format_groups(&play->view, group_of, step->groups, step->group_count,
-                         step->both_ways ? both_ways : "->", &play->became);
-    cut_between(play, group_of, step->both_ways);
-    return 0;
-}
-
-static int isolate(struct play *play, struct error *error)
-{
-    int group_of[EXPERIMENT_NODES_MAX];
-    int code = choose_nodes(play, "isolate", error);
-    if (code < 0)
-        return code;
-    for (size_t i = 0; i < play->view.count; i++)
-        group_of[i] = !play->record->nodes[i];
-    cut_between(play, group_of, true);
+    selection_add_cuts(play->step, &play->selection, &play->view, &rule->partition);
     return 0;
 }
 
 static int add_fault(struct play *play, struct error *error)
 {
     const struct experiment_step *step = play->step;
-    struct ruleset_link chosen, links[EXPERIMENT_NODES_MAX];
-    char link[RULESET_LINK_TEXT_MAX];
-    int code = select_link(step, &play->view, &play->stream, &chosen, error);
-    if (code < 0)
-        return code;
-    text_append(&play->became, "%s on %s", ruleset_fault_type_name(step->fault.type),
-                ruleset_format_link(&chosen, step->both_ways, link));
     struct cluster_rule *rule = nemesis_stage_rule(play->nemesis, play->index);
-    rule->fault_count =
-        select_expand_link(&play->nemesis->setup.experiment->cluster, &chosen, links);
+    struct ruleset_link *links =
+        selection_links(step, &play->selection, play->view.nodes, &rule->fault_count);
+    (void)error;
     rule->faults = memory_allocate_zeroed(rule->fault_count, sizeof(*rule->faults));
     for (size_t i = 0; i < rule->fault_count; i++) {
         rule->faults[i] = step->fault;
@@ -139,6 +78,7 @@ static int add_fault(struct play *play, struct error *error)
         rule->faults[i].both_ways = step->both_ways;
         select_fault_name(step->name, i, rule->faults[i].name);
     }
+    free(links);
     return 0;
 }
 
@@ -189,9 +129,8 @@ static int shift_clocks(struct play *play, struct error *error)
     bool moves = !clock_rule_same(rule, &(struct clock_rule){.slew_ppb = rule->slew_ppb});
     bool proved = true;
     struct text evidence = {0};
-    int code = choose_nodes(play, "clock", error);
-    if (code == 0)
-        describe_clock(rule, &play->became);
+    int code = 0;
+    describe_clock(rule, &play->became);
     for (size_t i = 0; code == 0 && i < play->view.count; i++) {
         bool changes = moves || nemesis->state.shifted[i];
         if (!play->record->nodes[i])
@@ -221,7 +160,7 @@ static int end_rules(struct play *play, struct error *error)
     struct nemesis *nemesis = play->nemesis;
     const char *name = play->step->name;
     bool heals = play->step->action == EXPERIMENT_HEAL;
-    text_append(&play->became, "%s %s", heals ? "heal" : "clear", *name ? name : "all");
+    text_append(&play->became, "%s", *name ? name : "all");
     int code = nemesis_stage_end(nemesis, heals, name, error);
     for (size_t i = 0; code == 0 && !heals && !*name && i < play->view.count; i++) {
         if (!clock_rule_same(&nemesis->nodes[i].clock.rule, &true_time))
@@ -235,14 +174,15 @@ static int end_rules(struct play *play, struct error *error)
 enum { DOWN = 1 << CLUSTER_DOWN, RUNNING = 1 << CLUSTER_RUNNING, PAUSED = 1 << CLUSTER_PAUSED };
 
 static const struct {
-    const char *verb, *participle;
+    const char *participle;
     unsigned states; /* in which a node accepts it */
     bool stops;      /* The node does not serve afterwards. */
 } signals[] = {
-    [EXPERIMENT_KILL] = {"kill", "killed", RUNNING | PAUSED, true},
-    [EXPERIMENT_PAUSE] = {"pause", "paused", RUNNING, true},
-    [EXPERIMENT_RESUME] = {"resume", "resumed", PAUSED, false},
-    [EXPERIMENT_RESTART] = {"restart", "restarted", DOWN | RUNNING | PAUSED, false},
+    [EXPERIMENT_KILL] = {"killed", RUNNING | PAUSED, true},
+    [EXPERIMENT_STOP] = {"stopped", RUNNING, true},
+    [EXPERIMENT_PAUSE] = {"paused", RUNNING, true},
+    [EXPERIMENT_RESUME] = {"resumed", PAUSED, false},
+    [EXPERIMENT_RESTART] = {"restarted", DOWN | RUNNING | PAUSED, false},
 };
 
 static int send_signal(struct play *play, struct error *error)
@@ -250,8 +190,7 @@ static int send_signal(struct play *play, struct error *error)
     static const char *const states[] = {"down", "running", "paused"};
     struct nemesis *nemesis = play->nemesis;
     enum experiment_action action = play->step->action;
-    int code = choose_nodes(play, signals[action].verb, error);
-    for (size_t i = 0; code == 0 && i < play->view.count; i++) {
+    for (size_t i = 0; i < play->view.count; i++) {
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
         struct nemesis_node *node = &nemesis->nodes[i];
         if (!play->record->nodes[i])
@@ -267,10 +206,9 @@ static int send_signal(struct play *play, struct error *error)
         node->unconfirmed = true;
         node->signalled_ns = nemesis_now(nemesis);
     }
-    if (code < 0)
-        return code;
     /* Until a slow signal is confirmed, the node counts for its side but may have stopped. */
-    if (signals[action].stops && nemesis->setup.cluster.signals_are_slow) {
+    if (action == EXPERIMENT_STOP ||
+        (signals[action].stops && nemesis->setup.cluster.signals_are_slow)) {
         nemesis->state.changing = true;
         periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
         nemesis->state.changing = false;
@@ -296,13 +234,9 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
         record->proof = record->proof == NEMESIS_UNPROVED ? NEMESIS_UNPROVED : NEMESIS_PENDING;
         return;
     }
-    const char *earlier = record->evidence, *own = text_get(&outcome->evidence);
-    struct text evidence = {0};
-    if (earlier && strcmp(earlier, own) != 0)
-        text_append(&evidence, "%s; ", earlier);
-    text_append(&evidence, "%s", own);
-    nemesis_set_proof(nemesis, index, NEMESIS_PROVED, text_get(&evidence));
-    text_free(&evidence);
+    bool failed = outcome->failed || record->proof == NEMESIS_UNPROVED;
+    nemesis_add_evidence(nemesis, index, failed ? NEMESIS_UNPROVED : NEMESIS_PROVED,
+                         text_get(&outcome->evidence));
 }
 
 int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
@@ -324,6 +258,11 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
     return result;
 }
 
+static int run_command(struct play *play, struct error *error)
+{
+    return nemesis_start_commands(play->nemesis, play->index, play->view.leader, error);
+}
+
 /* ---- all steps ------------------------------------------------------------------------------- */
 
 static int dispatch(struct play *play, struct error *error)
@@ -333,10 +272,8 @@ static int dispatch(struct play *play, struct error *error)
     switch (play->step->action) {
     case EXPERIMENT_SPLIT:
     case EXPERIMENT_CUT:
-        action = cluster->change_network ? split : NULL;
-        break;
     case EXPERIMENT_ISOLATE:
-        action = cluster->change_network ? isolate : NULL;
+        action = cluster->change_network ? add_partition : NULL;
         break;
     case EXPERIMENT_FAULT:
         action = cluster->change_network ? add_fault : NULL;
@@ -348,7 +285,11 @@ static int dispatch(struct play *play, struct error *error)
     case EXPERIMENT_CLOCK:
         action = cluster->set_clock ? shift_clocks : NULL;
         break;
+    case EXPERIMENT_RUN:
+        action = cluster->start_command ? run_command : NULL;
+        break;
     case EXPERIMENT_KILL:
+    case EXPERIMENT_STOP:
     case EXPERIMENT_PAUSE:
     case EXPERIMENT_RESUME:
     case EXPERIMENT_RESTART:
@@ -362,22 +303,29 @@ static int dispatch(struct play *play, struct error *error)
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
-    bool usable[EXPERIMENT_NODES_MAX];
     struct play play = {
         .nemesis = nemesis,
         .index = record,
         .record = &nemesis->records[record],
         .step = nemesis->records[record].step,
-        .view = {(const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count, usable,
-                 leader},
-        .stream = select_stream(nemesis->setup.seed, nemesis->records[record].number),
+        .view = {(const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count,
+                 .leader = leader},
     };
+    struct random_stream stream = select_stream(nemesis->setup.seed, play.record->number);
     nemesis_note_exits(nemesis); /* A step must not take the credit for an earlier exit. */
-    for (size_t i = 0; i < cluster->node_count; i++)
-        usable[i] = nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING;
-    if (leader != SELECT_NO_LEADER && select_uses(play.step, EXPERIMENT_NODE_LEADER))
-        nemesis->last.leader = leader;
-    int code = dispatch(&play, error);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
+        play.view.running |= state == CLUSTER_RUNNING ? select_bit(i) : 0;
+        play.view.paused |= state == CLUSTER_PAUSED ? select_bit(i) : 0;
+    }
+    int code =
+        select_step(play.step, &play.view, &nemesis->memory, &stream, &play.selection, error);
+    if (code < 0)
+        return code;
+    for (size_t i = 0; play.step->group_count == 1 && !play.step->shape && i < play.view.count; i++)
+        play.record->nodes[i] = select_has(play.selection.groups[0], i);
+    describe(&play);
+    code = dispatch(&play, error);
     play.record->became = play.became.data;
     return code;
 }

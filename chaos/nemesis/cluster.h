@@ -24,6 +24,9 @@
 
 enum { CLUSTER_EXIT_TEXT_MAX = 512 };
 
+/* This stands for the host where a command can run on a node or on the host. */
+enum { CLUSTER_HOST = EXPERIMENT_NODES_MAX };
+
 enum cluster_node_state { CLUSTER_DOWN, CLUSTER_RUNNING, CLUSTER_PAUSED };
 
 /* What one step adds to the network: either a partition or some faults. The nemesis owns it. */
@@ -50,6 +53,7 @@ struct cluster_change {
 struct cluster_outcome {
     struct text evidence; /* For example, "process 7 is paused". A restart needs none. */
     uint64_t effect_ns;   /* When it took effect, if that was before the evidence was complete. */
+    bool failed;          /* The node is down, but it did not stop gracefully. */
 };
 
 /* A node, or one of its processes, has ended although no step asked for that. */
@@ -94,9 +98,9 @@ struct cluster_operations {
     bool (*uses_clock)(void *context, size_t node, const struct experiment_step *step, bool first,
                        struct text *evidence);
 
-    /* Begins to kill, pause, resume or restart a set of nodes, as step->action says, and does not
+    /* Begins to kill, stop, pause, resume or restart nodes, as step->action says, and does not
      * wait for them. The nemesis has checked that their states allow it. A restart first kills a
-     * node that is not down. */
+     * node that is not down, and uses step->command from then on if there is one. */
     int (*signal)(void *context, const struct experiment_step *step, const bool *nodes,
                   struct error *error);
     /* Returns 0 and fills *outcome once the step is complete on this node, and -EAGAIN until then.
@@ -104,6 +108,15 @@ struct cluster_operations {
      * is complete. It is required together with signal. */
     int (*confirm)(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error);
+
+    /* Starts the command of a `run` step on a node or on CLUSTER_HOST, and does not wait for it.
+     * `leader` is the name of the leader if the command mentions it. */
+    int (*start_command)(void *context, const struct experiment_step *step, size_t node,
+                         const char *leader, struct error *error);
+    /* Returns -EAGAIN while that command runs. Then it describes the result, and returns 0 for a
+     * success or -ECHILD for a failure. It is required together with start_command. */
+    int (*poll_command)(void *context, const struct experiment_step *step, size_t node,
+                        struct text *evidence);
 };
 
 struct cluster {

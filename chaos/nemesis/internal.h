@@ -30,7 +30,8 @@ struct nemesis {
     struct nemesis_record *records; /* The first `played` of them keep their indexes. */
     size_t record_count, played;
     uint64_t origin_ns; /* Time 0 of the timeline, which moves when a step is late. */
-    struct select_last last;
+    struct select_memory memory;
+    size_t command_count; /* of the commands that are still running */
 
     struct nemesis_rule *rules;
     size_t rule_count;
@@ -61,6 +62,13 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
 /* Notes a node's new clock rule. A clock step that this cuts short loses its proof. */
 void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule);
 
+/* ---- commands.c ------------------------------------------------------------------------------ */
+
+/* Starts the command of a `run` step on the record's nodes, or on the host. */
+int nemesis_start_commands(struct nemesis *nemesis, size_t record, int leader, struct error *error);
+/* Notes the commands that have ended. At the `last` look, those that have not count as failed. */
+void nemesis_poll_commands(struct nemesis *nemesis, bool last);
+
 /* ---- network.c ------------------------------------------------------------------------------- */
 
 /* Stages an empty rule with the name of the record's step. The caller fills it in. */
@@ -85,5 +93,8 @@ void nemesis_note_exits(struct nemesis *nemesis);
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns);
 void nemesis_set_proof(struct nemesis *nemesis, size_t record, enum nemesis_proof proof,
                        const char *evidence);
+/* Sets the proof, and adds the evidence of one node to that of the step's other nodes. */
+void nemesis_add_evidence(struct nemesis *nemesis, size_t record, enum nemesis_proof proof,
+                          const char *evidence);
 
 #endif

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/nemesis/internal.h"
 #include "proxy/base/monotonic.h"
@@ -30,7 +31,6 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     nemesis->records = memory_allocate_zeroed(nemesis->record_count, sizeof(*nemesis->records));
     for (size_t i = 0; i < nemesis->record_count; i++)
         nemesis->records[i] = (struct nemesis_record){.step = &experiment->steps[i], .number = i};
-    nemesis->last = (struct select_last){SELECT_NO_LEADER, SELECT_NO_LEADER};
     nemesis->state.count = experiment->cluster.node_count;
     for (size_t i = 0; i < nemesis->state.count; i++)
         nemesis->state.alive[i] = true;
@@ -85,6 +85,18 @@ void nemesis_set_proof(struct nemesis *nemesis, size_t index, enum nemesis_proof
     record->evidence = memory_copy_text(evidence);
     if (is_new && record->done_ns && events->on_proof)
         events->on_proof(events->context, record);
+}
+
+void nemesis_add_evidence(struct nemesis *nemesis, size_t index, enum nemesis_proof proof,
+                          const char *evidence)
+{
+    const char *earlier = nemesis->records[index].evidence;
+    struct text all = {0};
+    if (earlier && strcmp(earlier, evidence) != 0)
+        text_append(&all, "%s; ", earlier);
+    text_append(&all, "%s", evidence);
+    nemesis_set_proof(nemesis, index, proof, text_get(&all));
+    text_free(&all);
 }
 
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
@@ -200,6 +212,7 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error)
     nemesis_note_exits(nemesis);
     for (size_t i = 0; i < nemesis->state.count; i++)
         note_restarted(nemesis, i);
+    nemesis_poll_commands(nemesis, false);
     if (now_ns >= nemesis->next_clocks_ns) {
         nemesis->next_clocks_ns = now_ns + CLOCKS_INTERVAL_NS;
         for (size_t i = 0; i < nemesis->state.count; i++)
@@ -218,6 +231,7 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error)
 int nemesis_finish(struct nemesis *nemesis, struct error *error)
 {
     nemesis_note_exits(nemesis);
+    nemesis_poll_commands(nemesis, true);
     int code = nemesis_stage_end(nemesis, true, "", error);
     if (code == 0)
         code = nemesis_stage_end(nemesis, false, "", error);

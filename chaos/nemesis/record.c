@@ -15,6 +15,14 @@ const char *nemesis_proof_name(enum nemesis_proof proof)
     return names[proof];
 }
 
+const char *nemesis_proof_word(const struct nemesis_record *record)
+{
+    enum experiment_action action = record->step->action;
+    if (record->proof != NEMESIS_UNPROVED)
+        return action == EXPERIMENT_RUN ? "succeeded" : "took effect";
+    return action == EXPERIMENT_RUN || action == EXPERIMENT_STOP ? "FAILED" : "NO EFFECT";
+}
+
 uint64_t nemesis_postponement(const struct experiment *experiment, size_t step, uint64_t late_ns)
 {
     uint64_t at_ns = experiment->steps[step].at_ns;

@@ -22,7 +22,8 @@ const char *nemesis_proof_name(enum nemesis_proof proof);
 struct nemesis_record {
     const struct experiment_step *step;
     size_t number;                    /* It selects the step's random choices, and counts from 0. */
-    bool nodes[EXPERIMENT_NODES_MAX]; /* those of an isolate, a clock step or a signal */
+    bool nodes[EXPERIMENT_NODES_MAX]; /* those of an isolate, a clock step, a signal or a run */
+    uint64_t commands; /* the set of nodes on which the command of a run has not ended */
     uint64_t began_ns, done_ns;
     uint64_t postponed_ns; /* see nemesis_postponement */
     char *became;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
@@ -30,6 +31,9 @@ struct nemesis_record {
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */
 };
+
+/* Returns how reports call the proof of a step, such as "took effect" or "FAILED". */
+const char *nemesis_proof_word(const struct nemesis_record *record);
 
 /* A step can end late, for example when it has to wait for a leader. The rest of the timeline is
  * then postponed, so that each fault still lasts as long as planned. Returns by how much: late_ns,

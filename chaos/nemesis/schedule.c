@@ -23,7 +23,7 @@ static int begin(struct nemesis *nemesis, struct error *error)
         return -EAGAIN;
     }
     record->began_ns = record->began_ns ? record->began_ns : now_ns;
-    bool needs_leader = select_needs_leader(record->step);
+    bool needs_leader = select_needs_leader(record->step, &nemesis->memory);
     int leader = needs_leader ? nemesis_find_leader(nemesis) : SELECT_NO_LEADER;
     if (needs_leader && leader == SELECT_NO_LEADER && now_ns < record->began_ns + within_ns)
         return -EAGAIN;

@@ -1,41 +1,57 @@
+/* Resolves the words of a step into nodes.
+ *
+ * The words are resolved kind by kind, in the order of enum experiment_selector_kind, so that a
+ * random choice never takes a node that another word of the step needs. The order of the random
+ * draws decides what a seed means, and must not change. */
 #include "chaos/nemesis/select.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
-bool select_uses(const struct experiment_step *step, enum experiment_selector_kind kind)
+#include "chaos/experiment/step.h"
+
+struct resolver {
+    const struct experiment_step *step;
+    const struct select_view *view;
+    const struct select_memory *before;
+    struct select_memory after;
+    struct random_stream *stream;
+    struct selection *selection;
+    struct error *error;
+    uint64_t all;      /* every node of the cluster */
+    uint64_t eligible; /* the nodes whose state allows the action */
+    const char *state; /* that state, for messages */
+    uint64_t taken;    /* the nodes that the step has selected so far */
+};
+
+static size_t size_of(uint64_t nodes)
 {
-    for (size_t g = 0; g < step->group_count; g++) {
-        for (size_t m = 0; m < step->groups[g].count; m++) {
-            if (step->groups[g].members[m].kind == kind)
-                return true;
-        }
-    }
-    switch (step->action) {
-    case EXPERIMENT_ISOLATE:
-    case EXPERIMENT_CLOCK:
-    case EXPERIMENT_KILL:
-    case EXPERIMENT_PAUSE:
-    case EXPERIMENT_RESUME:
-    case EXPERIMENT_RESTART:
-        return step->node.kind == kind;
-    case EXPERIMENT_FAULT:
-        return step->from.kind == kind || step->to.kind == kind;
-    case EXPERIMENT_SPLIT:
-    case EXPERIMENT_CUT:
-    case EXPERIMENT_HEAL:
-    case EXPERIMENT_CLEAR:
-        return false;
-    }
-    return false;
+    return (size_t)__builtin_popcountll(nodes);
 }
 
-bool select_needs_leader(const struct experiment_step *step)
+static size_t first_of(uint64_t nodes)
 {
-    if (step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART)
-        return false;
-    return select_uses(step, EXPERIMENT_NODE_LEADER) || select_uses(step, EXPERIMENT_NODE_FOLLOWER);
+    return (size_t)__builtin_ctzll(nodes);
+}
+
+/* In resume and restart, a word means the nodes that it meant before, if it has been used. */
+static uint64_t recall(const struct experiment_step *step, const struct select_memory *memory,
+                       enum experiment_selector_kind kind)
+{
+    bool undoes = step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART;
+    return undoes && kind != EXPERIMENT_NODE_NAMED && kind != EXPERIMENT_NODE_ALL
+               ? memory->meant[kind]
+               : 0;
+}
+
+bool select_needs_leader(const struct experiment_step *step, const struct select_memory *memory)
+{
+    static const enum experiment_selector_kind roles[] = {
+        EXPERIMENT_NODE_LEADER, EXPERIMENT_NODE_FOLLOWER, EXPERIMENT_NODE_FOLLOWERS};
+    for (size_t i = 0; step->action != EXPERIMENT_RESUME && i < 3; i++)
+        if (step_uses(step, roles[i]) && !recall(step, memory, roles[i]))
+            return true;
+    return step_mentions_leader(step);
 }
 
 struct random_stream select_stream(uint64_t seed, size_t index)
@@ -44,139 +60,256 @@ struct random_stream select_stream(uint64_t seed, size_t index)
         .key = random_key_fold(random_key_fold_text(seed, "nemesis"), index)};
 }
 
-/* One of the nodes that are allowed, each as likely. */
-static int draw(const struct select_view *view, const bool *allowed, struct random_stream *stream,
-                size_t *node)
+/* Draws `count` of the candidates with equal probability. Returns 0 if there are too few. */
+static uint64_t draw(struct resolver *resolver, uint64_t candidates, size_t count)
 {
-    size_t choices = 0;
-    for (size_t i = 0; i < view->count; i++)
-        choices += allowed[i];
-    if (choices == 0)
-        return -ENOENT;
-    size_t pick = random_below(random_next(stream), choices);
-    for (size_t i = 0; i < view->count; i++) {
-        if (allowed[i] && pick-- == 0)
-            *node = i;
+    uint64_t drawn = 0;
+    if (size_of(candidates) < count)
+        return 0;
+    while (count-- > 0) {
+        uint64_t left = candidates & ~drawn;
+        for (uint64_t skip = random_below(random_next(resolver->stream), size_of(left)); skip;
+             skip--)
+            left &= left - 1;
+        drawn |= select_bit(first_of(left));
     }
+    return drawn;
+}
+
+static int pick_named(struct resolver *resolver, const char *name, uint64_t *nodes)
+{
+    for (size_t i = 0; i < resolver->view->count; i++)
+        if (strcmp(resolver->view->nodes[i], name) == 0)
+            *nodes = select_bit(i);
+    return *nodes ? 0 : error_set(resolver->error, -ENOENT, "there is no node %s", name);
+}
+
+static uint64_t leader_of(const struct select_view *view)
+{
+    return view->leader == SELECT_NO_LEADER ? 0 : select_bit((size_t)view->leader);
+}
+
+static int pick_follower(struct resolver *resolver, size_t group, uint64_t *nodes)
+{
+    uint64_t followers = resolver->view->running & ~leader_of(resolver->view);
+    /* The first end of a link is drawn without regard to the second, and again if they collide. */
+    if (resolver->step->action == EXPERIMENT_FAULT && group == 0)
+        *nodes = draw(resolver, followers, 1) & ~resolver->taken;
+    if (!*nodes)
+        *nodes = draw(resolver, followers & ~resolver->taken, 1);
+    return *nodes
+               ? 0
+               : error_set(resolver->error, -ENOENT, "no running follower is left for this step");
+}
+
+/* `minority` and `majority` fill their group up to that size. */
+static int pick_quorum(struct resolver *resolver, const struct experiment_selector *selector,
+                       size_t group, uint64_t *nodes)
+{
+    size_t count = resolver->view->count, have = size_of(resolver->selection->groups[group]);
+    size_t wanted = selector->kind == EXPERIMENT_NODE_MINORITY ? (count - 1) / 2 : count / 2 + 1;
+    if (have > wanted && selector->kind == EXPERIMENT_NODE_MINORITY)
+        return error_set(resolver->error, -EINVAL,
+                         "a minority has at most %zu of the %zu nodes, but its group has %zu",
+                         wanted, count, have);
+    if (have < wanted)
+        *nodes = draw(resolver, resolver->eligible & ~resolver->taken, wanted - have);
+    if (have < wanted && !*nodes)
+        return error_set(resolver->error, -ENOENT, "'%s' needs %zu nodes%s, but too few are left",
+                         step_selector_word(selector), wanted, resolver->state);
+    *nodes |= resolver->selection->groups[group];
     return 0;
 }
 
-static int draw_follower(const struct select_view *view, const bool *taken,
-                         struct random_stream *stream, size_t *node, struct error *error)
+/* Returns the nodes of `followers`, `rest` or `all`. The two ends of a link may share nodes. */
+static uint64_t pick_set(const struct resolver *resolver, enum experiment_selector_kind kind)
 {
-    bool allowed[EXPERIMENT_NODES_MAX];
-    for (size_t i = 0; i < view->count; i++)
-        allowed[i] = view->usable[i] && (int)i != view->leader && !(taken && taken[i]);
-    if (draw(view, allowed, stream, node) < 0)
-        return error_set(error, -ENOENT, "no running follower is left for this step");
-    return 0;
+    const struct experiment_step *step = resolver->step;
+    const struct select_view *view = resolver->view;
+    bool shares = step->group_count == 1 || step->action == EXPERIMENT_FAULT;
+    uint64_t nodes = resolver->eligible;
+    if (!shares || kind == EXPERIMENT_NODE_REST)
+        nodes &= ~resolver->taken;
+    if (kind == EXPERIMENT_NODE_FOLLOWERS)
+        return nodes & ~leader_of(view);
+    if (kind == EXPERIMENT_NODE_REST && step->group_count == 1 && step->groups[0].count == 1)
+        return nodes & resolver->before->rest;
+    if (kind == EXPERIMENT_NODE_ALL && step->action == EXPERIMENT_RESTART)
+        return nodes & ~view->running & ~view->paused;
+    return nodes;
 }
 
-int select_node(const struct experiment_selector *selector, const struct select_view *view,
-                const bool *taken, struct random_stream *stream, size_t *node, struct error *error)
+static int refuse_empty(struct resolver *resolver, const struct experiment_selector *selector)
 {
-    switch (selector->kind) {
+    bool restarts_all =
+        resolver->step->action == EXPERIMENT_RESTART && selector->kind == EXPERIMENT_NODE_ALL;
+    return error_set(resolver->error, -ENOENT, "'%s' selects no nodes%s",
+                     step_selector_word(selector),
+                     restarts_all ? " that are down" : resolver->state);
+}
+
+static int pick(struct resolver *resolver, const struct experiment_selector *selector, size_t group,
+                uint64_t *nodes)
+{
+    enum experiment_selector_kind kind = selector->kind;
+    bool role = kind == EXPERIMENT_NODE_LEADER || kind == EXPERIMENT_NODE_FOLLOWER ||
+                kind == EXPERIMENT_NODE_FOLLOWERS;
+    uint64_t recalled = recall(resolver->step, resolver->before, kind);
+    if (recalled) {
+        /* A single node stays, so that the action can say what state it is in. */
+        *nodes = size_of(recalled) == 1 ? recalled : recalled & resolver->eligible;
+        return *nodes ? 0 : refuse_empty(resolver, selector);
+    }
+    if (role && resolver->step->action == EXPERIMENT_RESUME)
+        return error_set(resolver->error, -EINVAL,
+                         "no earlier step determines which node this refers to");
+    if (role && resolver->view->leader == SELECT_NO_LEADER)
+        return error_set(resolver->error, -ENOENT, "the cluster has no leader");
+    switch (kind) {
     case EXPERIMENT_NODE_NAMED:
-        for (size_t i = 0; i < view->count; i++) {
-            if (strcmp(view->nodes[i], selector->name) == 0) {
-                *node = i;
-                return 0;
-            }
-        }
-        return error_set(error, -ENOENT, "there is no node %s", selector->name);
+        return pick_named(resolver, selector->name, nodes);
     case EXPERIMENT_NODE_LEADER:
-        if (view->leader == SELECT_NO_LEADER)
-            return error_set(error, -ENOENT, "the cluster has no leader");
-        *node = (size_t)view->leader;
+        *nodes = leader_of(resolver->view);
         return 0;
     case EXPERIMENT_NODE_FOLLOWER:
-        return draw_follower(view, taken, stream, node, error);
-    case EXPERIMENT_NODE_OUTSIDE:
-        return error_set(error, -EINVAL, "%s is not a node of the cluster", selector->name);
+        return pick_follower(resolver, group, nodes);
     case EXPERIMENT_NODE_MORE:
-    case EXPERIMENT_NODE_REST:
-        break;
+        *nodes = draw(resolver, resolver->eligible & ~resolver->taken, selector->count);
+        return *nodes ? 0
+                      : error_set(resolver->error, -EINVAL,
+                                  "'+%u' selects more nodes than are left", selector->count);
+    case EXPERIMENT_NODE_MINORITY:
+    case EXPERIMENT_NODE_MAJORITY:
+        return pick_quorum(resolver, selector, group, nodes);
+    default:
+        *nodes = pick_set(resolver, kind);
+        /* Beside other members, an empty `rest` does no harm. */
+        if (*nodes || (kind == EXPERIMENT_NODE_REST && resolver->step->groups[group].count > 1))
+            return 0;
+        return refuse_empty(resolver, selector);
     }
-    return error_set(error, -EINVAL,
-                     "'+K' and 'rest' can be used only in the groups of a split or a cut");
 }
 
-int select_step_node(const struct experiment_step *step, const struct select_view *view,
-                     struct select_last *last, struct random_stream *stream, size_t *node,
-                     struct error *error)
+/* Resolves all members of one kind, in the order of the file. */
+static int place_kind(struct resolver *resolver, enum experiment_selector_kind kind)
 {
-    bool again = step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART;
-    bool follower = step->node.kind == EXPERIMENT_NODE_FOLLOWER;
-    if (again && (follower || step->node.kind == EXPERIMENT_NODE_LEADER)) {
-        int before = follower ? last->follower : last->leader;
-        if (before == SELECT_NO_LEADER)
-            return error_set(error, -EINVAL,
-                             "no earlier step determines which node this refers to");
-        *node = (size_t)before;
-        return 0;
-    }
-    int code = select_node(&step->node, view, NULL, stream, node, error);
-    if (code == 0 && follower)
-        last->follower = (int)*node;
-    return code;
-}
-
-static int select_end(const struct experiment_selector *selector, const struct select_view *view,
-                      bool *taken, struct random_stream *stream, char name[RULESET_NAME_MAX],
-                      struct error *error)
-{
-    if (selector->kind == EXPERIMENT_NODE_REST) {
-        snprintf(name, RULESET_NAME_MAX, "rest");
-        return view->count > 1 ? 0 : error_set(error, -EINVAL, "the cluster has no other node");
-    }
-    size_t node = 0;
-    bool outside = selector->kind == EXPERIMENT_NODE_OUTSIDE;
-    int code = outside ? 0 : select_node(selector, view, taken, stream, &node, error);
-    if (code < 0)
-        return code;
-    taken[node] |= !outside;
-    snprintf(name, RULESET_NAME_MAX, "%s", outside ? selector->name : view->nodes[node]);
+    const struct experiment_step *step = resolver->step;
+    struct selection *selection = resolver->selection;
+    uint64_t meant = 0;
+    for (size_t g = 0; g < step->group_count; g++)
+        for (size_t m = 0; m < step->groups[g].count; m++) {
+            uint64_t nodes = 0;
+            if (step->groups[g].members[m].kind != kind)
+                continue;
+            int code = pick(resolver, &step->groups[g].members[m], g, &nodes);
+            if (code < 0)
+                return code;
+            uint64_t shared = nodes & resolver->taken & ~(step->shape ? 0 : selection->groups[g]);
+            if (shared && step->action != EXPERIMENT_FAULT)
+                return error_set(resolver->error, -EINVAL, "%s would be in two %s",
+                                 resolver->view->nodes[first_of(shared)],
+                                 step->shape ? "places" : "groups");
+            if (step->shape)
+                selection->shape.row[m] = (uint8_t)first_of(nodes);
+            selection->groups[g] |= nodes;
+            resolver->taken |= nodes;
+            meant |= nodes;
+        }
+    /* Of the words in a partition or link, only `leader` is remembered for resume and restart. */
+    if (meant && ((step->group_count == 1 && !step->shape) || kind == EXPERIMENT_NODE_LEADER))
+        resolver->after.meant[kind] = meant;
+    if (kind == EXPERIMENT_NODE_REST && step->group_count && !step->shape)
+        resolver->after.rest = meant ? meant : resolver->all & ~resolver->taken;
     return 0;
 }
 
-int select_link(const struct experiment_step *step, const struct select_view *view,
-                struct random_stream *stream, struct ruleset_link *link, struct error *error)
+/* The listed nodes are in the first places of the row. This draws the other places. */
+static void fill_shape(struct resolver *resolver)
 {
-    bool taken[EXPERIMENT_NODES_MAX] = {false};
-    int code = select_end(&step->from, view, taken, stream, link->from, error);
-    if (code == 0)
-        code = select_end(&step->to, view, taken, stream, link->to, error);
-    if (code == 0 && strcmp(link->from, link->to) == 0)
-        return error_set(error, -EINVAL, "both ends of the link are %s", link->from);
-    return code;
-}
-
-size_t select_expand_link(const struct experiment_cluster *cluster, const struct ruleset_link *link,
-                          struct ruleset_link links[EXPERIMENT_NODES_MAX])
-{
-    bool from_rest = strcmp(link->from, "rest") == 0;
-    size_t count = 0;
-    links[0] = *link;
-    if (!from_rest && strcmp(link->to, "rest") != 0)
-        return 1;
-    for (size_t i = 0; i < cluster->node_count; i++) {
-        if (strcmp(cluster->nodes[i], from_rest ? link->to : link->from) == 0)
-            continue;
-        links[count] = *link;
-        memcpy(from_rest ? links[count].from : links[count].to, cluster->nodes[i],
-               RULESET_NAME_MAX);
-        count++;
+    static const enum shape_kind kinds[EXPERIMENT_SHAPES] = {
+        [EXPERIMENT_SHAPE_HALVES] = SHAPE_HALVES,
+        [EXPERIMENT_SHAPE_BRIDGE] = SHAPE_BRIDGE,
+        [EXPERIMENT_SHAPE_RING] = SHAPE_RING};
+    struct shape *shape = &resolver->selection->shape;
+    shape->kind = kinds[resolver->step->shape];
+    shape->one_way = !resolver->step->both_ways;
+    shape->node_count = resolver->view->count;
+    for (size_t place = resolver->step->groups[0].count; place < shape->node_count; place++) {
+        uint64_t node = draw(resolver, resolver->all & ~resolver->taken, 1);
+        shape->row[place] = (uint8_t)first_of(node);
+        resolver->taken |= node;
     }
-    return count;
+    if (shape->kind != SHAPE_BRIDGE)
+        return;
+    /* A step lists the bridge first, but the row has it between the two halves. */
+    uint8_t bridge = shape->row[0];
+    size_t half = shape_first_group(shape);
+    memmove(shape->row, shape->row + 1, half);
+    shape->row[half] = bridge;
 }
 
-const char *select_fault_name(const char *name, size_t index, char buffer[RULESET_FAULT_NAME_MAX])
+static void find_eligible(struct resolver *resolver)
 {
-    if (index)
-        snprintf(buffer, RULESET_FAULT_NAME_MAX, "%s/%zu", name, index + 1);
-    else
-        snprintf(buffer, RULESET_FAULT_NAME_MAX, "%s", name);
-    return buffer;
+    const struct select_view *view = resolver->view;
+    enum experiment_action action = resolver->step->action;
+    resolver->all = resolver->eligible = select_bit(view->count) - 1;
+    resolver->state = "";
+    if (action == EXPERIMENT_KILL) {
+        resolver->eligible = view->running | view->paused;
+        resolver->state = " that are running or paused";
+    } else if (action == EXPERIMENT_RESUME) {
+        resolver->eligible = view->paused;
+        resolver->state = " that are paused";
+    } else if (action == EXPERIMENT_PAUSE || action == EXPERIMENT_STOP ||
+               action == EXPERIMENT_RUN || action == EXPERIMENT_CLOCK) {
+        resolver->eligible = view->running;
+        resolver->state = " that are running";
+    }
+}
+
+static int check_groups(const struct resolver *resolver)
+{
+    const struct experiment_step *step = resolver->step;
+    const uint64_t *groups = resolver->selection->groups;
+    for (size_t g = 0; g < step->group_count && !step->shape; g++)
+        if (!groups[g] && !select_outside(&step->groups[g], 0))
+            return error_set(resolver->error, -EINVAL, "group %zu is empty", g + 1);
+    if (step->action == EXPERIMENT_FAULT && groups[0] == groups[1] && size_of(groups[0]) == 1 &&
+        !step_uses(step, EXPERIMENT_NODE_OUTSIDE))
+        return error_set(resolver->error, -EINVAL, "both ends of the link are %s",
+                         resolver->view->nodes[first_of(groups[0])]);
+    return 0;
+}
+
+int select_step(const struct experiment_step *step, const struct select_view *view,
+                struct select_memory *memory, struct random_stream *stream,
+                struct selection *selection, struct error *error)
+{
+    struct resolver resolver = {.step = step,
+                                .view = view,
+                                .before = memory,
+                                .after = *memory,
+                                .stream = stream,
+                                .selection = selection,
+                                .error = error};
+    *selection = (struct selection){.leader = view->leader};
+    if (view->leader == SELECT_NO_LEADER && step_mentions_leader(step))
+        return error_set(error, -ENOENT, "the cluster has no leader");
+    find_eligible(&resolver);
+    int code = 0;
+    for (unsigned kind = 0; code == 0 && kind < EXPERIMENT_NODE_OUTSIDE; kind++)
+        code = place_kind(&resolver, (enum experiment_selector_kind)kind);
+    if (code == 0)
+        code = check_groups(&resolver);
+    if (code < 0)
+        return code;
+    if (step->shape)
+        fill_shape(&resolver);
+    if (step_uses(step, EXPERIMENT_NODE_ALL))
+        resolver.after.rest = resolver.all & ~resolver.taken;
+    if (step->action != EXPERIMENT_RUN)
+        *memory = resolver.after;
+    return 0;
 }
 
 const char *select_outside(const struct experiment_group *group, size_t index)
@@ -186,107 +319,4 @@ const char *select_outside(const struct experiment_group *group, size_t index)
             return group->members[m].name;
     }
     return NULL;
-}
-
-static int place(const struct select_view *view, int *group_of, size_t node, size_t group,
-                 struct error *error)
-{
-    if (group_of[node] == (int)group)
-        return 0; /* "leader,n1" where n1 leads */
-    if (group_of[node] != SELECT_NO_GROUP)
-        return error_set(error, -EINVAL, "%s would be in two groups", view->nodes[node]);
-    group_of[node] = (int)group;
-    return 0;
-}
-
-static void mark_taken(const struct select_view *view, const int *group_of, bool *taken, bool free)
-{
-    for (size_t i = 0; i < view->count; i++)
-        taken[i] = (group_of[i] != SELECT_NO_GROUP) != free;
-}
-
-static int place_more(const struct select_view *view, unsigned count, size_t group,
-                      struct random_stream *stream, int *group_of, struct error *error)
-{
-    for (unsigned k = 0; k < count; k++) {
-        bool allowed[EXPERIMENT_NODES_MAX];
-        size_t node = 0;
-        mark_taken(view, group_of, allowed, true);
-        if (draw(view, allowed, stream, &node) < 0)
-            return error_set(error, -EINVAL, "'+%u' selects more nodes than are left", count);
-        group_of[node] = (int)group;
-    }
-    return 0;
-}
-
-/* Places the members of one kind of selector, in file order. */
-static int place_kind(const struct experiment_group *groups, size_t group_count,
-                      enum experiment_selector_kind kind, const struct select_view *view,
-                      struct random_stream *stream, int *group_of, struct error *error)
-{
-    for (size_t g = 0; g < group_count; g++) {
-        for (size_t m = 0; m < groups[g].count; m++) {
-            const struct experiment_selector *selector = &groups[g].members[m];
-            bool taken[EXPERIMENT_NODES_MAX];
-            size_t node = 0;
-            int code = 0;
-            if (selector->kind != kind)
-                continue;
-            if (kind == EXPERIMENT_NODE_MORE) {
-                code = place_more(view, selector->count, g, stream, group_of, error);
-            } else if (kind == EXPERIMENT_NODE_REST) {
-                for (size_t i = 0; i < view->count; i++)
-                    group_of[i] = group_of[i] == SELECT_NO_GROUP ? (int)g : group_of[i];
-            } else {
-                mark_taken(view, group_of, taken, false);
-                code = select_node(selector, view, taken, stream, &node, error);
-                if (code == 0)
-                    code = place(view, group_of, node, g, error);
-            }
-            if (code < 0)
-                return code;
-        }
-    }
-    return 0;
-}
-
-int select_groups(const struct experiment_group *groups, size_t group_count,
-                  const struct select_view *view, struct random_stream *stream, int *group_of,
-                  struct error *error)
-{
-    static const enum experiment_selector_kind order[] = {
-        EXPERIMENT_NODE_NAMED, EXPERIMENT_NODE_LEADER, EXPERIMENT_NODE_FOLLOWER,
-        EXPERIMENT_NODE_MORE, EXPERIMENT_NODE_REST};
-    for (size_t i = 0; i < view->count; i++)
-        group_of[i] = SELECT_NO_GROUP;
-    for (size_t k = 0; k < sizeof(order) / sizeof(order[0]); k++) {
-        int code = place_kind(groups, group_count, order[k], view, stream, group_of, error);
-        if (code < 0)
-            return code;
-    }
-    for (size_t g = 0; g < group_count; g++) {
-        bool found = select_outside(&groups[g], 0) != NULL;
-        for (size_t i = 0; i < view->count; i++)
-            found |= group_of[i] == (int)g;
-        if (!found)
-            return error_set(error, -EINVAL, "group %zu is empty", g + 1);
-    }
-    return 0;
-}
-
-void select_format_groups(const struct select_view *view, const int *group_of,
-                          const struct experiment_group *groups, size_t group_count,
-                          const char *between, struct text *out)
-{
-    for (size_t g = 0; g < group_count; g++) {
-        const char *separator = g ? between : "";
-        for (size_t i = 0; i < view->count; i++) {
-            if (group_of[i] != (int)g)
-                continue;
-            text_append(out, "%s%s", separator, view->nodes[i]);
-            separator = ",";
-        }
-        for (size_t k = 0; select_outside(&groups[g], k); k++)
-            text_append(out, "%s%s", k ? "," : separator, select_outside(&groups[g], k));
-    }
 }

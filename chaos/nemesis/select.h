@@ -1,4 +1,8 @@
-/* Who a step of the timeline means: pure. */
+/* Decides which nodes a step of the timeline acts on.
+ *
+ * The result depends only on the step, the state of the cluster, the earlier steps and a seeded
+ * stream, so it is the same for real and simulated nodes. EXPERIMENTS.md defines the words under
+ * "Selecting nodes". A set of nodes is a uint64_t in which bit i stands for node i. */
 #ifndef SEVER_CHAOS_NEMESIS_SELECT_H
 #define SEVER_CHAOS_NEMESIS_SELECT_H
 
@@ -7,68 +11,80 @@
 #include <stdint.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/shapes.h"
 #include "proxy/base/error.h"
 #include "proxy/base/random.h"
 #include "proxy/base/text.h"
 
-enum { SELECT_NO_GROUP = -1, SELECT_NO_LEADER = -1 };
+enum { SELECT_NO_LEADER = -1 };
 
-struct select_view { /* the cluster at the moment of the step */
+static inline uint64_t select_bit(size_t node)
+{
+    return UINT64_C(1) << node;
+}
+
+static inline bool select_has(uint64_t nodes, size_t node)
+{
+    return (nodes & select_bit(node)) != 0;
+}
+
+/* The cluster at the moment of a step. A node that is neither running nor paused is down. */
+struct select_view {
     const char (*nodes)[RULESET_NAME_MAX];
     size_t count;
-    const bool *usable; /* neither down nor paused */
-    int leader;         /* index, or SELECT_NO_LEADER */
+    uint64_t running, paused;
+    int leader; /* an index, or SELECT_NO_LEADER */
 };
 
-/* Whether some selector of the step is of this kind. */
-bool select_uses(const struct experiment_step *step, enum experiment_selector_kind kind);
-/* Whether the step can't be resolved without knowing who leads. Not so for resume and restart: they
- * mean whom an earlier step hit. */
-bool select_needs_leader(const struct experiment_step *step);
+/* What earlier steps selected. It is all zero at the start of a run. */
+struct select_memory {
+    uint64_t meant[EXPERIMENT_NODE_KINDS]; /* what each word last stood for */
+    uint64_t rest;                         /* what `rest` alone would stand for */
+};
 
-/* The randomness of step number `index` of an experiment run with this seed. */
+struct selection {
+    uint64_t groups[EXPERIMENT_NODES_MAX]; /* the nodes in each of the step's groups */
+    struct shape shape;                    /* if the step has one */
+    int leader;                            /* as in the view */
+};
+
+/* Returns true if the step can't be resolved without knowing the current leader. */
+bool select_needs_leader(const struct experiment_step *step, const struct select_memory *memory);
+
+/* Returns the random stream for the step with this index. */
 struct random_stream select_stream(uint64_t seed, size_t index);
 
-/* A named node, the leader, or by seed one usable node that does not lead. taken (may be NULL):
- * nodes that can't be chosen as follower any more. -ENOENT when there is none. */
-int select_node(const struct experiment_selector *selector, const struct select_view *view,
-                const bool *taken, struct random_stream *stream, size_t *node, struct error *error);
+/* Resolves the step's groups and updates *memory. It fails with -ENOENT or -EINVAL if a word
+ * selects no node, if too few nodes are left for it, or if a node would be in two groups. */
+int select_step(const struct experiment_step *step, const struct select_view *view,
+                struct select_memory *memory, struct random_stream *stream,
+                struct selection *selection, struct error *error);
 
-/* Whom the words `leader` and `follower` meant in the last step that used them. */
-struct select_last {
-    int leader, follower; /* SELECT_NO_LEADER: none yet */
-};
+/* ---- what a selection amounts to (selection.c) ----------------------------------------------- */
 
-/* The node of a step that has one. Resume and restart of `leader` or `follower` mean whom the same
- * word meant before. */
-int select_step_node(const struct experiment_step *step, const struct select_view *view,
-                     struct select_last *last, struct random_stream *stream, size_t *node,
-                     struct error *error);
-/* Chooses the two ends of a fault's link, which can't be the same node. The end `rest` keeps that
- * name, for select_expand_link. */
-int select_link(const struct experiment_step *step, const struct select_view *view,
-                struct random_stream *stream, struct ruleset_link *link, struct error *error);
-/* A link to or from `rest` stands for one link to or from each other node of the cluster. Fills
- * links[] with the links that `link` stands for, and returns their number. */
-size_t select_expand_link(const struct experiment_cluster *cluster, const struct ruleset_link *link,
-                          struct ruleset_link links[EXPERIMENT_NODES_MAX]);
+/* Adds the links that a split, isolate or cut cuts to the partition, without those of clients. */
+void selection_add_cuts(const struct experiment_step *step, const struct selection *selection,
+                        const struct select_view *view, struct ruleset_partition *partition);
+
+/* Returns the links of a fault, and their number in *count. If the step goes both ways, each link
+ * stands for both of its directions. The caller frees the array. */
+struct ruleset_link *selection_links(const struct experiment_step *step,
+                                     const struct selection *selection,
+                                     const char (*nodes)[RULESET_NAME_MAX], size_t *count);
 /* A step sets one fault on each of these links. The first has the step's name, and the others are
  * named "NAME/2", "NAME/3" and so on. `index` counts from 0. Returns `buffer`. */
 const char *select_fault_name(const char *name, size_t index, char buffer[RULESET_FAULT_NAME_MAX]);
 
-/* The groups of a split or cut: group_of[i] is node i's group or SELECT_NO_GROUP. Named nodes and
- * leaders are placed first, then followers, then each +K in order, then the rest. -EINVAL when a
- * node is in two groups, when +K asks for more than there are, or when a group stays empty. */
-int select_groups(const struct experiment_group *groups, size_t group_count,
-                  const struct select_view *view, struct random_stream *stream, int *group_of,
-                  struct error *error);
-
-/* The members of a group that are outside of the cluster, from 0; NULL: no more. */
+/* Returns the name of the group's index-th member outside the cluster, or NULL after the last. */
 const char *select_outside(const struct experiment_group *group, size_t index);
 
-/* "n1,n4 / n2,n3,n5", with " / " between them. */
-void select_format_groups(const struct select_view *view, const int *group_of,
-                          const struct experiment_group *groups, size_t group_count,
-                          const char *between, struct text *out);
+/* Appends the step's groups for people to read, such as "n1,n4 / n2,n3,n5" or "n2<->rest". */
+void selection_describe(const struct experiment_step *step, const struct selection *selection,
+                        const char (*nodes)[RULESET_NAME_MAX], struct text *out);
+
+/* Appends the step as one line of YAML, like step_format, but with the names of the selected nodes
+ * in place of every word. That line acts on the same nodes whatever the seed and the leader are. */
+void selection_format_step(const struct experiment_step *step, const struct selection *selection,
+                           const char (*nodes)[RULESET_NAME_MAX], struct text *out);
 
 #endif

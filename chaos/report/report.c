@@ -136,7 +136,8 @@ static void append_unproved(const struct report *report, struct text *out)
     for (size_t i = 0; i < report->record_count; i++) {
         const struct nemesis_record *record = &report->records[i];
         if (record->proof == NEMESIS_UNPROVED)
-            append_line(out, "NO EFFECT  line %u, %s: %s", record->step->line, record->step->text,
+            append_line(out, "%s  line %u, %s: %s", nemesis_proof_word(record), record->step->line,
+                        record->step->text,
                         record->evidence ? record->evidence : "no effect was observed");
     }
 }

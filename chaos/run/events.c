@@ -67,7 +67,7 @@ void print_proof(const struct teller *teller, uint64_t at_ns, const struct nemes
 {
     bool proved = record->proof == NEMESIS_PROVED;
     event_log_say(teller->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD, "%s: %s: %s",
-                  record->became, proved ? "took effect" : "NO EFFECT", record->evidence);
+                  record->became, nemesis_proof_word(record), record->evidence);
 }
 
 void print_exit(const struct teller *teller, const struct nemesis_exit *exit)

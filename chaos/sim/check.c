@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/step.h"
 #include "chaos/experiment/type.h"
 #include "chaos/sim/sim.h"
 
@@ -51,13 +52,17 @@ static int check_cluster(const struct experiment_cluster *cluster, struct error 
     return 0;
 }
 
-static int check_step(const struct experiment_step *step, struct error *error)
+static int check_step(const struct sim_system *system, const struct experiment_step *step,
+                      struct error *error)
 {
     const struct ruleset_fault *fault = &step->fault;
     const char *why = NULL;
-    if (step->action != EXPERIMENT_FAULT)
-        return 0;
-    if (!ruleset_fault_acts_on(fault->type, RULESET_UDP))
+    bool is_fault = step->action == EXPERIMENT_FAULT;
+    if (step->action == EXPERIMENT_RUN)
+        why = "the simulator starts no programs";
+    else if (step->command.count && !is_program(step->command.items[0], system->program))
+        why = "the simulator can change a node's arguments, but not its program";
+    else if (is_fault && !ruleset_fault_acts_on(fault->type, RULESET_UDP))
         why = "this fault acts on TCP streams, but the simulated network carries packets";
     else if (fault->match[0])
         why = "simulated packets have no headers for 'match' to inspect";
@@ -65,8 +70,9 @@ static int check_step(const struct experiment_step *step, struct error *error)
         return 0;
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "line %u, %s", step->line, step->text);
-    return error_set_at(error, -EOPNOTSUPP, place, "'%s' can't be simulated: %s; use sever run",
-                        ruleset_fault_type_name(fault->type), why);
+    return error_set_at(
+        error, -EOPNOTSUPP, place, "'%s' can't be simulated: %s; use sever run",
+        is_fault ? ruleset_fault_type_name(fault->type) : step_action_name(step->action), why);
 }
 
 int sim_check(const struct sim_setup *setup, struct error *error)
@@ -74,6 +80,6 @@ int sim_check(const struct sim_setup *setup, struct error *error)
     const struct experiment *experiment = setup->experiment;
     int code = check_cluster(&experiment->cluster, error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
-        code = check_step(&experiment->steps[i], error);
+        code = check_step(systems[experiment->cluster.system], &experiment->steps[i], error);
     return code;
 }

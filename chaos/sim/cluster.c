@@ -82,7 +82,9 @@ static int send_signal(void *context, const struct experiment_step *step, const 
             sim_node_resume(&world->nodes[i]);
         else
             sim_node_kill(&world->nodes[i]);
-        if (step->action == EXPERIMENT_RESTART)
+        if (step->command.count)
+            code = sim_node_set_command(&world->nodes[i], &step->command, error);
+        if (code == 0 && step->action == EXPERIMENT_RESTART)
             code = sim_node_start(&world->nodes[i], error);
     }
     return code;

@@ -241,38 +241,31 @@ bool sim_node_report(struct sim_node *node, struct text *out)
 
 /* ---- all of them ----------------------------------------------------------------------------- */
 
-static void count_arguments(struct sim_node *node)
-{
-    while (node->arguments[node->argument_count])
-        node->argument_count++;
-}
-
-/* The command without its program, then what was added to every command. */
-static int expand(struct sim_node *node, const struct template_place *places, struct error *error)
+int sim_node_set_command(struct sim_node *node, const struct experiment_words *command,
+                         struct error *error)
 {
     const struct sim_setup *setup = node->world->setup;
     const struct experiment_cluster *cluster = &node->world->experiment->cluster;
-    struct experiment_words words = cluster->launches[node->index].command;
-    words.items++;
-    words.count--;
+    struct experiment_words words = {command->items + 1, command->count - 1};
+    struct template_place places[EXPERIMENT_NODES_MAX];
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        snprintf(places[i].own, sizeof(places[i].own), "10.77.0.%zu", i + 1);
+        memcpy(places[i].seen, places[i].own, sizeof(places[i].seen));
+    }
+    template_free_words(node->arguments);
+    node->arguments = NULL;
     int code = template_expand_words(cluster, places, node->index, cluster->nodes[node->index],
                                      &words, "cluster.command", &node->arguments, error);
     for (size_t i = 0; code == 0 && i < setup->argument_count; i++)
         template_add_word(&node->arguments, memory_copy_text(setup->arguments[i]));
-    if (code == 0 && node->arguments)
-        count_arguments(node);
+    node->argument_count = code == 0 ? words.count + setup->argument_count : 0;
     return code;
 }
 
 int sim_nodes_create(struct sim_world *world, struct error *error)
 {
-    struct template_place places[EXPERIMENT_NODES_MAX];
     int code = 0;
     world->nodes = memory_allocate_zeroed(world->node_count, sizeof(*world->nodes));
-    for (size_t i = 0; i < world->node_count; i++) {
-        snprintf(places[i].own, sizeof(places[i].own), "10.77.0.%zu", i + 1);
-        snprintf(places[i].seen, sizeof(places[i].seen), "%s", places[i].own);
-    }
     for (size_t i = 0; i < world->node_count && code == 0; i++) {
         struct sim_node *node = &world->nodes[i];
         *node = (struct sim_node){.world = world, .index = i};
@@ -280,7 +273,7 @@ int sim_nodes_create(struct sim_world *world, struct error *error)
         sim_timer_init(&node->soon, &world->events, on_timer, node);
         sim_timer_init(&node->due, &world->events, on_timer, node);
         node->disk = world->system->disk_create();
-        code = expand(node, places, error);
+        code = sim_node_set_command(node, &world->experiment->cluster.launches[i].command, error);
     }
     return code;
 }

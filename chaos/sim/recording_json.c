@@ -70,12 +70,23 @@ void recording_write_summary(const struct recording *recording, struct text *out
 
 /* ---- a moment -------------------------------------------------------------------------------- */
 
+static bool is_end(const char *end, const char *node)
+{
+    return strcmp(end, "*") == 0 || strcmp(end, node) == 0;
+}
+
+/* Appends [FROM,TO] for each link between two nodes that these ends stand for. */
 static void report_link(const struct sim_world *world, const char *from, const char *to,
                         struct text *out)
 {
     const struct experiment_cluster *cluster = &world->experiment->cluster;
-    sim_json_open(out, NULL, '[');
-    text_append(out, "%zu,%zu]", cluster_find_node(cluster, from), cluster_find_node(cluster, to));
+    for (size_t i = 0; i < cluster->node_count; i++)
+        for (size_t k = 0; is_end(from, cluster->nodes[i]) && k < cluster->node_count; k++) {
+            if (i == k || !is_end(to, cluster->nodes[k]))
+                continue;
+            sim_json_open(out, NULL, '[');
+            text_append(out, "%zu,%zu]", i, k);
+        }
 }
 
 static void report_rule(const struct sim_world *world, const struct cluster_rule *rule,

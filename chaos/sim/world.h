@@ -91,6 +91,9 @@ int sim_nodes_create(struct sim_world *world, struct error *error); /* command l
 void sim_nodes_free(struct sim_world *world);
 /* With what is on its disk. */
 int sim_node_start(struct sim_node *node, struct error *error);
+/* Sets the command for the next starts of a node that is down. The program's name is ignored. */
+int sim_node_set_command(struct sim_node *node, const struct experiment_words *command,
+                         struct error *error);
 void sim_node_kill(struct sim_node *node);
 void sim_node_pause(struct sim_node *node);
 void sim_node_resume(struct sim_node *node);

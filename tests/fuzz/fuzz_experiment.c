@@ -1,11 +1,11 @@
-/* The experiment reader on any bytes: it refuses with a place in the file, or gives an experiment
- * that keeps its promises. */
+/* Gives the experiment reader arbitrary bytes. It must either refuse them with a place in the file,
+ * or return a valid experiment whose timeline can be written as YAML and read back unchanged. */
 #include <assert.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include "chaos/experiment/experiment.h"
+#include "tests/unit/chaos/experiment/round_trip.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -46,6 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(experiment.steps[i].text);
         assert(memchr(experiment.steps[i].name, '\0', RULESET_NAME_MAX));
     }
+    assert(timeline_round_trips(&experiment));
     experiment_free(&experiment);
     return 0;
 }

@@ -35,9 +35,10 @@ static struct event *collect_events(const struct html_report *html, size_t *coun
         if (!became[0])
             continue;
         struct event *event = add_event(&events, count, html_seconds(item, "began_ns"));
+        bool can_fail = strncmp(became, "run ", 4) == 0 || strncmp(became, "stop ", 5) == 0;
+        const char *unproved = can_fail ? " (FAILED)" : " (NO EFFECT was observed)";
         text_append(&event->what, "%s%s%s%s", became, html_string(item, "evidence")[0] ? ": " : "",
-                    html_string(item, "evidence"),
-                    strcmp(proof, "unproved") == 0 ? " (NO EFFECT was observed)" : "");
+                    html_string(item, "evidence"), strcmp(proof, "unproved") == 0 ? unproved : "");
     }
     json_array_foreach(json_object_get(html->journal, "roles"), i, item)
     {

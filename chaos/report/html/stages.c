@@ -287,7 +287,7 @@ static void append_caption(const struct html_report *html, const struct stage *s
 {
     struct text what = {0};
     if (stage->span->partitioned)
-        text_append(&what, stage->span->has_minority ? "partitioned" : "a link is cut");
+        text_append(&what, stage->span->has_minority ? "partitioned" : "some links are cut");
     append_names(&what, "unavailable: ", stage, is_missing);
     if (!what.length && stage->span->faulty)
         text_append(&what, "a fault is active");

@@ -164,6 +164,9 @@ class Reference(unittest.TestCase):
             (step('loss: {?: 1}'), 'loss', steps['loss']),
             (step('rate: {?: 1}'), 'rate', steps['rate']),
             (step('clock: {?: 1}'), 'Clock', steps['clock']),
+            (step('stop: {?: 1}'), 'stop', steps['stop']),
+            (step('restart: {?: 1}'), 'restart', steps['restart']),
+            (step('run: {?: 1}'), 'run', steps['run']),
         ]:
             with self.subTest(heading):
                 # The parser knows 'txn' only to say that it needs a program.
@@ -283,7 +286,7 @@ class Reference(unittest.TestCase):
             'workload: {kind: register}', 'workload: {kind: register, clients: many}',
             workload('stack'), workload('counter', 'keys: 2'), workload('set', 'mix: {cas: 1}'),
             step('name: x'), step('isolat: n1'), step('isolate: n1, kill: n2'),
-            step('isolate: n1, nmae: '), step('split: n1 / n2, nmae: x'), step('kill: [n1]'),
+            step('heal: all, nmae: '), step('split: n1 / n2, nmae: x'), step('kill: [[n1]]'),
             step('delay: {link: n1->n2}'), step('loss: {link: n1, by: 5%}'),
             step('loss: {link: n1->n2, by: 5}'), step('clock: {node: n1}'),
             step('fault: {type: flap, link: n1->n2, up: 1s}'),

@@ -190,7 +190,7 @@ static const struct refusal bad[] = {
     {"{at: 12s, heal: all}", "{heal: all}", "21:5: a step needs the key 'at'"},
     {"{at: 12s, heal: all}", "{at: 12s}",
      "21:5: the step has no action: add one of split, isolate, cut, heal, clear, delay, loss, "
-     "rate, fault, clock, kill, pause, resume, restart"},
+     "rate, fault, clock, kill, pause, resume, restart, stop, run"},
     {"{at: 12s, heal: all}", "{at: 12s, heal: all, kill: n1}",
      "21:26: a step may have only one action, and this one already has 'heal': write two steps "
      "with the same 'at'"},
@@ -208,7 +208,8 @@ static const struct refusal bad[] = {
     {"clear: delay-2", "clear: brain",
      "20:21: no fault named 'brain' is active at this step: write one of all, delay-2"},
     {"leader,+1 / rest", "leader,+1",
-     "17:21: split needs at least two groups, such as \"n1,n2 / rest\""},
+     "17:21: split needs at least two groups, such as \"n1,n2 / rest\", or one of the "
+     "shapes halves, bridge and ring"},
     {"leader,+1 / rest", "n1 / n1", "17:21: 'n1' is in the split twice: groups can't overlap"},
     {"leader,+1 / rest", "leader / leader,n1",
      "17:21: 'leader' is in the split twice: groups can't overlap"},
@@ -234,7 +235,8 @@ static const struct refusal bad[] = {
      "17:21: a node is missing: write a name, leader or follower"},
     {"leader,+1 / rest", " / rest", "17:21: a node is missing: write a name, leader or follower"},
     {"leader,+1 / rest", "n1 / n4",
-     "17:21: unknown node 'n4': write one of n1, n2, n3, leader, follower"},
+     "17:21: unknown node 'n4': write one of n1, n2, n3, leader, follower, followers, "
+     "rest, all, minority, majority"},
     {"leader,+1 / rest", "laeder / rest", "17:21: unknown node 'laeder': did you mean 'leader'?"},
     {"name: brain", "name: all", "17:47: 'all' is a reserved word: choose another name"},
     {"name: brain", "name: []", "17:47: name is a list: write a single value"},
@@ -248,7 +250,9 @@ static const struct refusal bad[] = {
      "follower or rest)"},
     {"n1<->n2", "n1", "18:28: 'n1' is not a link: write n1->n2 (one way) or n1<->n2 (both ways)"},
     {"n1<->n2", "n1->", "18:28: a node is missing: write a name, leader or follower"},
-    {"n1<->n2", "n1->n9", "18:28: unknown node 'n9': write one of n1, n2, n3, leader, follower"},
+    {"n1<->n2", "n1->n9",
+     "18:28: unknown node 'n9': write one of n1, n2, n3, leader, follower, followers, "
+     "rest, all, minority, majority"},
     {"n1<->n2", "follower->follower",
      "18:28: both ends of the link are 'follower': write two different ends (a node's name, "
      "leader, follower or rest)"},
@@ -286,7 +290,7 @@ static const struct refusal bad[] = {
      "21:5: the flap fault has no effect for the first 2s, but ends after 2s: make it act sooner, "
      "or end it later"},
     {"distribution: normal", "jitter: 3",
-     "18:54: unknown key 'jitter' in delay: write one of link, by, distribution"},
+     "18:54: unknown key 'jitter' in delay: write one of link, by, distribution, match"},
     {"by: 80ms±20ms, ", "", "18:21: delay needs the key 'by'"},
     {"{at: 12s, heal: all}", "{at: 12s, loss: {link: n1->n2, by: 120%}}",
      "21:40: '120%' is not a probability: write 0% to 100%, such as 5% or 0.1%"},
@@ -310,11 +314,13 @@ static const struct refusal bad[] = {
      "19:53: '50' is not a drift: write 50ppm, -20ppm or 100ppb (at most 100%), or 0x to 2x"},
     {"{node: n3, offset: -2ms, drift: 50ppm}", "[a, [b]]",
      "19:21: clock is a list, but must be a map: write 'key: value' pairs with keys such as node"},
-    {"node: n3", "node: n5", "19:28: unknown node 'n5': write one of n1, n2, n3, leader, follower"},
-    {"{at: 12s, heal: all}", "{at: 12s, kill: rest}",
-     "21:21: unknown node 'rest': write one of n1, n2, n3, leader, follower"},
-    {"{at: 12s, heal: all}", "{at: 12s, pause: [n1]}",
-     "21:22: the node is a list: write a single value"},
+    {"node: n3", "node: n5",
+     "19:28: unknown node 'n5': write one of n1, n2, n3, leader, follower, followers, "
+     "rest, all, minority, majority"},
+    {"{at: 12s, heal: all}", "{at: 12s, kill: n1,n1}",
+     "21:21: 'n1' is in the kill twice: write it once"},
+    {"{at: 12s, heal: all}", "{at: 12s, pause: [[n1]]}",
+     "21:23: the node is a list: write a single value"},
     {"timeline:", "timeline: all\nx:",
      "17:1: unknown key 'x' in the experiment: write one of name, duration, cluster, workload, "
      "expect, seed, timeline"},
@@ -542,11 +548,11 @@ static void reads_steps(void **state)
     assert_int_equal(step->fault.latency.jitter_ns, 20 * NS_PER_MS);
     assert_int_equal(step->fault.latency.distribution, RULESET_NORMAL);
     assert_true(step->both_ways);
-    assert_string_equal(step->from.name, "n1");
-    assert_string_equal(step->to.name, "n2");
+    assert_string_equal(step->groups[0].members[0].name, "n1");
+    assert_string_equal(step->groups[1].members[0].name, "n2");
     step = &experiment.steps[2];
     assert_int_equal(step->action, EXPERIMENT_CLOCK);
-    assert_string_equal(step->node.name, "n3");
+    assert_string_equal(step->groups[0].members[0].name, "n3");
     assert_compare(step->clock.offset_ns, ==, -2 * (int64_t)NS_PER_MS);
     assert_compare(step->clock.drift_ppb, ==, 50000);
     assert_int_equal(experiment.steps[3].action, EXPERIMENT_CLEAR);
@@ -661,7 +667,7 @@ static void reads_every_action(void **state)
     assert_int_equal(experiment.step_count, 11);
     for (size_t i = 0; i < 11; i++)
         assert_int_equal(experiment.steps[i].action, actions[i]);
-    assert_int_equal(experiment.steps[0].node.kind, EXPERIMENT_NODE_FOLLOWER);
+    assert_int_equal(experiment.steps[0].groups[0].members[0].kind, EXPERIMENT_NODE_FOLLOWER);
     assert_int_equal(experiment.steps[1].groups[0].members[0].kind, EXPERIMENT_NODE_LEADER);
     assert_string_equal(experiment.steps[1].groups[1].members[0].name, "n2");
     assert_false(experiment.steps[1].both_ways);

@@ -81,7 +81,7 @@ static void own_keys_and_earlier_maps_win_a_merge(void **state)
     for (size_t i = 1; i < 3; i++) {
         assert_int_equal(experiment.steps[i].at_ns, 2 * NS_PER_S);
         assert_int_equal(experiment.steps[i].fault.latency.delay_ns, 100 * NS_PER_MS);
-        assert_int_equal(experiment.steps[i].to.kind, EXPERIMENT_NODE_REST);
+        assert_int_equal(experiment.steps[i].groups[1].members[0].kind, EXPERIMENT_NODE_REST);
     }
     experiment_free(&experiment);
 }
@@ -145,8 +145,8 @@ static void refusals_name_the_cause_and_the_fix(void **state)
          "a script with [sh, -c, \"...\"]"},
         {"db", "[db, {name}]",
          "5:17: YAML reads {name} as a map: put quotes around it, as in \"{name}\""},
-        {"heal: all", "kill: n1,n2",
-         "10:20: the comma after 'n1' ends the value of 'kill', so 'n2' is read as a key: put "
+        {"heal: all", "heal: n1,n2",
+         "10:20: the comma after 'n1' ends the value of 'heal', so 'n2' is read as a key: put "
          "quotes around the whole value"},
         {"db", "{dir}/db",
          "5:17: invalid YAML: invalid value after mapping; put quotes around each value that "

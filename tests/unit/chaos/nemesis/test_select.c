@@ -1,185 +1,259 @@
+/* Tests which nodes the steps of a timeline select. */
 #include "tests/lib/test.h"
 
-#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/nemesis/select.h"
 
-static const char names[5][RULESET_NAME_MAX] = {"n1", "n2", "n3", "n4", "n5"};
-static const bool all_usable[5] = {true, true, true, true, true};
+/* The cluster has five nodes unless `nodes` says otherwise, and n3 is the leader. */
+struct trial {
+    const char *nodes;
+    uint64_t seed, down, paused;
+    struct experiment experiment;
+    struct selection selection; /* of the last step */
+    struct text said, yaml;     /* its description or the error, and the step with names */
+};
 
-static struct select_view view_of(int leader, const bool *usable)
+static void end(struct trial *trial)
 {
-    return (struct select_view){.nodes = names, .count = 5, .usable = usable, .leader = leader};
+    experiment_free(&trial->experiment);
+    text_free(&trial->said);
+    text_free(&trial->yaml);
 }
 
-static struct experiment_selector selector(enum experiment_selector_kind kind, const char *name,
-                                           unsigned count)
+static const struct experiment_step *last_step(const struct trial *trial)
 {
-    struct experiment_selector result = {.kind = kind, .count = count};
-    strncpy(result.name, name, sizeof(result.name) - 1);
-    return result;
+    return &trial->experiment.steps[trial->experiment.step_count - 1];
 }
 
-#define NAMED(name) selector(EXPERIMENT_NODE_NAMED, name, 0)
-#define LEADER selector(EXPERIMENT_NODE_LEADER, "", 0)
-#define FOLLOWER selector(EXPERIMENT_NODE_FOLLOWER, "", 0)
-#define MORE(count) selector(EXPERIMENT_NODE_MORE, "", count)
-#define REST selector(EXPERIMENT_NODE_REST, "", 0)
-
-static void one_node(void **state)
+/* Resolves the steps, which are separated by ";", and returns the description of the last. */
+static const char *play(struct trial *trial, const char *steps)
 {
-    (void)state;
-    struct select_view view = view_of(2, all_usable);
-    struct random_stream stream = select_stream(1, 0);
+    struct text file = {0};
     struct error error = {0};
-    size_t node;
-    struct experiment_selector named = NAMED("n4"), nobody = NAMED("n9"), leader = LEADER,
-                               rest = REST;
-    assert_int_equal(select_node(&named, &view, NULL, &stream, &node, NULL), 0);
-    assert_int_equal(node, 3);
-    assert_int_equal(select_node(&nobody, &view, NULL, &stream, &node, &error), -ENOENT);
-    assert_non_null(strstr(error.message, "n9"));
-    assert_int_equal(select_node(&leader, &view, NULL, &stream, &node, NULL), 0);
-    assert_int_equal(node, 2);
-    view.leader = SELECT_NO_LEADER;
-    assert_int_equal(select_node(&leader, &view, NULL, &stream, &node, &error), -ENOENT);
-    assert_int_equal(select_node(&rest, &view, NULL, &stream, &node, &error), -EINVAL);
-}
-
-static void followers_are_usable_and_vary_with_the_seed(void **state)
-{
-    (void)state;
-    const bool usable[5] = {true, false, true, true, true};
-    struct select_view view = view_of(0, usable);
-    struct experiment_selector follower = FOLLOWER;
-    unsigned hits[5] = {0};
-    for (uint64_t seed = 0; seed < 300; seed++) {
-        struct random_stream stream = select_stream(seed, 4), again = select_stream(seed, 4);
-        size_t node, same;
-        assert_int_equal(select_node(&follower, &view, NULL, &stream, &node, NULL), 0);
-        assert_int_equal(select_node(&follower, &view, NULL, &again, &same, NULL), 0);
-        assert_int_equal(node, same);
-        hits[node]++;
-    }
-    assert_int_equal(hits[0], 0);
-    assert_int_equal(hits[1], 0);
-    for (size_t i = 2; i < 5; i++)
-        assert_in_range(hits[i], 60, 140);
-    const bool none[5] = {true, false, false, false, false};
-    struct random_stream stream = select_stream(1, 1);
-    size_t node;
-    view.usable = none;
-    assert_int_equal(select_node(&follower, &view, NULL, &stream, &node, NULL), -ENOENT);
-}
-
-static void leader_and_one_more_against_the_rest(void **state)
-{
-    (void)state;
-    struct experiment_selector first[] = {LEADER, MORE(1)}, second[] = {REST};
-    struct experiment_group groups[] = {{first, 2}, {second, 1}};
-    struct select_view view = view_of(3, all_usable);
-    unsigned with[5] = {0};
-    for (uint64_t seed = 0; seed < 200; seed++) {
-        struct random_stream stream = select_stream(seed, 0);
-        int group_of[5];
-        size_t small = 0;
-        assert_int_equal(select_groups(groups, 2, &view, &stream, group_of, NULL), 0);
-        assert_int_equal(group_of[3], 0);
-        for (size_t i = 0; i < 5; i++) {
-            assert_true(group_of[i] == 0 || group_of[i] == 1);
-            small += group_of[i] == 0;
-            with[i] += group_of[i] == 0;
+    struct select_memory memory = {0};
+    end(trial);
+    text_append(&file,
+                "name: t\nduration: 9s\nworkload: {kind: register, clients: 5}\n"
+                "cluster: {nodes: %s, command: x, ports: {client: 1}, leader: \"role:leader\"}\n"
+                "expect: [linearizable]\ntimeline:\n- %s",
+                trial->nodes ? trial->nodes : "5", *steps == '{' ? "" : "{at: 1s, ");
+    for (const char *at = steps; *at; at++)
+        text_append(&file, *at == ';' ? "}\n- {at: 1s, " : "%c", *at);
+    text_append(&file, *steps == '{' ? "\n" : "}\n");
+    if (experiment_parse(file.data, file.length, "f", &trial->experiment, &error) < 0)
+        fail_msg("%s: %s", steps, error.message);
+    text_free(&file);
+    const struct experiment_cluster *cluster = &trial->experiment.cluster;
+    struct select_view view = {
+        .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
+        .count = cluster->node_count,
+        .running = (select_bit(cluster->node_count) - 1) & ~trial->down & ~trial->paused,
+        .paused = trial->paused,
+        .leader = 2,
+    };
+    for (size_t i = 0; i < trial->experiment.step_count; i++) {
+        struct random_stream stream = select_stream(trial->seed, i);
+        if (select_step(&trial->experiment.steps[i], &view, &memory, &stream, &trial->selection,
+                        &error) < 0) {
+            text_append(&trial->said, "%s", error.message);
+            return text_get(&trial->said);
         }
-        assert_int_equal(small, 2);
     }
-    for (size_t i = 0; i < 5; i++)
-        assert_compare(with[i], >, 20);
+    selection_describe(last_step(trial), &trial->selection, view.nodes, &trial->said);
+    selection_format_step(last_step(trial), &trial->selection, view.nodes, &trial->yaml);
+    return text_get(&trial->said);
 }
 
-static void more_never_takes_a_node_that_a_later_group_names(void **state)
+static void words_select_what_the_reference_says(void **state)
 {
     (void)state;
-    struct experiment_selector first[] = {MORE(2)}, second[] = {NAMED("n1"), LEADER},
-                               third[] = {FOLLOWER};
-    struct experiment_group groups[] = {{first, 1}, {second, 2}, {third, 1}};
-    struct select_view view = view_of(1, all_usable);
-    for (uint64_t seed = 0; seed < 100; seed++) {
-        struct random_stream stream = select_stream(seed, 0);
-        int group_of[5];
-        assert_int_equal(select_groups(groups, 3, &view, &stream, group_of, NULL), 0);
-        assert_int_equal(group_of[0], 1);
-        assert_int_equal(group_of[1], 1);
+    static const struct {
+        const char *steps, *said;
+        uint64_t down, paused;
+    } cases[] = {
+        {"kill: [n4, leader]", "n3,n4", 0, 0},
+        {"kill: followers", "n2,n4,n5", 1, 2},
+        {"pause: all", "n3,n4,n5", 1, 2},
+        {"resume: all", "n2", 1, 2},
+        {"restart: all", "n1", 1, 2},
+        {"restart: leader", "n3", 0, 0},
+        {"kill: follower", "n5", 3, 8},
+        {"isolate: leader; pause: rest", "n1,n2,n4,n5", 0, 0},
+        {"split: n1,n2 / rest; run: {node: n1, command: x}; kill: rest", "n3,n4,n5", 0, 0},
+        {"split: leader / followers", "n3 / n1,n2,n4,n5", 1, 0},
+        {"split: n1 / n2,n5", "n1 / n2,n5", 0, 0},
+        {"split: leader,n3 / rest", "n3 / n1,n2,n4,n5", 0, 0},
+        {"cut: \"leader->*\"", "n3->n1,n2,n4,n5", 0, 0},
+        {"split: \"bridge leader,n5,n4,n2\"", "n5 n4 | n2 n1, bridged by n3", 0, 0},
+        {"loss: {link: \"leader<->rest\", by: 1%}", "n3<->rest", 0, 0},
+        {"resume: all", "'all' selects no nodes that are paused", 1, 0},
+        {"restart: all", "'all' selects no nodes that are down", 0, 1},
+        {"resume: leader", "no earlier step determines which node this refers to", 0, 4},
+        {"isolate: all; kill: rest", "'rest' selects no nodes that are running or paused", 0, 0},
+        {"kill: follower", "no running follower is left for this step", 27, 0},
+        {"pause: majority", "'majority' needs 3 nodes that are running, but too few are left", 7,
+         0},
+        {"kill: n1,n2,n4,minority", "a minority has at most 2 of the 5 nodes, but its group has 3",
+         0, 0},
+        {"split: leader / n3", "n3 would be in two groups", 0, 0},
+        {"split: \"ring leader,n3\"", "n3 would be in two places", 0, 0},
+        {"loss: {link: leader->n3, by: 1%}", "both ends of the link are n3", 0, 0},
+    };
+    struct trial trial = {0};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        trial.down = cases[i].down;
+        trial.paused = cases[i].paused;
+        assert_string_equal(play(&trial, cases[i].steps), cases[i].said);
     }
+    trial.nodes = "[a, followers, c]";
+    assert_string_equal(play(&trial, "kill: followers"), "followers");
+    end(&trial);
 }
 
-static void nodes_in_no_group_stay_out(void **state)
+static void seeded_choices_have_their_size_and_vary(void **state)
 {
     (void)state;
-    struct experiment_selector first[] = {NAMED("n1")}, second[] = {NAMED("n2"), NAMED("n5")};
-    struct experiment_group groups[] = {{first, 1}, {second, 2}};
-    struct select_view view = view_of(SELECT_NO_LEADER, all_usable);
-    struct random_stream stream = select_stream(1, 0);
+    struct trial trial = {0};
+    const uint64_t *groups = trial.selection.groups;
+    uint64_t followers = 0, companions = 0;
+    for (trial.seed = 0; trial.seed < 40; trial.seed++) {
+        play(&trial, "kill: follower");
+        followers |= groups[0];
+        play(&trial, "split: leader,minority / majority");
+        assert_int_equal(__builtin_popcountll(groups[0]), 2);
+        assert_int_equal(groups[0] ^ groups[1], 31);
+        assert_true(select_has(groups[0], 2));
+        companions |= groups[0];
+        play(&trial, "split: +2 / n1,leader / follower");
+        assert_int_equal(groups[0] ^ groups[1] ^ groups[2], 31);
+        play(&trial, "loss: {link: follower->n1, by: 1%}");
+        assert_int_equal(groups[0] & 5, 0);
+        play(&trial, "kill: minority");
+        uint64_t killed = groups[0];
+        play(&trial, "kill: minority; split: minority / rest; restart: minority");
+        assert_int_equal(groups[0], killed);
+    }
+    assert_int_equal(followers, 27);
+    assert_int_equal(companions, 31);
+    end(&trial);
+}
+
+static void assert_links(const char *link, const char *expected)
+{
+    struct trial trial = {.nodes = "3"};
     struct text text = {0};
-    int group_of[5];
-    assert_int_equal(select_groups(groups, 2, &view, &stream, group_of, NULL), 0);
-    assert_int_equal(group_of[2], SELECT_NO_GROUP);
-    select_format_groups(&view, group_of, groups, 2, " / ", &text);
-    assert_string_equal(text_get(&text), "n1 / n2,n5");
+    size_t count;
+    text_append(&text, "loss: {link: \"%s\", by: 1%%}", link);
+    play(&trial, text_get(&text));
+    text_clear(&text);
+    struct ruleset_link *links =
+        selection_links(last_step(&trial), &trial.selection,
+                        (const char(*)[RULESET_NAME_MAX])trial.experiment.cluster.nodes, &count);
+    for (size_t i = 0; i < count; i++)
+        text_append(&text, "%s%s-%s", i ? " " : "", links[i].from, links[i].to);
+    assert_string_equal(text_get(&text), expected);
+    free(links);
     text_free(&text);
+    end(&trial);
 }
 
-static void impossible_groups(void **state)
+static void a_fault_has_each_link_once(void **state)
 {
     (void)state;
-    struct experiment_selector leader[] = {LEADER}, n1[] = {NAMED("n1")}, rest[] = {REST},
-                               six[] = {MORE(6)}, all[] = {MORE(5)};
-    struct select_view view = view_of(0, all_usable);
-    struct random_stream stream = select_stream(1, 0);
-    struct error error = {0};
-    int group_of[5];
-    struct experiment_group twice[] = {{leader, 1}, {n1, 1}};
-    assert_int_equal(select_groups(twice, 2, &view, &stream, group_of, &error), -EINVAL);
-    assert_non_null(strstr(error.message, "two groups"));
-    struct experiment_group many[] = {{six, 1}, {rest, 1}};
-    assert_int_equal(select_groups(many, 2, &view, &stream, group_of, &error), -EINVAL);
-    struct experiment_group nothing_left[] = {{all, 1}, {rest, 1}};
-    assert_int_equal(select_groups(nothing_left, 2, &view, &stream, group_of, &error), -EINVAL);
-    assert_non_null(strstr(error.message, "empty"));
-    struct experiment_selector both[] = {LEADER, NAMED("n1")};
-    struct experiment_group same[] = {{both, 2}, {rest, 1}};
-    assert_int_equal(select_groups(same, 2, &view, &stream, group_of, NULL), 0);
+    assert_links("rest->leader", "n1-n3 n2-n3");
+    assert_links("leader<->n1,n2,n3", "n3-n1 n3-n2");
+    assert_links("all<->all", "n1-n2 n1-n3 n2-n3");
+    assert_links("followers->followers", "n1-n2 n2-n1");
+    assert_links("leader<->*", "n3-*");
+    assert_links("*->*", "*-*");
 }
 
-static void who_leads_matters_only_to_some_steps(void **state)
+/* Returns how many links the last step cuts, and marks them in cut[from][to]. */
+static size_t find_cuts(const struct trial *trial, bool cut[5][5])
+{
+    struct select_view view = {
+        .nodes = (const char(*)[RULESET_NAME_MAX])trial->experiment.cluster.nodes, .count = 5};
+    struct ruleset_partition partition = {0};
+    selection_add_cuts(last_step(trial), &trial->selection, &view, &partition);
+    size_t count = partition.link_count;
+    for (size_t i = 0; i < count; i++) {
+        struct ruleset_link link = ruleset_partition_link(&partition, i);
+        cut[link.from[1] - '1'][link.to[1] - '1'] = true;
+    }
+    ruleset_partition_free(&partition);
+    return count;
+}
+
+static void a_step_with_names_cuts_the_same_links_with_any_seed(void **state)
 {
     (void)state;
-    struct experiment_selector leader[] = {LEADER}, n1[] = {NAMED("n1")}, follower[] = {FOLLOWER};
-    struct experiment_group groups[] = {{leader, 1}}, ends[] = {{n1, 1}, {follower, 1}};
-    struct experiment_step split = {.action = EXPERIMENT_SPLIT, .groups = groups, .group_count = 1};
-    struct experiment_step kill = {.action = EXPERIMENT_KILL, .node = LEADER};
-    struct experiment_step restart = {.action = EXPERIMENT_RESTART, .node = LEADER};
-    struct experiment_step cut = {.action = EXPERIMENT_CUT, .groups = ends, .group_count = 2};
-    struct experiment_step heal = {.action = EXPERIMENT_HEAL};
-    struct experiment_step pause = {.action = EXPERIMENT_PAUSE, .node = NAMED("n1")};
-    assert_true(select_needs_leader(&split));
-    assert_true(select_needs_leader(&kill));
-    assert_true(select_needs_leader(&cut));
-    assert_false(select_needs_leader(&restart));
-    assert_false(select_needs_leader(&heal));
-    assert_false(select_needs_leader(&pause));
+    static const struct {
+        const char *step;
+        size_t links;
+    } cases[] = {
+        {"split: halves", 12},         {"split: one-way halves", 6},
+        {"split: bridge follower", 8}, {"cut: one-way bridge", 4},
+        {"split: ring", 10},           {"split: one-way ring", 5},
+        {"isolate: minority", 14},     {"cut: minority->follower", 2},
+        {"split: +1 / +1 / rest", 14},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct trial first = {.seed = i}, again = {.seed = i + 100};
+        bool cut[5][5] = {0}, cut_again[5][5] = {0};
+        play(&first, cases[i].step);
+        play(&again, text_get(&first.yaml));
+        assert_int_equal(find_cuts(&first, cut), cases[i].links);
+        assert_int_equal(find_cuts(&again, cut_again), cases[i].links);
+        assert_memory_equal(cut, cut_again, sizeof(cut));
+        end(&first);
+        end(&again);
+    }
+}
+
+static void a_command_is_written_with_the_name_of_the_leader(void **state)
+{
+    (void)state;
+    struct trial trial = {0};
+    play(&trial, "run: {node: leader, command: \"x {address.leader}\"}");
+    assert_string_equal(
+        text_get(&trial.yaml),
+        "{at: 1s, run: {node: \"n3\", command: [\"x\", \"{address.n3}\"], within: 30s}}");
+    end(&trial);
+}
+
+static void only_some_steps_wait_for_a_leader(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *step;
+        bool at_first, once_used;
+    } cases[] = {
+        {"kill: leader", true, true},        {"cut: n1->followers", true, true},
+        {"run: \"x {leader}\"", true, true}, {"restart: leader", true, false},
+        {"resume: leader", false, false},    {"pause: majority", false, false},
+        {"heal: all", false, false},
+    };
+    struct select_memory none = {0}, used = {.meant[EXPERIMENT_NODE_LEADER] = 1};
+    struct trial trial = {0};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        play(&trial, cases[i].step);
+        assert_int_equal(select_needs_leader(last_step(&trial), &none), cases[i].at_first);
+        assert_int_equal(select_needs_leader(last_step(&trial), &used), cases[i].once_used);
+    }
+    end(&trial);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_node),
-        cmocka_unit_test(followers_are_usable_and_vary_with_the_seed),
-        cmocka_unit_test(leader_and_one_more_against_the_rest),
-        cmocka_unit_test(more_never_takes_a_node_that_a_later_group_names),
-        cmocka_unit_test(nodes_in_no_group_stay_out),
-        cmocka_unit_test(impossible_groups),
-        cmocka_unit_test(who_leads_matters_only_to_some_steps),
+        cmocka_unit_test(words_select_what_the_reference_says),
+        cmocka_unit_test(seeded_choices_have_their_size_and_vary),
+        cmocka_unit_test(a_fault_has_each_link_once),
+        cmocka_unit_test(a_step_with_names_cuts_the_same_links_with_any_seed),
+        cmocka_unit_test(a_command_is_written_with_the_name_of_the_leader),
+        cmocka_unit_test(only_some_steps_wait_for_a_leader),
     };
     return cmocka_run_group_tests_name("select", tests, NULL, NULL);
 }

@@ -1,0 +1,28 @@
+/* The programs that steps of the timeline start: the command of `run`, and the new command of
+ * `restart`. The node of a `run` may be CLUSTER_HOST. */
+#ifndef SEVER_CHAOS_CLUSTER_COMMANDS_H
+#define SEVER_CHAOS_CLUSTER_COMMANDS_H
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/nemesis/cluster.h"
+
+/* Checks before the run that the step's program exists, and that the node can see it. */
+int commands_check(const struct real_cluster *cluster, const struct experiment_step *step,
+                   size_t node, struct error *error);
+
+/* Makes the step's command the one with which the node starts from now on. */
+int commands_replace(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
+                     struct error *error);
+
+/* Starts the step's command and does not wait for it. `leader` is the name for {leader}. The output
+ * goes to run-N.log in the directory of the node or of the run, where N counts these steps. */
+int commands_start(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
+                   const char *leader, struct error *error);
+/* Returns -EAGAIN while the command runs, 0 if it has succeeded, and -ECHILD if it has failed or
+ * was killed at its time limit. Unless it returns -EAGAIN, it appends the result to `evidence`. */
+int commands_poll(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
+                  struct text *evidence);
+/* Kills the commands that are still running. */
+void commands_free(struct real_cluster *cluster);
+
+#endif

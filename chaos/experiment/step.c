@@ -1,0 +1,139 @@
+/* This file holds the words of the timeline, and answers questions about a step. */
+#include "chaos/experiment/step.h"
+
+#include <string.h>
+
+#include "proxy/fault/ruleset_parameters.h"
+
+static const char *const selector_words[EXPERIMENT_NODE_KINDS] = {
+    [EXPERIMENT_NODE_LEADER] = "leader",
+    [EXPERIMENT_NODE_FOLLOWER] = "follower",
+    [EXPERIMENT_NODE_MINORITY] = "minority",
+    [EXPERIMENT_NODE_MAJORITY] = "majority",
+    [EXPERIMENT_NODE_FOLLOWERS] = "followers",
+    [EXPERIMENT_NODE_REST] = "rest",
+    [EXPERIMENT_NODE_ALL] = "all",
+};
+
+const char *step_action_name(enum experiment_action action)
+{
+    static const char *const names[] = {
+        [EXPERIMENT_SPLIT] = "split",     [EXPERIMENT_ISOLATE] = "isolate",
+        [EXPERIMENT_CUT] = "cut",         [EXPERIMENT_HEAL] = "heal",
+        [EXPERIMENT_CLEAR] = "clear",     [EXPERIMENT_FAULT] = "fault",
+        [EXPERIMENT_CLOCK] = "clock",     [EXPERIMENT_KILL] = "kill",
+        [EXPERIMENT_PAUSE] = "pause",     [EXPERIMENT_RESUME] = "resume",
+        [EXPERIMENT_RESTART] = "restart", [EXPERIMENT_STOP] = "stop",
+        [EXPERIMENT_RUN] = "run",
+    };
+    return names[action];
+}
+
+bool step_is_partition(enum experiment_action action)
+{
+    return action == EXPERIMENT_SPLIT || action == EXPERIMENT_ISOLATE || action == EXPERIMENT_CUT;
+}
+
+enum experiment_selector_kind step_selector_kind(const char *word)
+{
+    for (unsigned kind = 0; kind < EXPERIMENT_NODE_KINDS; kind++)
+        if (selector_words[kind] && strcmp(word, selector_words[kind]) == 0)
+            return (enum experiment_selector_kind)kind;
+    return EXPERIMENT_NODE_NAMED;
+}
+
+const char *step_selector_word(const struct experiment_selector *selector)
+{
+    return selector_words[selector->kind] ? selector_words[selector->kind] : selector->name;
+}
+
+const char *step_shape_name(enum experiment_shape shape)
+{
+    static const char *const names[EXPERIMENT_SHAPES] = {"", "halves", "bridge", "ring"};
+    return names[shape];
+}
+
+bool step_uses(const struct experiment_step *step, enum experiment_selector_kind kind)
+{
+    for (size_t g = 0; g < step->group_count; g++)
+        for (size_t m = 0; m < step->groups[g].count; m++)
+            if (step->groups[g].members[m].kind == kind)
+                return true;
+    return false;
+}
+
+/* Finds the variable at or after `from`. As in template.c, "{{" and "${" begin no variable. */
+static const char *find_variable(const char *template, const char *from, const char *variable)
+{
+    for (const char *at = strchr(from, '{'); at; at = strchr(at + 1, '{')) {
+        if (at[1] == '{')
+            at++;
+        else if (strncmp(at, variable, strlen(variable)) == 0 && (at == template || at[-1] != '$'))
+            return at;
+    }
+    return NULL;
+}
+
+bool step_mentions(const char *template, const char *variable)
+{
+    return find_variable(template, template, variable) != NULL;
+}
+
+bool step_mentions_leader(const struct experiment_step *step)
+{
+    for (size_t i = 0; step->action == EXPERIMENT_RUN && i < step->command.count; i++)
+        if (step_mentions(step->command.items[i], "{leader}") ||
+            step_mentions(step->command.items[i], "{address.leader}"))
+            return true;
+    return false;
+}
+
+char *step_name_leader(const char *template, const char *leader)
+{
+    struct text text = {0};
+    for (const char *from = template;;) {
+        const char *name = find_variable(template, from, "{leader}");
+        const char *address = find_variable(template, from, "{address.leader}");
+        const char *next = !address || (name && name < address) ? name : address;
+        if (!next) {
+            text_append(&text, "%s", from);
+            return text.data ? text.data : memory_copy_text("");
+        }
+        text_append_bytes(&text, from, (size_t)(next - from));
+        text_append(&text, next == name ? "%s" : "{address.%s}", leader);
+        from = strchr(next, '}') + 1;
+    }
+}
+
+static bool same_group(const struct experiment_group *a, const struct experiment_group *b)
+{
+    bool same = a->count == b->count;
+    for (size_t i = 0; same && i < a->count; i++)
+        same = a->members[i].kind == b->members[i].kind &&
+               a->members[i].count == b->members[i].count &&
+               strcmp(a->members[i].name, b->members[i].name) == 0;
+    return same;
+}
+
+static bool same_fault(const struct ruleset_fault *a, const struct ruleset_fault *b)
+{
+    return a->type == b->type && ruleset_same_parameters(a, b) && a->spared_ppb == b->spared_ppb &&
+           a->first_connections == b->first_connections && a->after_ns == b->after_ns &&
+           strcmp(a->match, b->match) == 0;
+}
+
+bool step_equal(const struct experiment_step *a, const struct experiment_step *b)
+{
+    bool same = a->at_ns == b->at_ns && a->action == b->action && strcmp(a->name, b->name) == 0 &&
+                a->group_count == b->group_count && a->shape == b->shape &&
+                a->both_ways == b->both_ways && a->command.count == b->command.count &&
+                a->within_ns == b->within_ns && same_fault(&a->fault, &b->fault) &&
+                clock_rule_same(&a->clock, &b->clock) && a->except.count == b->except.count;
+    for (size_t i = 0; same && i < a->group_count; i++)
+        same = same_group(&a->groups[i], &b->groups[i]);
+    for (size_t i = 0; same && i < a->command.count; i++)
+        same = strcmp(a->command.items[i], b->command.items[i]) == 0;
+    for (size_t i = 0; same && i < a->except.count; i++)
+        same = strcmp(a->except.names[i], b->except.names[i]) == 0;
+    return same;
+}

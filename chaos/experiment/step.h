@@ -1,0 +1,35 @@
+/* Questions about one step of the timeline, and how a step is written as YAML. */
+#ifndef SEVER_CHAOS_EXPERIMENT_STEP_H
+#define SEVER_CHAOS_EXPERIMENT_STEP_H
+
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/text.h"
+
+/* Returns the action's key in the timeline. All link faults have the key "fault". */
+const char *step_action_name(enum experiment_action action);
+/* Returns true for split, isolate and cut. */
+bool step_is_partition(enum experiment_action action);
+/* Returns the kind that a word such as "leader" stands for, or else EXPERIMENT_NODE_NAMED. */
+enum experiment_selector_kind step_selector_kind(const char *word);
+/* Returns the node's name, or a word such as "leader". It returns "" for +K. */
+const char *step_selector_word(const struct experiment_selector *selector);
+/* Returns "halves", "bridge" or "ring". */
+const char *step_shape_name(enum experiment_shape shape);
+/* Returns true if one of the step's groups has a member of this kind. */
+bool step_uses(const struct experiment_step *step, enum experiment_selector_kind kind);
+
+/* Returns true if the template contains this variable, such as "{name}", outside of any escape. */
+bool step_mentions(const char *template, const char *variable);
+/* Returns true if the step's command has {leader} or {address.leader}. */
+bool step_mentions_leader(const struct experiment_step *step);
+/* Returns a copy of the template in which {leader} is replaced with the name `leader`, and
+ * {address.leader} with that node's variable. The caller frees it. */
+char *step_name_leader(const char *template, const char *leader);
+
+/* Appends the step as a YAML map on one line, such as {at: 2s, kill: "n1,n2"}. Reading that line in
+ * the same place of the same experiment gives the same step. */
+void step_format(const struct experiment_step *step, struct text *out);
+/* Returns true if the two steps do the same at the same time, however they were written. */
+bool step_equal(const struct experiment_step *a, const struct experiment_step *b);
+
+#endif

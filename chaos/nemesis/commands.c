@@ -1,0 +1,54 @@
+/* The step `run`. It is done as soon as its commands have started, so it holds back no other step.
+ * Its proof stays pending until all of them have ended. */
+#include <errno.h>
+
+#include "chaos/nemesis/internal.h"
+
+int nemesis_start_commands(struct nemesis *nemesis, size_t index, int leader, struct error *error)
+{
+    struct nemesis_record *record = &nemesis->records[index];
+    const char *name =
+        leader == SELECT_NO_LEADER ? "" : nemesis->setup.experiment->cluster.nodes[leader];
+    record->proof = NEMESIS_PENDING;
+    for (size_t i = 0; i <= CLUSTER_HOST; i++) {
+        if (i == CLUSTER_HOST ? record->step->group_count > 0 : !record->nodes[i])
+            continue;
+        int code = nemesis->cluster->start_command(nemesis->context, record->step, i, name, error);
+        if (code < 0)
+            return code;
+        record->commands |= select_bit(i);
+        nemesis->command_count++;
+    }
+    return 0;
+}
+
+/* A step keeps the evidence of its first failure. */
+static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
+{
+    struct nemesis_record *record = &nemesis->records[index];
+    struct text evidence = {0};
+    int code = nemesis->cluster->poll_command(nemesis->context, record->step, node, &evidence);
+    if (code != -EAGAIN) {
+        record->commands &= ~select_bit(node);
+        nemesis->command_count--;
+    }
+    if (code < 0 && code != -EAGAIN && record->proof == NEMESIS_PENDING)
+        nemesis_set_proof(nemesis, index, NEMESIS_UNPROVED, text_get(&evidence));
+    else if (code == 0 && record->proof == NEMESIS_PENDING)
+        nemesis_add_evidence(nemesis, index, record->commands ? NEMESIS_PENDING : NEMESIS_PROVED,
+                             text_get(&evidence));
+    text_free(&evidence);
+}
+
+void nemesis_poll_commands(struct nemesis *nemesis, bool last)
+{
+    for (size_t index = 0; nemesis->command_count && index < nemesis->record_count; index++) {
+        for (size_t i = 0; nemesis->records[index].commands && i <= CLUSTER_HOST; i++)
+            if (select_has(nemesis->records[index].commands, i))
+                poll_command(nemesis, index, i);
+        if (last && nemesis->records[index].commands &&
+            nemesis->records[index].proof == NEMESIS_PENDING)
+            nemesis_set_proof(nemesis, index, NEMESIS_UNPROVED,
+                              "the command did not finish before the run ended");
+    }
+}

@@ -1,0 +1,147 @@
+/* Tests node sets, shapes, `stop`, `restart` with a command, and `run`, both real and simulated. */
+#include "tests/integration/sever.h"
+
+#define RAFTKV                                                                                     \
+    "raftkv --id {name} --bind {address} -p {port.client} --peer-port {port.peer} --peers "        \
+    "{peers} --data {dir}"
+#define CLUSTER(nodes, more)                                                                       \
+    "name: steps\n"                                                                                \
+    "cluster:\n"                                                                                   \
+    "  nodes: " nodes "\n"                                                                         \
+    "  command: " RAFTKV "\n"                                                                      \
+    "  ports: {client: 6379, peer: 16379}\n"                                                       \
+    "  peers: '{name}={address}:{port.peer}'\n"                                                    \
+    "  leader: 'role:leader'\n"                                                                    \
+    "  ready: {within: 30s}\n" more "workload: {kind: register, clients: 5, rate: 50}\n"
+
+/* Simulates five nodes for 9 s, and checks the exit status and each NULL-terminated part. */
+static void simulate(const char *rest, int status, const char *const parts[])
+{
+    char file[256];
+    struct child child;
+    struct text output = {0};
+    write_experiment("sim.yaml", CLUSTER("5", "") "duration: 9s\n", rest);
+    const char *argv[] = {sever, "sim", path_of(file, sizeof(file), "sim.yaml", ""), NULL};
+    start_program(&child, argv);
+    expect_code(child_finish(&child, &output), status, &output);
+    for (size_t i = 0; parts[i]; i++)
+        if (!strstr(text_get(&output), parts[i]))
+            fail_msg("'%s' is missing from:\n%s", parts[i], text_get(&output));
+    text_free(&output);
+}
+
+static void sets_of_nodes_are_simulated(void **state)
+{
+    (void)state;
+    simulate("timeline:\n"
+             "- {at: 1s, delay: {link: 'leader<->*', by: 5ms}}\n"
+             "- {at: 1s, loss: {link: 'all<->all', by: 5%}}\n"
+             "- {at: 2s, clear: all}\n"
+             "- {at: 3s, isolate: n1,n2}\n"
+             "- {at: 5s, heal: all}\n"
+             "- {at: 5s, stop: rest}\n"
+             "- {at: 5.5s, pause: all}\n"
+             "- {at: 6s, resume: all}\n"
+             "- {at: 6s, restart: all}\n"
+             "expect: [linearizable, recovers within 2s]\n",
+             PASS,
+             (const char *const[]){"minority n1,n2: ", "of 14 links", "stop n3,n4,n5",
+                                   "pause n1,n2:", "resume n1,n2:", "restart n3,n4,n5", NULL});
+    simulate("timeline: [{at: 1s, resume: all}]\nexpect: [linearizable]\n", CANNOT_RUN,
+             (const char *const[]){"'all' selects no nodes that are paused", NULL});
+}
+
+static void a_ring_and_a_bridge_have_no_minority(void **state)
+{
+    (void)state;
+    simulate("timeline:\n"
+             "- {at: 1s, split: ring}\n"
+             "- {at: 3s, heal: all}\n"
+             "- {at: 5s, split: bridge follower}\n"
+             "expect: [minority stops within 1s]\n",
+             UNKNOWN,
+             (const char *const[]){"of 10 links", "of 8 links", "majority n1,n2,n3,n4,n5", NULL});
+    simulate("timeline:\n"
+             "- {at: 1s, split: 'bridge n3,n1,n2'}\n"
+             "- {at: 3s, kill: n3}\n"
+             "expect: [minority stops within 1s]\n",
+             PASS, (const char *const[]){"minority n1,n2,n4,n5", NULL});
+}
+
+static void the_simulator_changes_arguments_but_starts_no_programs(void **state)
+{
+    (void)state;
+    simulate("timeline: [{at: 1s, restart: {node: n1, command: '" RAFTKV " --nonsense'}}]\n"
+             "expect: [linearizable]\n",
+             CANNOT_RUN, (const char *const[]){"nonsense", NULL});
+    simulate("timeline: [{at: 1s, restart: {node: n1, command: etcd}}]\nexpect: [linearizable]\n",
+             CANNOT_RUN, (const char *const[]){"but not its program", NULL});
+    simulate("timeline: [{at: 1s, run: date}]\nexpect: [linearizable]\n", CANNOT_RUN,
+             (const char *const[]){"'run' can't be simulated", NULL});
+}
+
+static void expect_in_file(const char *name, const char *part)
+{
+    char *text = read_file("real", name);
+    if (!strstr(text, part))
+        fail_msg("'%s' is missing from %s:\n%s", part, name, text);
+    free(text);
+}
+
+/* The further process of n3 ignores SIGTERM. The last command would run for ten minutes. */
+static void real_nodes_are_stopped_upgraded_and_run_commands(void **state)
+{
+    (void)state;
+    struct text output = {0};
+    write_experiment(
+        "real.yaml",
+        CLUSTER("3",
+                "  overrides: {n3: {also: {deaf: [env, --ignore-signal=TERM, sleep, 600]}}}\n"),
+        "duration: 3s\n"
+        "timeline:\n"
+        "- {at: 0s, run: 'echo {leader} leads at {address.leader}'}\n"
+        "- {at: 0s, run: {node: [n1, n2], command: [sh, -c, 'echo {name}; test {id} = 1']}}\n"
+        "- {at: 0s, run: {command: sleep 600, within: 10ms}}\n"
+        "- {at: 100ms, stop: n1}\n"
+        "- {at: 200ms, restart: {node: all, command: [sh, -c, 'echo new {name}; exec " RAFTKV
+        "']}}\n"
+        "- {at: 300ms, stop: {node: n3, within: 50ms}}\n"
+        "- {at: 400ms, run: [sh, -c, 'sleep 600; echo {dir}']}\n"
+        "expect: [linearizable]\n");
+    int code = run("real.yaml", "real", NULL, &output);
+    expect_code(code, CANNOT_RUN, &output);
+    assert_non_null(strstr(text_get(&output), "n1 ended after"));
+    assert_int_equal(count_of(text_get(&output), "\nFAILED  line"), 4);
+    expect_in_file("report.txt", "exit status 1 (its output is in n2/run-2.log): n2");
+    expect_in_file("report.txt", "did not finish within 10ms");
+    expect_in_file("report.txt", "n3 did not exit within 50ms");
+    expect_in_file("report.txt", "did not finish before the run ended");
+    expect_in_file("run-1.log", " leads at 127.");
+    expect_in_file("n1/run-2.log", "n1");
+    expect_in_file("n1/log", "new n1");
+    text_free(&output);
+}
+
+static void a_missing_program_is_refused_before_the_run(void **state)
+{
+    (void)state;
+    struct text output = {0};
+    write_experiment("missing.yaml", CLUSTER("3", ""),
+                     "duration: 9m\nexpect: [linearizable]\n"
+                     "timeline: [{at: 8m, restart: {node: follower, command: no-such-program}}]\n");
+    expect_code(run("missing.yaml", "missing", NULL, &output), CANNOT_RUN, &output);
+    assert_non_null(strstr(text_get(&output), "no-such-program"));
+    text_free(&output);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(sets_of_nodes_are_simulated),
+        cmocka_unit_test(a_ring_and_a_bridge_have_no_minority),
+        cmocka_unit_test(the_simulator_changes_arguments_but_starts_no_programs),
+        cmocka_unit_test(real_nodes_are_stopped_upgraded_and_run_commands),
+        cmocka_unit_test(a_missing_program_is_refused_before_the_run),
+    };
+    return cmocka_run_group_tests_name("run_steps", tests, sever_set_up_in_memory, sever_tear_down);
+}
