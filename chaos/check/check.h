@@ -109,6 +109,7 @@ struct check_timeline {
     size_t node_count;
     const struct check_role *roles; /* in time order; the first ones may be before the workload */
     size_t role_count;
+    uint64_t stalled_ns; /* for how long, in total, the machine did not let Sever run */
 };
 
 /* ---- sets, queues ------------------------------------------------------------------------------

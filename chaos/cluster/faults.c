@@ -1,6 +1,7 @@
 /* Kills, stops, pauses, resumes and restarts nodes, whoever has started them (nodes.h). A node that
  * is killed or paused must also fall silent, or the step fails. */
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 
 #include "chaos/cluster/commands.h"
@@ -56,11 +57,11 @@ static bool still_serves(struct real_cluster *cluster, size_t i)
            cluster_ports_are_open(cluster, i, SILENCE_NS);
 }
 
-/* Whatever /proc says, what answers has not stopped. */
-static int require_silence(struct real_cluster *cluster, size_t i, const char *what,
-                           struct error *error)
+/* A node that still serves has not stopped, whatever /proc says. */
+static int require_silence(const struct real_cluster *cluster, size_t i, bool serves,
+                           const char *what, struct error *error)
 {
-    if (!still_serves(cluster, i))
+    if (!serves)
         return 0;
     return error_set(
         error, -EBUSY,
@@ -69,29 +70,70 @@ static int require_silence(struct real_cluster *cluster, size_t i, const char *w
         cluster->programs ? "has its ports open" : "answers PING");
 }
 
-static int signal_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
-                       struct error *error)
+static void *run_probe(void *context)
 {
-    enum experiment_action action = step->action;
+    struct cluster_probe *probe = context;
+    probe->serves = still_serves(probe->cluster, probe->node);
+    atomic_store(&probe->done, true);
+    return NULL;
+}
+
+void cluster_end_probe(struct cluster_node *node)
+{
+    if (node->probe.cluster)
+        pthread_join(node->probe.thread, NULL);
+    node->probe.cluster = NULL;
+}
+
+static int start_probe(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct cluster_probe *probe = &cluster->nodes[i].probe;
+    *probe = (struct cluster_probe){.cluster = cluster, .node = i, .paused_ns = monotonic_now_ns()};
+    int code = pthread_create(&probe->thread, NULL, run_probe, probe);
+    if (code == 0)
+        return 0;
+    probe->cluster = NULL;
+    return error_set(error, -EIO, "can't start a thread: %s", strerror(code));
+}
+
+/* Kills, pauses, resumes or restarts a node, and waits until that is done. */
+static int complete(struct real_cluster *cluster, enum experiment_action action, size_t i,
+                    struct error *error)
+{
     const struct nodes *nodes = cluster->network->nodes;
     char *evidence = cluster->nodes[i].evidence;
     size_t size = sizeof(cluster->nodes[i].evidence);
-    if (action == EXPERIMENT_RESTART) {
-        int code = step->command.count ? commands_replace(cluster, step, i, error) : 0;
-        return code < 0 ? code : cluster_restart(cluster, i, error);
-    }
-    if (action == EXPERIMENT_STOP)
-        return cluster_begin_stop(cluster, i, error);
+    if (action == EXPERIMENT_RESTART)
+        return cluster_restart(cluster, i, error);
     if (action == EXPERIMENT_KILL)
         return nodes->kill(cluster, i, evidence, size, error);
     if (action == EXPERIMENT_PAUSE) {
         cluster_set_state(&cluster->nodes[i], CLUSTER_PAUSED);
-        return nodes->pause(cluster, i, evidence, size, error);
+        int code = nodes->pause(cluster, i, evidence, size, error);
+        return code < 0 ? code : start_probe(cluster, i, error);
     }
     int code = nodes->resume(cluster, i, evidence, size, error);
     if (code == 0)
         cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
     return code;
+}
+
+/* A process gets its signal at once. A container engine can only do the whole job. */
+static int signal_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
+                       struct error *error)
+{
+    const struct nodes *nodes = cluster->network->nodes;
+    bool pauses = step->action == EXPERIMENT_PAUSE, resumes = step->action == EXPERIMENT_RESUME;
+    if (step->action == EXPERIMENT_STOP)
+        return cluster_begin_stop(cluster, i, error);
+    int code = step->command.count ? commands_replace(cluster, step, i, error) : 0;
+    if (code < 0 || !nodes->signal)
+        return code < 0 ? code : complete(cluster, step->action, i, error);
+    nodes->signal(cluster, i, pauses ? SIGSTOP : resumes ? SIGCONT : SIGKILL);
+    cluster_set_state(&cluster->nodes[i], pauses    ? CLUSTER_PAUSED
+                                          : resumes ? CLUSTER_RUNNING
+                                                    : CLUSTER_DOWN);
+    return 0;
 }
 
 int cluster_signal(struct real_cluster *cluster, const struct experiment_step *step,
@@ -106,15 +148,27 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
 int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
                     struct cluster_outcome *outcome, struct error *error)
 {
+    struct cluster_node *node = &cluster->nodes[i];
+    int code = 0;
     if (step->action == EXPERIMENT_STOP) {
-        int code = cluster_confirm_stop(cluster, i, step->within_ns, outcome);
-        return code < 0 ? code : require_silence(cluster, i, "stopped", error);
+        code = cluster_confirm_stop(cluster, i, step->within_ns, outcome);
+        return code < 0 ? code
+                        : require_silence(cluster, i, still_serves(cluster, i), "stopped", error);
     }
-    text_append(&outcome->evidence, "%s", cluster->nodes[i].evidence);
-    if (step->action != EXPERIMENT_KILL && step->action != EXPERIMENT_PAUSE)
+    if (cluster->network->nodes->signal && !node->probe.cluster)
+        code = complete(cluster, step->action, i, error);
+    if (code < 0)
+        return code;
+    text_append(&outcome->evidence, "%s", node->evidence);
+    if (step->action == EXPERIMENT_KILL)
+        return require_silence(cluster, i, still_serves(cluster, i), "killed", error);
+    if (step->action != EXPERIMENT_PAUSE)
         return 0;
-    return require_silence(cluster, i, step->action == EXPERIMENT_KILL ? "killed" : "stopped",
-                           error);
+    if (!atomic_load(&node->probe.done))
+        return -EAGAIN;
+    cluster_end_probe(node);
+    outcome->effect_ns = node->probe.paused_ns;
+    return require_silence(cluster, i, node->probe.serves, "stopped", error);
 }
 
 int cluster_restart(struct real_cluster *cluster, size_t i, struct error *error)

@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_CLUSTER_INTERNAL_H
 #define SEVER_CHAOS_CLUSTER_INTERNAL_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "chaos/cluster/cluster.h"
@@ -32,7 +33,20 @@ struct cluster_site {
     struct cluster_site *before;
 };
 
+/* A thread that tests whether a paused node is silent. That takes 100 ms, in which the timeline
+ * must go on. */
+struct cluster_probe {
+    struct real_cluster *cluster; /* NULL: there is no thread */
+    size_t node;
+    pthread_t thread;
+    uint64_t paused_ns;
+    bool serves;
+    atomic_bool done;
+};
+
 struct cluster_node {
+    struct cluster_probe probe;
+    bool dying; /* It was running when it was sent SIGKILL, and has not been awaited yet. */
     struct process process;
     struct cluster_also *also;
     size_t also_count;
@@ -95,6 +109,7 @@ struct real_cluster {
 /* Sets its directory and log_path. */
 int cluster_make_directories(struct real_cluster *lab, size_t node, struct error *error);
 void cluster_set_state(struct cluster_node *node, enum cluster_node_state state);
+void cluster_end_probe(struct cluster_node *node);
 void cluster_free_nodes(struct real_cluster *lab);
 /* Its command, and what runs beside that. */
 int cluster_start_node(struct real_cluster *lab, size_t node, struct error *error);

@@ -146,6 +146,8 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
 
 void cluster_free_nodes(struct real_cluster *cluster)
 {
+    for (size_t i = 0; i < cluster->node_count; i++)
+        cluster_end_probe(&cluster->nodes[i]);
     commands_free(cluster);
     cluster_clients_free(cluster);
     for (size_t i = 0; i < cluster->node_count; i++) {
@@ -276,11 +278,21 @@ void cluster_end_nodes(struct real_cluster *cluster)
     }
 }
 
+static void signal_node(struct real_cluster *cluster, size_t i, int signal)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    node->dying = signal == SIGKILL && cluster_node_state(cluster, i) != CLUSTER_DOWN;
+    process_signal(&node->process, signal);
+    for (size_t k = 0; k < node->also_count; k++)
+        process_signal(&node->also[k].process, signal);
+}
+
 static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
                      struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
-    bool ran = cluster_node_state(cluster, i) != CLUSTER_DOWN;
+    bool ran = node->dying || cluster_node_state(cluster, i) != CLUSTER_DOWN;
+    node->dying = false;
     cluster_set_state(node, CLUSTER_DOWN);
     bool by_us = kill_all(node);
     process_describe_status(node->status, evidence, evidence_size);
@@ -340,6 +352,7 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
 
 const struct nodes nodes_started = {
     .prepare = prepare_all,
+    .signal = signal_node,
     .kill = kill_node,
     .pause = pause_node,
     .resume = resume_node,

@@ -14,6 +14,9 @@ struct nodes {
     /* Why a kill, pause, resume or restart can't be done to it, or NULL. NULL: all can. */
     const char *(*unable)(const struct real_cluster *cluster, size_t node,
                           enum experiment_action action);
+    /* Sends SIGKILL, SIGSTOP or SIGCONT ahead of kill, pause or resume, without waiting. It is NULL
+     * if the nodes can't be signalled that way. */
+    void (*signal)(struct real_cluster *cluster, size_t node, int signal);
     nodes_fault_fn
         *kill; /* in any state; it is CLUSTER_DOWN then. -ECHILD: it had ended by itself */
     nodes_fault_fn *pause, *resume;

@@ -139,7 +139,7 @@ static void free_words(struct experiment_words *words)
     free(words->items);
 }
 
-static void free_step(struct experiment_step *step)
+void experiment_free_step(struct experiment_step *step)
 {
     for (size_t i = 0; i < step->group_count; i++)
         free(step->groups[i].members);
@@ -177,7 +177,7 @@ void experiment_free(struct experiment *experiment)
     free(cluster->peer_template);
     free(cluster->leader_line);
     for (size_t i = 0; i < experiment->step_count; i++)
-        free_step(&experiment->steps[i]);
+        experiment_free_step(&experiment->steps[i]);
     for (size_t i = 0; i < experiment->expectation_count; i++)
         free(experiment->expectations[i].text);
     free(experiment->steps);

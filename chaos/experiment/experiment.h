@@ -220,7 +220,8 @@ struct experiment_programs {
 };
 
 struct experiment_step {
-    uint64_t at_ns; /* from the start of the workload */
+    uint64_t at_ns;  /* from the start of the workload */
+    uint64_t for_ns; /* The fault ends by itself after this time, unless it is 0. */
     enum experiment_action action;
     /* of the partition or fault (never ""); for heal and clear: which, "" = all */
     char name[RULESET_NAME_MAX];
@@ -275,6 +276,7 @@ int experiment_read(const struct document *document, const char *file,
 int experiment_parse_cluster(const char *text, size_t length, const char *file,
                              struct experiment *experiment, struct error *error);
 void experiment_free(struct experiment *experiment);
+void experiment_free_step(struct experiment_step *step); /* frees what the step owns */
 
 /* "routes", "lab" or "adopt". -EINVAL. */
 int experiment_parse_network(const char *text, enum experiment_network *network,

@@ -34,6 +34,13 @@ bool step_is_partition(enum experiment_action action)
     return action == EXPERIMENT_SPLIT || action == EXPERIMENT_ISOLATE || action == EXPERIMENT_CUT;
 }
 
+bool step_ends_fault(const struct experiment_step *step)
+{
+    return step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR ||
+           step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART ||
+           (step->action == EXPERIMENT_CLOCK && clock_rule_is_true(&step->clock));
+}
+
 enum experiment_selector_kind step_selector_kind(const char *word)
 {
     for (unsigned kind = 0; kind < EXPERIMENT_NODE_KINDS; kind++)
@@ -124,11 +131,12 @@ static bool same_fault(const struct ruleset_fault *a, const struct ruleset_fault
 
 bool step_equal(const struct experiment_step *a, const struct experiment_step *b)
 {
-    bool same = a->at_ns == b->at_ns && a->action == b->action && strcmp(a->name, b->name) == 0 &&
-                a->group_count == b->group_count && a->shape == b->shape &&
-                a->both_ways == b->both_ways && a->command.count == b->command.count &&
-                a->within_ns == b->within_ns && same_fault(&a->fault, &b->fault) &&
-                clock_rule_same(&a->clock, &b->clock) && a->except.count == b->except.count;
+    bool same = a->at_ns == b->at_ns && a->for_ns == b->for_ns && a->action == b->action &&
+                strcmp(a->name, b->name) == 0 && a->group_count == b->group_count &&
+                a->shape == b->shape && a->both_ways == b->both_ways &&
+                a->command.count == b->command.count && a->within_ns == b->within_ns &&
+                same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&
+                a->except.count == b->except.count;
     for (size_t i = 0; same && i < a->group_count; i++)
         same = same_group(&a->groups[i], &b->groups[i]);
     for (size_t i = 0; same && i < a->command.count; i++)

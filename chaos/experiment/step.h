@@ -9,6 +9,8 @@
 const char *step_action_name(enum experiment_action action);
 /* Returns true for split, isolate and cut. */
 bool step_is_partition(enum experiment_action action);
+/* Returns true for heal, clear, resume, restart, and a clock step that sets the true time. */
+bool step_ends_fault(const struct experiment_step *step);
 /* Returns the kind that a word such as "leader" stands for, or else EXPERIMENT_NODE_NAMED. */
 enum experiment_selector_kind step_selector_kind(const char *word);
 /* Returns the node's name, or a word such as "leader". It returns "" for +K. */

@@ -189,6 +189,10 @@ void step_format(const struct experiment_step *step, struct text *out)
         append_process(out, step);
     else
         append_groups(out, step);
+    if (step->for_ns) {
+        text_append(out, ", for: ");
+        append_number(out, RULESET_PARAMETER_NS, step->for_ns);
+    }
     if (!ends && step->name[0]) {
         text_append(out, ", name: ");
         append_quoted(out, step->name);

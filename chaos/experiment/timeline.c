@@ -17,7 +17,7 @@
 #include "proxy/fault/type.h"
 
 struct names {
-    const char *names[EXPERIMENT_STEPS_MAX]; /* owned by the steps */
+    const struct experiment_step *steps[EXPERIMENT_STEPS_MAX]; /* those whose names are active */
     size_t count;
 };
 
@@ -45,9 +45,18 @@ static struct names *names_of(struct timeline *timeline, enum experiment_action 
 static size_t find_name(const struct names *names, const char *name)
 {
     size_t i = 0;
-    while (i < names->count && strcmp(names->names[i], name) != 0)
+    while (i < names->count && strcmp(names->steps[i]->name, name) != 0)
         i++;
     return i;
+}
+
+/* Removes the names whose `for` is over at this time. */
+static void expire_names(struct names *names, uint64_t at_ns)
+{
+    for (size_t i = names->count; i-- > 0;) {
+        if (names->steps[i]->for_ns && names->steps[i]->at_ns + names->steps[i]->for_ns <= at_ns)
+            names->steps[i] = names->steps[--names->count];
+    }
 }
 
 static int read_isolate(const struct reader *reader, const struct document_node *value,
@@ -77,14 +86,14 @@ static int read_end(struct timeline *timeline, const struct document_node *value
     if (at == names->count) {
         struct text list = {0};
         for (size_t i = 0; i < names->count && list.length < 200; i++)
-            text_append(&list, ", %s", names->names[i]);
+            text_append(&list, ", %s", names->steps[i]->name);
         result = reader_refuse(timeline->reader, value,
                                "no %s named '%.60s' is active at this step: write one of all%s",
                                what, text, text_get(&list));
         text_free(&list);
         return result;
     }
-    names->names[at] = names->names[--names->count];
+    names->steps[at] = names->steps[--names->count];
     snprintf(step->name, sizeof(step->name), "%s", text);
     return 0;
 }
@@ -113,11 +122,12 @@ enum { ACTIONS = sizeof(actions) / sizeof(actions[0]) };
 static int find_action(const struct reader *reader, const struct document_node *node,
                        const struct action **action, const struct document_node **value)
 {
-    const char *keys[ACTIONS + 2] = {"at"};
+    const char *keys[ACTIONS + 3] = {"at"};
     for (size_t i = 0; i < ACTIONS; i++)
         keys[i + 1] = actions[i].word;
     keys[ACTIONS + 1] = "name";
-    int result = reader_check_map(reader, node, "a step", keys, ACTIONS + 2, 1);
+    keys[ACTIONS + 2] = "for";
+    int result = reader_check_map(reader, node, "a step", keys, ACTIONS + 3, 1);
     if (result)
         return result;
     *action = NULL;
@@ -193,10 +203,27 @@ static int read_name(struct timeline *timeline, const struct document_node *node
         return reader_refuse(reader, name ? name : node,
                              "'%s' is already active: choose another name, or end it first",
                              step->name);
-    names->names[names->count++] = step->name;
+    names->steps[names->count++] = step;
     if (action->action == EXPERIMENT_FAULT)
         snprintf(step->fault.name, sizeof(step->fault.name), "%s", step->name);
     return 0;
+}
+
+static int read_length(const struct reader *reader, const struct document_node *node,
+                       const char *word, struct experiment_step *step)
+{
+    uint64_t duration_ns = reader->experiment->duration_ns;
+    char duration[UNITS_TEXT_MAX];
+    if (step_ends_fault(step) || step->action == EXPERIMENT_RUN)
+        return reader_refuse(reader, node, "this '%s' begins no fault that could end: remove 'for'",
+                             word);
+    int result = reader_duration(reader, node, "for", 1, UINT64_MAX, &step->for_ns);
+    if (!result && step->for_ns > duration_ns - step->at_ns)
+        return reader_refuse(reader, node,
+                             "the fault would end after the run, whose duration is %s: shorten "
+                             "'for', or remove it",
+                             units_format_duration(duration_ns, duration));
+    return result;
 }
 
 static int read_step(struct timeline *timeline, const struct document_node *node,
@@ -231,7 +258,11 @@ static int read_step(struct timeline *timeline, const struct document_node *node
         return reader_refuse(
             reader, at, "'%s' can have no effect at the very end of the run: the duration is %s",
             action->word, units_format_duration(experiment->duration_ns, before));
+    expire_names(&timeline->partitions, step->at_ns);
+    expire_names(&timeline->faults, step->at_ns);
     result = action->read ? action->read(reader, value, step) : read_end(timeline, value, step);
+    if (!result && document_get(node, "for"))
+        result = read_length(reader, document_get(node, "for"), action->word, step);
     if (!result)
         result = read_name(timeline, node, action, step);
     if (!result)
@@ -239,16 +270,18 @@ static int read_step(struct timeline *timeline, const struct document_node *node
     return result;
 }
 
-/* When the fault of step number `index` ends, by a clear or with the run. */
+/* Returns when the fault of a step ends: by its `for`, by a clear, or with the run. */
 static uint64_t fault_end_ns(const struct experiment *experiment, size_t index)
 {
-    const char *name = experiment->steps[index].name;
+    const struct experiment_step *fault = &experiment->steps[index];
+    uint64_t end_ns = fault->for_ns ? fault->at_ns + fault->for_ns : experiment->duration_ns;
     for (size_t i = index + 1; i < experiment->step_count; i++) {
         const struct experiment_step *step = &experiment->steps[i];
-        if (step->action == EXPERIMENT_CLEAR && (!step->name[0] || strcmp(step->name, name) == 0))
+        if (step->action == EXPERIMENT_CLEAR && step->at_ns < end_ns &&
+            (!step->name[0] || strcmp(step->name, fault->name) == 0))
             return step->at_ns;
     }
-    return experiment->duration_ns;
+    return end_ns;
 }
 
 /* A flap begins with the link up, for one: a fault that ends before it first does anything is none.

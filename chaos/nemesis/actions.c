@@ -153,6 +153,16 @@ static int shift_clocks(struct play *play, struct error *error)
     return code;
 }
 
+/* An automatic end needs no proof, because the node may be down. */
+static int reset_clocks(struct play *play, struct error *error)
+{
+    int code = 0;
+    text_append(&play->became, " back to the true time");
+    for (size_t i = 0; code == 0 && i < play->view.count; i++)
+        code = play->record->nodes[i] ? set_clock(play->nemesis, i, &play->step->clock, error) : 0;
+    return code;
+}
+
 /* Plays `heal` and `clear`. Clock steps have no names, so `clear: all` also resets the clocks. */
 static int end_rules(struct play *play, struct error *error)
 {
@@ -224,6 +234,7 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
     struct nemesis_record *record = &nemesis->records[index];
     enum experiment_action action = record->step->action;
     uint64_t effect_ns = outcome->effect_ns ? outcome->effect_ns : nemesis_now(nemesis);
+    record->effect_ns = effect_ns > record->effect_ns ? effect_ns : record->effect_ns;
     nemesis->nodes[node].unconfirmed = false;
     nemesis->state.alive[node] = action == EXPERIMENT_RESUME;
     nemesis->state.restarting[node] = action == EXPERIMENT_RESTART;
@@ -284,6 +295,7 @@ static int dispatch(struct play *play, struct error *error)
         break;
     case EXPERIMENT_CLOCK:
         action = cluster->set_clock ? shift_clocks : NULL;
+        action = play->record->is_automatic ? reset_clocks : action;
         break;
     case EXPERIMENT_RUN:
         action = cluster->start_command ? run_command : NULL;
@@ -300,28 +312,46 @@ static int dispatch(struct play *play, struct error *error)
                   : error_set(error, -EOPNOTSUPP, "this cluster does not support the step");
 }
 
-int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error)
+static int select_now(const struct nemesis *nemesis, const struct nemesis_record *record,
+                      int leader, struct select_memory *memory, struct play *play,
+                      struct error *error)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
-    struct play play = {
-        .nemesis = nemesis,
-        .index = record,
-        .record = &nemesis->records[record],
-        .step = nemesis->records[record].step,
-        .view = {(const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count,
-                 .leader = leader},
-    };
-    struct random_stream stream = select_stream(nemesis->setup.seed, play.record->number);
-    nemesis_note_exits(nemesis); /* A step must not take the credit for an earlier exit. */
+    struct random_stream stream = select_stream(nemesis->setup.seed, record->number);
+    play->view = (struct select_view){(const char(*)[RULESET_NAME_MAX])cluster->nodes,
+                                      cluster->node_count, .leader = leader};
     for (size_t i = 0; i < cluster->node_count; i++) {
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
-        play.view.running |= state == CLUSTER_RUNNING ? select_bit(i) : 0;
-        play.view.paused |= state == CLUSTER_PAUSED ? select_bit(i) : 0;
+        play->view.running |= state == CLUSTER_RUNNING ? select_bit(i) : 0;
+        play->view.paused |= state == CLUSTER_PAUSED ? select_bit(i) : 0;
     }
-    int code =
-        select_step(play.step, &play.view, &nemesis->memory, &stream, &play.selection, error);
+    return select_step(record->step, &play->view, memory, &stream, &play->selection, error);
+}
+
+uint64_t nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
+                         int leader)
+{
+    struct select_memory memory = nemesis->memory;
+    struct play play = {0};
+    if (record->step->group_count != 1 || step_is_partition(record->step->action) ||
+        select_now(nemesis, record, leader, &memory, &play, NULL) < 0)
+        return 0;
+    return play.selection.groups[0];
+}
+
+int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error)
+{
+    struct play play = {.nemesis = nemesis,
+                        .index = record,
+                        .record = &nemesis->records[record],
+                        .step = nemesis->records[record].step};
+    struct select_memory memory = nemesis->memory;
+    nemesis_note_exits(nemesis); /* A step must not take the credit for an earlier exit. */
+    int code = select_now(nemesis, play.record, leader, &memory, &play, error);
     if (code < 0)
         return code;
+    if (!play.record->is_automatic)
+        nemesis->memory = memory;
     for (size_t i = 0; play.step->group_count == 1 && !play.step->shape && i < play.view.count; i++)
         play.record->nodes[i] = select_has(play.selection.groups[0], i);
     describe(&play);

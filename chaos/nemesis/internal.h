@@ -1,10 +1,12 @@
-/* The state of the nemesis. schedule.c decides when a step is played, actions.c says what it does,
- * network.c keeps the partitions and faults, and nemesis.c observes the results. */
+/* The state of the nemesis. schedule.c and ends.c decide when a step is played, actions.c says what
+ * it does, network.c keeps the partitions and faults, and nemesis.c observes the results. */
 #ifndef SEVER_CHAOS_NEMESIS_INTERNAL_H
 #define SEVER_CHAOS_NEMESIS_INTERNAL_H
 
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/select.h"
+
+#define NEMESIS_LATE_NS UINT64_C(100000000) /* A delay of this length is never tolerated. */
 
 /* A partition or fault is staged, becomes active with the next commit, and ends the same way. */
 struct nemesis_rule {
@@ -29,6 +31,8 @@ struct nemesis {
 
     struct nemesis_record *records; /* The first `played` of them keep their indexes. */
     size_t record_count, played;
+    size_t completed;   /* All records before this one are done. */
+    size_t step_count;  /* of the steps that are not automatic */
     uint64_t origin_ns; /* Time 0 of the timeline, which moves when a step is late. */
     struct select_memory memory;
     size_t command_count; /* of the commands that are still running */
@@ -51,10 +55,27 @@ static inline uint64_t nemesis_now(const struct nemesis *nemesis)
     return nemesis->cluster->now(nemesis->context);
 }
 
+/* ---- schedule.c and ends.c ------------------------------------------------------------------- */
+
+/* Puts a record in its place among the unplayed ones, and returns its index. An automatic end comes
+ * before the other steps of its instant. This invalidates all pointers to records. */
+size_t nemesis_enqueue(struct nemesis *nemesis, struct nemesis_record record);
+/* Enqueues an automatic end for the fault of a record, and returns its index. */
+size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns);
+/* Limits an automatic end to what is left of its fault. Returns false if nothing is left. */
+bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *end);
+/* Finds an unplayed step that has to overtake the queue now. If one will have to before *next_ns,
+ * it lowers that time. */
+bool nemesis_find_overdue_end(struct nemesis *nemesis, size_t *index, uint64_t *next_ns);
+
 /* ---- actions.c ------------------------------------------------------------------------------- */
 
 /* Returns the node that claims to lead in the highest term, or SELECT_NO_LEADER. */
 int nemesis_find_leader(const struct nemesis *nemesis);
+/* Returns the nodes whose processes or clocks a step would act on now. The result is 0 if it acts
+ * on none, or if its nodes can't be selected. */
+uint64_t nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
+                         int leader);
 /* Plays the step of a record. A change of the network is only staged, and signals are only sent. */
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error);
 /* Returns 0 once the signals of a record have taken effect, and -EAGAIN until then. */
@@ -86,8 +107,12 @@ void nemesis_derive_cuts(struct nemesis *nemesis);
 
 /* ---- nemesis.c ------------------------------------------------------------------------------- */
 
+void nemesis_free_record(struct nemesis_record *record);
 /* Notices exits, restarted nodes and the effects of faults. */
 int nemesis_observe(struct nemesis *nemesis, struct error *error);
+/* Records a stall if it is much later than expected. Call it only after something that does not
+ * depend on the nodes, so that a slow cluster can't pass for an overloaded machine. */
+void nemesis_note_stall(struct nemesis *nemesis, uint64_t expected_ns);
 void nemesis_note_exits(struct nemesis *nemesis);
 /* Begins a new period with nemesis->state. */
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns);

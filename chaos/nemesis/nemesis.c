@@ -18,6 +18,7 @@
 #define PROOF_INTERVAL_NS (200 * NS_PER_MS)
 #define CLOCKS_INTERVAL_NS NS_PER_S
 #define EXIT_GRACE_NS NS_PER_S
+#define STALL_NS (250 * NS_PER_MS)
 
 struct nemesis *nemesis_create(const struct nemesis_setup *setup)
 {
@@ -27,10 +28,8 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     nemesis->cluster = setup->cluster.operations;
     nemesis->context = setup->cluster.context;
     nemesis->origin_ns = setup->start_ns;
-    nemesis->record_count = experiment->step_count;
-    nemesis->records = memory_allocate_zeroed(nemesis->record_count, sizeof(*nemesis->records));
-    for (size_t i = 0; i < nemesis->record_count; i++)
-        nemesis->records[i] = (struct nemesis_record){.step = &experiment->steps[i], .number = i};
+    for (size_t i = 0; i < experiment->step_count; i++)
+        nemesis_enqueue(nemesis, (struct nemesis_record){.step = &experiment->steps[i]});
     nemesis->state.count = experiment->cluster.node_count;
     for (size_t i = 0; i < nemesis->state.count; i++)
         nemesis->state.alive[i] = true;
@@ -38,14 +37,21 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     return nemesis;
 }
 
+void nemesis_free_record(struct nemesis_record *record)
+{
+    if (record->owned_step)
+        experiment_free_step(record->owned_step);
+    free(record->owned_step);
+    free(record->became);
+    free(record->evidence);
+}
+
 void nemesis_destroy(struct nemesis *nemesis)
 {
     if (!nemesis)
         return;
-    for (size_t i = 0; i < nemesis->record_count; i++) {
-        free(nemesis->records[i].became);
-        free(nemesis->records[i].evidence);
-    }
+    for (size_t i = 0; i < nemesis->record_count; i++)
+        nemesis_free_record(&nemesis->records[i]);
     for (size_t i = 0; i < nemesis->rule_count; i++)
         cluster_rule_free(&nemesis->rules[i].rule);
     free(nemesis->records);
@@ -163,6 +169,17 @@ int nemesis_check_exits(struct nemesis *nemesis, struct error *error)
 
 /* ---- observing ------------------------------------------------------------------------------- */
 
+void nemesis_note_stall(struct nemesis *nemesis, uint64_t expected_ns)
+{
+    const struct nemesis_events *events = &nemesis->setup.events;
+    uint64_t now_ns = nemesis_now(nemesis);
+    if (now_ns < expected_ns + STALL_NS || nemesis->finished)
+        return;
+    nemesis->periods.stalled_ns += now_ns - expected_ns;
+    if (events->on_stall)
+        events->on_stall(events->context, now_ns, now_ns - expected_ns);
+}
+
 static bool is_running(const struct nemesis *nemesis, size_t node)
 {
     return nemesis->cluster->state(nemesis->context, node) == CLUSTER_RUNNING;
@@ -200,9 +217,12 @@ static void check_clock(struct nemesis *nemesis, size_t node)
     text_free(&evidence);
 }
 
-static int check_cluster(const struct nemesis *nemesis, struct error *error)
+static int check_cluster(struct nemesis *nemesis, struct error *error)
 {
-    return nemesis->cluster->check ? nemesis->cluster->check(nemesis->context, error) : 0;
+    uint64_t asked_ns = nemesis_now(nemesis);
+    int code = nemesis->cluster->check ? nemesis->cluster->check(nemesis->context, error) : 0;
+    nemesis_note_stall(nemesis, asked_ns);
+    return code;
 }
 
 int nemesis_observe(struct nemesis *nemesis, struct error *error)

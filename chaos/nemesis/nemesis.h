@@ -14,6 +14,8 @@ struct nemesis_events { /* Each may be NULL. A record is valid only during the c
     void (*on_step)(void *context, const struct nemesis_record *record);
     void (*on_proof)(void *context, const struct nemesis_record *record);
     void (*on_exit)(void *context, const struct nemesis_exit *exit);
+    /* The machine has not let Sever run for stalled_ns, until now. */
+    void (*on_stall)(void *context, uint64_t now_ns, uint64_t stalled_ns);
     /* `side` has one entry per node, as in check_sides, and is all zero without a partition. */
     void (*on_tick)(void *context, uint64_t now_ns, const uint8_t *side);
 };
@@ -31,6 +33,13 @@ struct nemesis;
 struct nemesis *nemesis_create(const struct nemesis_setup *setup);
 /* Accepts NULL. It does not use the cluster, which may be gone already. */
 void nemesis_destroy(struct nemesis *nemesis);
+
+/* Adds a step to the timeline, after the other steps with the same `at`. The nemesis takes over the
+ * step, which must come from the heap, and frees it with experiment_free_step. A generator of steps
+ * can call this from on_tick, and a step that is due is then played in the same turn. */
+void nemesis_add(struct nemesis *nemesis, struct experiment_step *step);
+/* Returns the present moment as an `at`. It goes back when the timeline is postponed. */
+uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 
 /* Looks at the cluster and plays the steps that are due, without waiting for anything. Sets
  * *next_ns to the time of the next call, or to 0 when the timeline is over. After a failure the run

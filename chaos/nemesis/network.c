@@ -43,7 +43,9 @@ static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last
                    struct error *error)
 {
     struct text evidence = {0};
+    uint64_t asked_ns = nemesis_now(nemesis);
     int effect = nemesis->cluster->measure(nemesis->context, &rule->rule, &evidence, error);
+    nemesis_note_stall(nemesis, asked_ns);
     if (effect > 0 || (effect == 0 && last))
         nemesis_set_proof(nemesis, rule->record, effect ? NEMESIS_PROVED : NEMESIS_UNPROVED,
                           text_get(&evidence));
@@ -73,16 +75,28 @@ struct cluster_rule *nemesis_stage_rule(struct nemesis *nemesis, size_t record)
     return &staged->rule;
 }
 
+static bool matches(const struct nemesis_rule *rule, bool partitions, const char *name)
+{
+    return (rule->rule.fault_count == 0) == partitions &&
+           (!*name || strcmp(rule->rule.name, name) == 0);
+}
+
 int nemesis_stage_end(struct nemesis *nemesis, bool partitions, const char *name,
                       struct error *error)
 {
-    bool found = !*name;
+    bool found = !*name, staged = false;
+    for (size_t i = 0; i < nemesis->rule_count; i++)
+        staged |=
+            nemesis->rules[i].stage == RULE_STAGED && matches(&nemesis->rules[i], partitions, name);
+    /* A rule that ends at the instant of its beginning is still applied, and shows no effect. */
+    int code = staged ? nemesis_commit(nemesis, error) : 0;
+    if (code < 0)
+        return code;
     for (size_t i = 0; i < nemesis->rule_count; i++) {
         struct nemesis_rule *rule = &nemesis->rules[i];
-        if (rule->stage != RULE_ACTIVE || (rule->rule.fault_count == 0) != partitions ||
-            (*name && strcmp(rule->rule.name, name) != 0))
+        if (rule->stage != RULE_ACTIVE || !matches(rule, partitions, name))
             continue;
-        int code = measure(nemesis, rule, true, error);
+        code = measure(nemesis, rule, true, error);
         if (code < 0)
             return code;
         rule->stage = RULE_ENDING;
@@ -133,6 +147,7 @@ int nemesis_commit(struct nemesis *nemesis, struct error *error)
     if (change.removed_count || change.added_count) {
         uint64_t asked_ns = nemesis_now(nemesis);
         code = nemesis->cluster->change_network(nemesis->context, &change, error);
+        nemesis_note_stall(nemesis, asked_ns);
         if (code == 0)
             note_change(nemesis, &change, asked_ns);
     }

@@ -39,6 +39,7 @@ struct periods {
     size_t count;
     struct periods_cuts *cuts; /* each change, which need not be one of sides */
     size_t cut_count;
+    uint64_t stalled_ns; /* for how long, in total, the machine did not let the nemesis run */
 };
 
 /* Ends the current period at at_ns and begins one with this state. A state that looks the same to

@@ -18,15 +18,20 @@ enum nemesis_proof {
 };
 const char *nemesis_proof_name(enum nemesis_proof proof);
 
-/* One step as it was played. Times are monotonic; 0: not reached. */
+/* One step as it was played. Times are monotonic, and 0 means that the moment was not reached. */
 struct nemesis_record {
     const struct experiment_step *step;
+    struct experiment_step *owned_step; /* the same step, unless it belongs to the experiment */
+    bool is_automatic;                  /* The nemesis has added this step to end a fault. */
+    size_t fault;                       /* the record of that fault */
     size_t number;                    /* It selects the step's random choices, and counts from 0. */
     bool nodes[EXPERIMENT_NODES_MAX]; /* those of an isolate, a clock step, a signal or a run */
-    uint64_t commands; /* the set of nodes on which the command of a run has not ended */
-    uint64_t began_ns, done_ns;
-    uint64_t postponed_ns; /* see nemesis_postponement */
-    char *became;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
+    uint64_t commands;          /* the set of nodes on which the command of a run has not ended */
+    uint64_t began_ns, done_ns; /* when it was first tried, and when it had taken effect */
+    uint64_t effect_ns;         /* when its last signal so far took effect */
+    uint64_t postponed_ns;      /* by how much it has postponed the rest of the timeline */
+    uint64_t origin_ns;         /* time 0 of the timeline after that */
+    char *became;               /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
     enum nemesis_proof proof;
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */
@@ -34,17 +39,6 @@ struct nemesis_record {
 
 /* Returns how reports call the proof of a step, such as "took effect" or "FAILED". */
 const char *nemesis_proof_word(const struct nemesis_record *record);
-
-/* A step can end late, for example when it has to wait for a leader. The rest of the timeline is
- * then postponed, so that each fault still lasts as long as planned. Returns by how much: late_ns,
- * or 0 if that is less than 100 ms and less than a tenth of the time to the next step. */
-uint64_t nemesis_postponement(const struct experiment *experiment, size_t step, uint64_t late_ns);
-
-/* A fault on a link that is cut meets no traffic. If the timeline heals the cut and then clears the
- * fault at the same time, chance would decide whether a packet slips through between the two steps.
- * Such a `clear` therefore waits until its faults have affected traffic, but at most for 5 s.
- * Returns whether the step has to go on waiting. */
-bool nemesis_clear_waits(const struct nemesis_record *records, size_t step, uint64_t late_ns);
 
 /* A node, or a process of one that went on, that ended without being asked to. */
 struct nemesis_exit {

@@ -1,85 +1,270 @@
-/* Decides when each step is played. The steps are played one after the other. A step that needs
- * the leader waits for one, and a step that ends late postpones the rest of the timeline. */
+/* Decides when each step is played.
+ *
+ * The records of the unplayed steps are a queue in time order. A step is due at the origin of the
+ * timeline plus its `at`. All steps that are due at one instant begin together: their changes of
+ * the network are committed as one, and their signals are all sent before any is confirmed.
+ *
+ * The first step of the queue may have to wait, for example for a leader. A step that takes effect
+ * late moves the origin, which postpones the rest of the timeline, so that its fault keeps its
+ * length. The faults that are active by then keep theirs, too, because their ends may overtake the
+ * queue (ends.c). */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "chaos/experiment/step.h"
 #include "chaos/nemesis/internal.h"
+#include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
-static uint64_t due_ns(const struct nemesis *nemesis, const struct nemesis_record *record)
+#define CLEAR_WAIT_NS (5 * NS_PER_S) /* TCP may have backed off for seconds during a cut. */
+
+/* ---- the queue ------------------------------------------------------------------------------- */
+
+/* Moves a record of the queue to an earlier place in it. */
+static void move_forward(struct nemesis *nemesis, size_t from, size_t to)
 {
-    return nemesis->origin_ns + record->step->at_ns;
+    struct nemesis_record record = nemesis->records[from];
+    memmove(&nemesis->records[to + 1], &nemesis->records[to], (from - to) * sizeof(record));
+    nemesis->records[to] = record;
 }
 
-/* Returns -EAGAIN while the next step has to wait. */
-static int begin(struct nemesis *nemesis, struct error *error)
+size_t nemesis_enqueue(struct nemesis *nemesis, struct nemesis_record record)
 {
-    struct nemesis_record *record = &nemesis->records[nemesis->played];
-    uint64_t now_ns = nemesis_now(nemesis);
-    uint64_t within_ns = nemesis->setup.experiment->cluster.ready_within_ns;
-    char within[UNITS_TEXT_MAX];
-    if (nemesis_clear_waits(nemesis->records, nemesis->played, now_ns - due_ns(nemesis, record))) {
-        nemesis->next_proof_ns = 0;
-        return -EAGAIN;
+    size_t place = nemesis->record_count;
+    for (; place > nemesis->played; place--) {
+        const struct nemesis_record *before = &nemesis->records[place - 1];
+        bool precedes = record.is_automatic && !before->is_automatic;
+        if (before->step->at_ns < record.step->at_ns + !precedes)
+            break;
     }
-    record->began_ns = record->began_ns ? record->began_ns : now_ns;
-    bool needs_leader = select_needs_leader(record->step, &nemesis->memory);
-    int leader = needs_leader ? nemesis_find_leader(nemesis) : SELECT_NO_LEADER;
-    if (needs_leader && leader == SELECT_NO_LEADER && now_ns < record->began_ns + within_ns)
-        return -EAGAIN;
-    nemesis->played++;
-    if (needs_leader && leader == SELECT_NO_LEADER)
-        return error_set(error, -ENOENT, "no node became the leader within %s",
-                         units_format_duration(within_ns, within));
-    int code = nemesis_act(nemesis, nemesis->played - 1, leader, error);
-    return code < 0 ? code : nemesis_commit(nemesis, error);
+    if (!record.is_automatic)
+        record.number = nemesis->step_count++;
+    ARRAY_APPEND(nemesis->records, nemesis->record_count, record);
+    move_forward(nemesis, nemesis->record_count - 1, place);
+    return place;
 }
 
-/* Plays or continues one step. Returns -EAGAIN if it is not complete. */
-static int play_step(struct nemesis *nemesis, size_t index, struct error *error)
+void nemesis_add(struct nemesis *nemesis, struct experiment_step *step)
 {
-    const struct nemesis_events *events = &nemesis->setup.events;
+    nemesis_enqueue(nemesis, (struct nemesis_record){.step = step, .owned_step = step});
+}
+
+uint64_t nemesis_timeline_ns(const struct nemesis *nemesis)
+{
+    uint64_t now_ns = nemesis_now(nemesis);
+    return now_ns > nemesis->origin_ns ? now_ns - nemesis->origin_ns : 0;
+}
+
+static void discard(struct nemesis *nemesis, size_t index)
+{
+    nemesis_free_record(&nemesis->records[index]);
+    memmove(&nemesis->records[index], &nemesis->records[index + 1],
+            (--nemesis->record_count - index) * sizeof(*nemesis->records));
+}
+
+/* ---- completing steps ------------------------------------------------------------------------ */
+
+static int fail(struct nemesis *nemesis, size_t index, int code, struct error *error)
+{
     struct nemesis_record *record = &nemesis->records[index];
-    int code = index == nemesis->played ? begin(nemesis, error) : 0;
-    if (code == 0)
-        code = nemesis_confirm(nemesis, index, error);
-    if (code == -EAGAIN)
-        return code;
     record->done_ns = nemesis_now(nemesis);
     if (!record->became)
         record->became = memory_copy_text(record->step->text);
-    if (code < 0) {
-        snprintf(error->place, sizeof(error->place), "line %u, %s", record->step->line,
-                 record->step->text);
-        return code;
+    snprintf(error->place, sizeof(error->place), "line %u, %s", record->step->line,
+             record->step->text);
+    return code;
+}
+
+/* A delay is tolerated if it is below 100 ms and below a tenth of the time to the next step. */
+static uint64_t postponement(const struct nemesis *nemesis, const struct nemesis_record *record)
+{
+    uint64_t at_ns = record->step->at_ns, due_ns = nemesis->origin_ns + at_ns;
+    uint64_t late_ns = record->done_ns > due_ns ? record->done_ns - due_ns : 0;
+    uint64_t next_ns = nemesis->setup.experiment->duration_ns;
+    for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
+        if (nemesis->records[i].step->at_ns > at_ns) {
+            next_ns = nemesis->records[i].step->at_ns;
+            break;
+        }
     }
-    record->postponed_ns = nemesis_postponement(nemesis->setup.experiment, index,
-                                                record->done_ns - due_ns(nemesis, record));
-    nemesis->origin_ns += record->postponed_ns;
-    if (events->on_step)
-        events->on_step(events->context, record);
+    bool shortens = next_ns > at_ns && late_ns >= (next_ns - at_ns) / 10;
+    return late_ns >= NEMESIS_LATE_NS || shortens ? late_ns : 0;
+}
+
+/* Completes each step that has begun and whose signals are confirmed. */
+static int complete_steps(struct nemesis *nemesis, struct error *error)
+{
+    const struct nemesis_events *events = &nemesis->setup.events;
+    for (size_t i = nemesis->completed; i < nemesis->played; i++) {
+        struct nemesis_record *record = &nemesis->records[i];
+        int code = record->done_ns ? -EAGAIN : nemesis_confirm(nemesis, i, error);
+        if (code == -EAGAIN)
+            continue;
+        if (code < 0)
+            return fail(nemesis, i, code, error);
+        record->done_ns = record->effect_ns ? record->effect_ns : nemesis_now(nemesis);
+        record->postponed_ns = postponement(nemesis, record);
+        record->origin_ns = nemesis->origin_ns += record->postponed_ns;
+        if (events->on_step)
+            events->on_step(events->context, record);
+    }
+    while (nemesis->completed < nemesis->played && nemesis->records[nemesis->completed].done_ns)
+        nemesis->completed++;
     return 0;
+}
+
+/* ---- beginning steps ------------------------------------------------------------------------- */
+
+static bool changes_network(const struct experiment_step *step)
+{
+    return step_is_partition(step->action) || step->action == EXPERIMENT_FAULT ||
+           step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR;
+}
+
+/* Commits what is staged. A failure is attributed to the last step that staged something. */
+static int commit(struct nemesis *nemesis, struct error *error)
+{
+    int code = nemesis_commit(nemesis, error);
+    size_t index = nemesis->played;
+    while (code < 0 && index > 1 && !changes_network(nemesis->records[index - 1].step))
+        index--;
+    return code < 0 ? fail(nemesis, index - 1, code, error) : 0;
+}
+
+/* Other steps keep their order relative to the network's change, unless they stand between two
+ * steps that belong to it. */
+static bool is_change_complete(const struct nemesis *nemesis, size_t index)
+{
+    uint64_t at_ns = nemesis->records[index].step->at_ns;
+    for (; index < nemesis->record_count && nemesis->records[index].step->at_ns == at_ns; index++) {
+        if (changes_network(nemesis->records[index].step))
+            return false;
+    }
+    return true;
+}
+
+/* Takes a record out of the queue and plays its step. */
+static int begin(struct nemesis *nemesis, size_t index, int leader, struct error *error)
+{
+    int code = is_change_complete(nemesis, index) ? commit(nemesis, error) : 0;
+    if (code < 0)
+        return code;
+    move_forward(nemesis, index, nemesis->played);
+    index = nemesis->played++;
+    if (!nemesis->records[index].began_ns)
+        nemesis->records[index].began_ns = nemesis_now(nemesis);
+    code = nemesis_act(nemesis, index, leader, error);
+    if (code < 0)
+        return fail(nemesis, index, code, error);
+    const struct experiment_step *step = nemesis->records[index].step;
+    if (step->for_ns)
+        nemesis_plan_end(nemesis, index, step->at_ns + step->for_ns);
+    return 0;
+}
+
+/* A fault on a link that is cut meets no traffic. If the timeline heals the cut and clears the
+ * fault at the same time, the fault could never show an effect. Such a `clear` therefore waits
+ * until its faults have affected traffic, but at most for 5 s. */
+static bool awaits_traffic(const struct nemesis *nemesis, const struct experiment_step *clear)
+{
+    bool healed = false, pending = false;
+    if (clear->action != EXPERIMENT_CLEAR ||
+        nemesis_timeline_ns(nemesis) >= clear->at_ns + CLEAR_WAIT_NS)
+        return false;
+    for (size_t i = 0; i < nemesis->played; i++) {
+        const struct experiment_step *earlier = nemesis->records[i].step;
+        healed |= earlier->action == EXPERIMENT_HEAL && earlier->at_ns == clear->at_ns;
+        pending |= earlier->action == EXPERIMENT_FAULT &&
+                   nemesis->records[i].proof == NEMESIS_PENDING &&
+                   (!clear->name[0] || strcmp(clear->name, earlier->name) == 0);
+    }
+    return healed && pending;
+}
+
+/* An incomplete step may still postpone every later instant. */
+static bool is_due(const struct nemesis *nemesis, uint64_t at_ns)
+{
+    for (size_t i = nemesis->completed; i < nemesis->played; i++) {
+        if (!nemesis->records[i].done_ns && nemesis->records[i].step->at_ns < at_ns)
+            return false;
+    }
+    return nemesis_now(nemesis) >= nemesis->origin_ns + at_ns;
+}
+
+/* Begins the first step of the queue. Returns -EAGAIN if there is none or it has to wait. */
+static int begin_first(struct nemesis *nemesis, struct error *error)
+{
+    size_t index = nemesis->played;
+    if (index == nemesis->record_count || !is_due(nemesis, nemesis->records[index].step->at_ns))
+        return -EAGAIN;
+    struct nemesis_record *record = &nemesis->records[index];
+    if (record->is_automatic && !nemesis_update_end(nemesis, record)) {
+        discard(nemesis, index);
+        return 0;
+    }
+    if (awaits_traffic(nemesis, record->step)) {
+        nemesis->next_proof_ns = 0;
+        return -EAGAIN;
+    }
+    uint64_t now_ns = nemesis_now(nemesis);
+    uint64_t within_ns = nemesis->setup.experiment->cluster.ready_within_ns;
+    record->began_ns = record->began_ns ? record->began_ns : now_ns;
+    bool needs_leader = select_needs_leader(record->step, &nemesis->memory);
+    int leader = needs_leader ? nemesis_find_leader(nemesis) : SELECT_NO_LEADER;
+    if (needs_leader && leader == SELECT_NO_LEADER) {
+        char within[UNITS_TEXT_MAX];
+        if (now_ns < record->began_ns + within_ns)
+            return -EAGAIN;
+        error_set(error, -ENOENT, "no node became the leader within %s",
+                  units_format_duration(within_ns, within));
+        return fail(nemesis, index, -ENOENT, error);
+    }
+    uint64_t nodes = nemesis_preview(nemesis, record, leader);
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        if (select_has(nodes, i) && nemesis->nodes[i].unconfirmed)
+            return -EAGAIN;
+    }
+    return begin(nemesis, index, leader, error);
+}
+
+/* Begins all steps that can begin now, and lowers *next_ns to the time of the next overtaking. */
+static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
+{
+    int code;
+    while ((code = begin_first(nemesis, error)) == 0)
+        continue;
+    for (size_t index; code == -EAGAIN && nemesis_find_overdue_end(nemesis, &index, next_ns);) {
+        code = begin(nemesis, index, SELECT_NO_LEADER, error);
+        code = code < 0 ? code : -EAGAIN;
+    }
+    return code == -EAGAIN ? commit(nemesis, error) : code;
 }
 
 int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
     int code = nemesis_observe(nemesis, error);
-    size_t index = nemesis->played;
-    if (index > 0 && !nemesis->records[index - 1].done_ns)
-        index--;
-    bool at_end = index == nemesis->record_count;
-    uint64_t until_ns = at_end ? nemesis->origin_ns + nemesis->setup.experiment->duration_ns
-                               : due_ns(nemesis, &nemesis->records[index]);
-    uint64_t now_ns = nemesis_now(nemesis);
-    *next_ns = now_ns + NEMESIS_TICK_NS;
-    if (code < 0 || now_ns < until_ns) {
-        *next_ns = until_ns < *next_ns ? until_ns : *next_ns;
-        return code;
-    }
-    code = at_end ? 0 : play_step(nemesis, index, error);
+    size_t played;
+    *next_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;
     if (code == 0)
-        *next_ns = at_end ? 0 : now_ns;
-    return code == -EAGAIN ? 0 : code;
+        code = complete_steps(nemesis, error);
+    do {
+        played = nemesis->played;
+        if (code == 0)
+            code = begin_steps(nemesis, next_ns, error);
+        if (code == 0 && nemesis->played > played)
+            code = complete_steps(nemesis, error);
+    } while (code == 0 && nemesis->played > played);
+    uint64_t at_ns = played < nemesis->record_count ? nemesis->records[played].step->at_ns
+                                                    : nemesis->setup.experiment->duration_ns;
+    uint64_t due_ns = nemesis->origin_ns + at_ns;
+    bool is_ahead = due_ns > nemesis_now(nemesis);
+    if (is_ahead && due_ns < *next_ns)
+        *next_ns = due_ns;
+    if (!is_ahead && nemesis->completed == nemesis->record_count)
+        *next_ns = 0;
+    return code;
 }
 
 int nemesis_play(struct nemesis *nemesis, struct error *error)
@@ -87,9 +272,13 @@ int nemesis_play(struct nemesis *nemesis, struct error *error)
     for (;;) {
         uint64_t next_ns = 0;
         int code = nemesis_advance(nemesis, &next_ns, error);
-        if (code == 0 && next_ns > nemesis_now(nemesis))
-            code = nemesis->cluster->wait(nemesis->context, next_ns, error);
         if (code < 0 || next_ns == 0)
             return code;
+        uint64_t now_ns = nemesis_now(nemesis);
+        next_ns = next_ns > now_ns ? next_ns : now_ns;
+        code = nemesis->cluster->wait(nemesis->context, next_ns, error);
+        if (code < 0)
+            return code;
+        nemesis_note_stall(nemesis, next_ns);
     }
 }

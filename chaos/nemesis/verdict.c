@@ -1,3 +1,4 @@
+/* Converts the records of a run into the input of the checkers. */
 #include "chaos/nemesis/verdict.h"
 
 #include <stdlib.h>
@@ -32,5 +33,6 @@ struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
         .node_count = cluster->node_count,
         .roles = roles,
         .role_count = role_count,
+        .stalled_ns = periods ? periods->stalled_ns : 0,
     };
 }

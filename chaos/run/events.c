@@ -1,7 +1,9 @@
+/* Prints the events of a real or simulated run as lines of its event log. */
 #include "chaos/run/events.h"
 
 #include <string.h>
 
+#include "chaos/experiment/step.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/report/report.h"
 #include "proxy/base/monotonic.h"
@@ -48,9 +50,7 @@ void print_role(const struct teller *teller, const char *before,
 void print_step(const struct teller *teller, const struct nemesis_record *record,
                 const char *evidence)
 {
-    bool ends =
-        record->step->action == EXPERIMENT_HEAL || record->step->action == EXPERIMENT_CLEAR ||
-        record->step->action == EXPERIMENT_RESUME || record->step->action == EXPERIMENT_RESTART;
+    bool ends = step_ends_fault(record->step);
     bool named = record->step->name[0] && !ends;
     event_log_say(teller->event_log, record->done_ns, ends ? EVENT_LOG_HEAL : EVENT_LOG_FAULT,
                   "%s%s%s%s%s%s", record->became, named ? " (" : "",

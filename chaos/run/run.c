@@ -84,6 +84,14 @@ static void on_exit_by_itself(void *context, const struct nemesis_exit *exit)
     print_exit(&run->teller, exit);
 }
 
+static void on_stall(void *context, uint64_t now_ns, uint64_t stalled_ns)
+{
+    struct run *run = context;
+    event_log_say(&run->account.event_log, now_ns, EVENT_LOG_BAD,
+                  "the machine is overloaded: it did not let Sever run for %.2f s",
+                  (double)stalled_ns / (double)NS_PER_S);
+}
+
 static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = context;
@@ -313,6 +321,7 @@ static int play(struct run *run, struct error *error)
                    .on_step = on_step,
                    .on_proof = on_proof,
                    .on_exit = on_exit_by_itself,
+                   .on_stall = on_stall,
                    .on_tick = on_tick},
     };
     run->nemesis = nemesis_create(&setup);
@@ -330,6 +339,10 @@ static int play(struct run *run, struct error *error)
         stop_observing(run); /* of whom are left when the others have ended */
         code = end_nodes(run, error);
     }
+    if (nemesis_periods(run->nemesis)->stalled_ns)
+        text_append(&report->warnings,
+                    "the machine was overloaded and stalled Sever for %.2f s in total\n",
+                    (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
     report->history = &run->history;
     report->records = nemesis_records(run->nemesis, &report->record_count);
     report->exits = nemesis_exits(run->nemesis, &report->exit_count);

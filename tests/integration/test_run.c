@@ -274,7 +274,7 @@ static void every_kind_of_step_is_proved(void **state)
     write_experiment("steps.yaml", head, every_step);
     expect_code(run("steps.yaml", "steps", NULL, &output), PASS, &output);
     json_t *journal = read_journal("steps"), *step;
-    size_t i, ended = 0;
+    size_t i, written = 0, ended = 0;
     json_array_foreach(json_object_get(journal, "timeline"), i, step)
     {
         const char *proof = json_string_value(json_object_get(step, "proof"));
@@ -284,9 +284,13 @@ static void every_kind_of_step_is_proved(void **state)
         assert_true(json_is_integer(json_object_get(step, "done_ns")));
         assert_compare(json_integer_value(json_object_get(step, "began_ns")), >=,
                        json_integer_value(json_object_get(step, "planned_ns")));
+        /* A run that falls behind adds ends of its own. */
+        if (strncmp(json_string_value(json_object_get(step, "step")), "end of", 6) == 0)
+            continue;
+        written++;
         ended += ends;
     }
-    assert_int_equal(i, 12);
+    assert_int_equal(written, 12);
     assert_int_equal(ended, 3);
     assert_compare(json_array_size(json_object_get(journal, "periods")), >=, 8);
     assert_compare(json_array_size(json_object_get(journal, "roles")), >=, 3);

@@ -89,8 +89,8 @@ static void every_kind_of_step_is_proved(void **state)
     size_t i, proved = 0;
     json_array_foreach(json_object_get(journal, "timeline"), i, step) proved +=
         strcmp(json_string_value(json_object_get(step, "proof")), "proved") == 0;
-    assert_int_equal(i, 11);
-    assert_int_equal(proved, 9); /* but clear and heal */
+    assert_compare(i, >=, 11);   /* A run that falls behind adds ends of its own. */
+    assert_int_equal(proved, 9); /* Clear and heal need no proof. */
     json_decref(journal);
     text_free(&output);
 }

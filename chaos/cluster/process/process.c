@@ -488,6 +488,20 @@ int process_resume(struct process *process, uint64_t patience_ns, struct error *
     return push_all(process, false, patience_ns, &count, error);
 }
 
+void process_signal(const struct process *process, int signal)
+{
+    struct proc_tree tree;
+    if (!process->running)
+        return;
+    if (signal == SIGKILL) {
+        kill(process->reaper, SIGUSR1);
+        return;
+    }
+    process_read_tree(process, &tree);
+    push_towards(&tree, signal == SIGSTOP);
+    proc_tree_free(&tree);
+}
+
 const char *process_describe_status(int status, char *buffer, size_t size)
 {
     if (WIFSIGNALED(status))

@@ -72,6 +72,9 @@ void process_end(struct process *process, uint64_t patience_ns);
 int process_pause(struct process *process, uint64_t patience_ns, size_t *count,
                   struct error *error);
 int process_resume(struct process *process, uint64_t patience_ns, struct error *error);
+/* Sends SIGKILL, SIGSTOP or SIGCONT to the process and to all that it started, and does not wait.
+ * process_kill, process_pause or process_resume then completes the job. */
+void process_signal(const struct process *process, int signal);
 /* "exit status 3", "killed by signal 9 (Killed)". Returns buffer. */
 const char *process_describe_status(int status, char *buffer, size_t size);
 

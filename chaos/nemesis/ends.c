@@ -1,0 +1,220 @@
+/* The ends of faults.
+ *
+ * A step with `for` gets an automatic end: an ordinary step that the nemesis adds to the queue.
+ *
+ * Each fault remembers the origin that the timeline had when the fault began. Measured from there,
+ * its end has a fixed time. If the timeline has fallen behind since then, the end overtakes the
+ * queue at that time, so that a waiting step does not prolong other faults. A `heal: all` or a
+ * `clear: all` that also ends other faults has to stay in its place, so each overdue fault gets an
+ * automatic end instead. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/step.h"
+#include "chaos/nemesis/internal.h"
+
+/* ---- automatic ends -------------------------------------------------------------------------- */
+
+static enum experiment_action end_of(enum experiment_action action)
+{
+    if (step_is_partition(action))
+        return EXPERIMENT_HEAL;
+    if (action == EXPERIMENT_FAULT)
+        return EXPERIMENT_CLEAR;
+    if (action == EXPERIMENT_CLOCK)
+        return EXPERIMENT_CLOCK;
+    return action == EXPERIMENT_PAUSE ? EXPERIMENT_RESUME : EXPERIMENT_RESTART;
+}
+
+/* Returns whether the node is under a fault that a step with this action ends, and which one. */
+static bool find_node_fault(const struct nemesis *nemesis, size_t node, enum experiment_action end,
+                            size_t *fault)
+{
+    enum cluster_node_state state = nemesis->cluster->state(nemesis->context, node);
+    if (end == EXPERIMENT_CLOCK) {
+        *fault = nemesis->nodes[node].clock_record;
+        return nemesis->state.shifted[node];
+    }
+    *fault = nemesis->nodes[node].process_record;
+    return state != CLUSTER_RUNNING && (end == EXPERIMENT_RESTART || state == CLUSTER_PAUSED) &&
+           nemesis->state.exit[node] == CHECK_EXIT_NONE;
+}
+
+bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *end)
+{
+    struct experiment_step *step = end->owned_step;
+    if (!step->groups) {
+        for (size_t i = 0; i < nemesis->rule_count; i++) {
+            if (nemesis->rules[i].record == end->fault && nemesis->rules[i].stage != RULE_ENDING)
+                return true;
+        }
+        return false;
+    }
+    struct experiment_group *group = step->groups;
+    group->count = 0;
+    for (size_t i = 0, fault; i < nemesis->state.count; i++) {
+        if (find_node_fault(nemesis, i, step->action, &fault) && fault == end->fault)
+            memcpy(group->members[group->count++].name, nemesis->setup.experiment->cluster.nodes[i],
+                   RULESET_NAME_MAX);
+    }
+    return group->count > 0;
+}
+
+size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
+{
+    const struct nemesis_record *record = &nemesis->records[fault];
+    struct experiment_step *step = memory_allocate_zeroed(1, sizeof(*step));
+    struct text text = {0};
+    size_t node_count = 0;
+    text_append(&text, "end of %s", record->step->text);
+    step->at_ns = at_ns;
+    step->action = end_of(record->step->action);
+    step->text = text.data;
+    step->line = record->step->line;
+    step->column = record->step->column;
+    if (step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR) {
+        memcpy(step->name, record->step->name, sizeof(step->name));
+    } else {
+        for (size_t i = 0; i < nemesis->state.count; i++)
+            node_count += record->nodes[i];
+        step->group_count = 1;
+        step->groups = memory_allocate_zeroed(1, sizeof(*step->groups));
+        step->groups->members = memory_allocate_zeroed(node_count, sizeof(*step->groups->members));
+    }
+    return nemesis_enqueue(
+        nemesis, (struct nemesis_record){
+                     .step = step, .owned_step = step, .is_automatic = true, .fault = fault});
+}
+
+/* ---- overtaking ------------------------------------------------------------------------------ */
+
+struct search {
+    struct nemesis *nemesis;
+    uint64_t origin_ns; /* the timeline's origin if the first step of the queue began now */
+    uint64_t now_ns, next_ns;
+};
+
+/* Returns whether a fault has to end now, because the timeline will reach at_ns too late. A link
+ * fault that has met no traffic yet is left to the timeline, where it may wait for some. */
+static bool is_overdue(struct search *search, size_t index, uint64_t at_ns)
+{
+    const struct nemesis_record *fault = &search->nemesis->records[index];
+    uint64_t end_ns = fault->origin_ns + at_ns;
+    if (!fault->done_ns || search->origin_ns < fault->origin_ns + NEMESIS_LATE_NS ||
+        (fault->step->action == EXPERIMENT_FAULT && fault->proof == NEMESIS_PENDING))
+        return false;
+    if (end_ns > search->now_ns && end_ns < search->next_ns)
+        search->next_ns = end_ns;
+    return end_ns <= search->now_ns;
+}
+
+/* Returns whether a `heal` or `clear` ends the fault that a step begins. */
+static bool is_ended_by(const struct experiment_step *step, const struct experiment_step *end)
+{
+    if (step->action == EXPERIMENT_CLOCK)
+        return end->action == EXPERIMENT_CLEAR && !end->name[0];
+    return end_of(step->action) == end->action &&
+           (!end->name[0] || strcmp(end->name, step->name) == 0);
+}
+
+/* Finds an overdue fault that the `heal` or `clear` at this index ends. Sets *shared if the step
+ * also ends a fault that is not overdue or has not begun. */
+static bool find_overdue_fault(struct search *search, size_t index, size_t *fault, bool *shared)
+{
+    const struct nemesis *nemesis = search->nemesis;
+    const struct experiment_step *end = nemesis->records[index].step;
+    bool found = false;
+    for (size_t i = 0, record; i < nemesis->rule_count + nemesis->state.count; i++) {
+        bool active =
+            i < nemesis->rule_count
+                ? nemesis_rule(nemesis, i, &record) && nemesis->rules[i].stage != RULE_ENDING
+                : find_node_fault(nemesis, i - nemesis->rule_count, EXPERIMENT_CLOCK, &record);
+        if (!active || !is_ended_by(nemesis->records[record].step, end))
+            continue;
+        bool overdue = is_overdue(search, record, end->at_ns);
+        *fault = overdue ? record : *fault;
+        *shared |= !overdue;
+        found |= overdue;
+    }
+    for (size_t i = nemesis->played; i < index; i++)
+        *shared |= is_ended_by(nemesis->records[i].step, end);
+    return found;
+}
+
+/* Returns whether an end must stay behind an earlier step of the queue. That step may act on the
+ * same nodes, run a command that prepares them, or give a word such as `leader` a new meaning. */
+static bool depends_on(const struct nemesis *nemesis, const struct experiment_step *end,
+                       uint64_t nodes, const struct nemesis_record *earlier)
+{
+    enum experiment_action action = earlier->step->action;
+    bool recalls = action == EXPERIMENT_RESUME || action == EXPERIMENT_RESTART;
+    for (unsigned kind = EXPERIMENT_NODE_LEADER; kind < EXPERIMENT_NODE_ALL; kind++) {
+        if (!recalls && step_uses(end, (enum experiment_selector_kind)kind) &&
+            (kind == EXPERIMENT_NODE_REST ||
+             step_uses(earlier->step, (enum experiment_selector_kind)kind)))
+            return true;
+    }
+    return action == EXPERIMENT_RUN ||
+           (nemesis_preview(nemesis, earlier, SELECT_NO_LEADER) & nodes) != 0;
+}
+
+/* Returns whether a step of the queue only ends overdue faults of nodes, and may overtake. */
+static bool ends_overdue_nodes(struct search *search, size_t index)
+{
+    const struct nemesis *nemesis = search->nemesis;
+    const struct experiment_step *end = nemesis->records[index].step;
+    if (!step_ends_fault(end) || select_needs_leader(end, &nemesis->memory))
+        return false;
+    uint64_t nodes = nemesis_preview(nemesis, &nemesis->records[index], SELECT_NO_LEADER);
+    for (size_t i = 0, fault; i < nemesis->state.count; i++) {
+        if (select_has(nodes, i) && !(find_node_fault(nemesis, i, end->action, &fault) &&
+                                      is_overdue(search, fault, end->at_ns)))
+            return false;
+    }
+    for (size_t i = nemesis->played; i < index; i++) {
+        if (depends_on(nemesis, end, nodes, &nemesis->records[i]))
+            return false;
+    }
+    return nodes != 0;
+}
+
+/* Returns whether the step at *index overtakes, or else an automatic end that it has added. */
+static bool overtakes(struct search *search, size_t *index)
+{
+    struct nemesis *nemesis = search->nemesis;
+    struct nemesis_record *record = &nemesis->records[*index];
+    const struct experiment_step *step = record->step;
+    size_t fault = 0;
+    bool shared = false;
+    if (record->is_automatic)
+        return is_overdue(search, record->fault, step->at_ns) &&
+               nemesis_update_end(nemesis, record);
+    if (step->action != EXPERIMENT_HEAL && step->action != EXPERIMENT_CLEAR)
+        return ends_overdue_nodes(search, *index);
+    if (!find_overdue_fault(search, *index, &fault, &shared))
+        return false;
+    if (!shared)
+        return true;
+    *index = nemesis_plan_end(nemesis, fault, step->at_ns);
+    return nemesis_update_end(nemesis, &nemesis->records[*index]);
+}
+
+bool nemesis_find_overdue_end(struct nemesis *nemesis, size_t *index, uint64_t *next_ns)
+{
+    struct search search = {nemesis, nemesis->origin_ns, nemesis_now(nemesis), *next_ns};
+    for (size_t i = nemesis->completed; i <= nemesis->played && i < nemesis->record_count; i++) {
+        uint64_t at_ns = nemesis->records[i].step->at_ns;
+        if (!nemesis->records[i].done_ns && search.now_ns > search.origin_ns + at_ns)
+            search.origin_ns = search.now_ns - at_ns;
+    }
+    bool found = false, is_behind = search.origin_ns >= nemesis->setup.start_ns + NEMESIS_LATE_NS;
+    for (size_t i = nemesis->played; is_behind && !found && i < nemesis->record_count; i++) {
+        if (nemesis->setup.start_ns + nemesis->records[i].step->at_ns > search.next_ns)
+            break;
+        *index = i;
+        found = overtakes(&search, index);
+    }
+    *next_ns = search.next_ns;
+    return found;
+}

@@ -1,0 +1,411 @@
+/* Plays timelines against a fake cluster in virtual time, and compares the calls that it gets. */
+#include "tests/lib/test.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/check/coverage.h"
+#include "chaos/experiment/step.h"
+#include "chaos/nemesis/nemesis.h"
+#include "proxy/base/monotonic.h"
+
+enum { NODES = 3, START_MS = 1000 };
+
+/* All times are milliseconds since the start of the timeline. */
+struct fake {
+    uint64_t now_ms;
+    uint64_t leader_from_ms;        /* The last running node leads from then on. */
+    uint64_t confirm_ms;            /* A signal takes this long to take effect. */
+    uint64_t stall_at_ms, stall_ms; /* The wait that ends at this time lasts longer. */
+    uint64_t signalled_ms[NODES];
+    enum cluster_node_state states[NODES];
+    bool idle;      /* No fault meets any traffic. */
+    bool generates; /* Each tick may add a step. */
+    struct cluster_operations operations;
+    struct experiment experiment;
+    struct nemesis *nemesis;
+    struct text calls;
+    struct error error;
+};
+
+static struct text *begin_call(struct fake *fake)
+{
+    text_append(&fake->calls, "%s%llu", fake->calls.length ? "; " : "",
+                (unsigned long long)fake->now_ms);
+    return &fake->calls;
+}
+
+static uint64_t now(void *context)
+{
+    return (START_MS + ((struct fake *)context)->now_ms) * NS_PER_MS;
+}
+
+static int wait_until(void *context, uint64_t until_ns, struct error *error)
+{
+    struct fake *fake = context;
+    (void)error;
+    assert_compare(until_ns, >, now(fake));
+    fake->now_ms = until_ns / NS_PER_MS - START_MS;
+    fake->now_ms += fake->now_ms == fake->stall_at_ms ? fake->stall_ms : 0;
+    return 0;
+}
+
+static enum cluster_node_state node_state(void *context, size_t node)
+{
+    return ((struct fake *)context)->states[node];
+}
+
+static bool leads(void *context, size_t node, uint64_t *term)
+{
+    const struct fake *fake = context;
+    *term = node;
+    return fake->now_ms >= fake->leader_from_ms;
+}
+
+static int change_network(void *context, const struct cluster_change *change, struct error *error)
+{
+    struct text *call = begin_call(context);
+    (void)error;
+    for (size_t i = 0; i < change->removed_count; i++)
+        text_append(call, " -%s", change->removed[i]->name);
+    for (size_t i = 0; i < change->added_count; i++)
+        text_append(call, " +%s", change->added[i]->name);
+    return 0;
+}
+
+static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
+                   struct error *error)
+{
+    (void)error;
+    text_append(evidence, "evidence of %s", rule->name);
+    return !((struct fake *)context)->idle;
+}
+
+static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
+{
+    (void)error;
+    text_append(begin_call(context), " %s n%zu", rule->offset_ns ? "shift" : "reset", node + 1);
+    return 0;
+}
+
+static bool uses_clock(void *context, size_t node, const struct experiment_step *step, bool first,
+                       struct text *evidence)
+{
+    (void)step;
+    (void)first;
+    text_append(evidence, "evidence of the clock");
+    return node_state(context, node) == CLUSTER_RUNNING;
+}
+
+static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+                       struct error *error)
+{
+    struct fake *fake = context;
+    (void)error;
+    text_append(begin_call(fake), " %s", step_action_name(step->action));
+    for (size_t i = 0; i < NODES; i++) {
+        if (!nodes[i])
+            continue;
+        text_append(&fake->calls, " n%zu", i + 1);
+        fake->signalled_ms[i] = fake->now_ms;
+        fake->states[i] = step->action == EXPERIMENT_PAUSE ? CLUSTER_PAUSED : CLUSTER_DOWN;
+        fake->states[i] = step_ends_fault(step) ? CLUSTER_RUNNING : fake->states[i];
+    }
+    return 0;
+}
+
+static int confirm(void *context, const struct experiment_step *step, size_t node,
+                   struct cluster_outcome *outcome, struct error *error)
+{
+    const struct fake *fake = context;
+    (void)error;
+    text_append(&outcome->evidence, "evidence of n%zu", node + 1);
+    return step_ends_fault(step) || fake->now_ms >= fake->signalled_ms[node] + fake->confirm_ms
+               ? 0
+               : -EAGAIN;
+}
+
+/* Every second, this pauses the first node that runs for 1.5 s. */
+static void generate(void *context, uint64_t now_ns, const uint8_t *side)
+{
+    struct fake *fake = context;
+    (void)side;
+    if (!fake->generates || now_ns % NS_PER_S || fake->now_ms > 2000)
+        return;
+    struct experiment_step *step = memory_allocate_zeroed(1, sizeof(*step));
+    *step = (struct experiment_step){.at_ns = nemesis_timeline_ns(fake->nemesis),
+                                     .for_ns = 1500 * NS_PER_MS,
+                                     .action = EXPERIMENT_PAUSE,
+                                     .text = memory_copy_text("pause"),
+                                     .groups = memory_allocate_zeroed(1, sizeof(*step->groups)),
+                                     .group_count = 1};
+    struct experiment_selector node = {.name = "n1"};
+    node.name[1] = fake->states[0] == CLUSTER_RUNNING ? '1' : '2';
+    *step->groups = (struct experiment_group){memory_copy(&node, 1, sizeof(node)), 1};
+    nemesis_add(fake->nemesis, step);
+}
+
+static int parse(struct fake *fake, const char *timeline)
+{
+    struct text text = {0};
+    text_append(&text,
+                "name: test\nduration: 10s\nexpect: [linearizable]\n"
+                "workload: {kind: register, clients: 3, rate: 10}\n"
+                "cluster: {nodes: 3, command: [raftkv], ports: {client: 6379}, leader: "
+                "'role:leader', ready: {within: 5s}}\ntimeline: [%s]\n",
+                timeline);
+    int code = experiment_parse(text.data, text.length, "test", &fake->experiment, &fake->error);
+    text_free(&text);
+    return code;
+}
+
+static int play(struct fake *fake, const char *timeline)
+{
+    if (!fake->operations.now)
+        fake->operations = (struct cluster_operations){.now = now,
+                                                       .wait = wait_until,
+                                                       .state = node_state,
+                                                       .leads = leads,
+                                                       .change_network = change_network,
+                                                       .measure = measure,
+                                                       .set_clock = set_clock,
+                                                       .uses_clock = uses_clock,
+                                                       .signal = send_signal,
+                                                       .confirm = confirm};
+    for (size_t i = 0; i < NODES; i++)
+        fake->states[i] = CLUSTER_RUNNING;
+    if (parse(fake, timeline) < 0)
+        fail_msg("%s", fake->error.message);
+    fake->nemesis = nemesis_create(
+        &(struct nemesis_setup){.experiment = &fake->experiment,
+                                .cluster = {.operations = &fake->operations, .context = fake},
+                                .start_ns = now(fake),
+                                .events = {.context = fake, .on_tick = generate}});
+    int code = nemesis_play(fake->nemesis, &fake->error);
+    return code < 0 ? code : nemesis_finish(fake->nemesis, &fake->error);
+}
+
+static void forget(struct fake *fake)
+{
+    nemesis_destroy(fake->nemesis);
+    experiment_free(&fake->experiment);
+    text_free(&fake->calls);
+}
+
+static void expect_calls(struct fake fake, const char *timeline, const char *calls, uint64_t end_ms)
+{
+    if (play(&fake, timeline) < 0)
+        fail_msg("%s", fake.error.message);
+    assert_string_equal(text_get(&fake.calls), calls);
+    assert_int_equal(fake.now_ms, end_ms);
+    forget(&fake);
+}
+
+#define DELAY "delay: {link: n1->n2, by: 1ms}"
+#define SHIFT "clock: {node: n3, offset: 1s}"
+
+static void every_fault_ends_by_itself(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){0},
+                 "{at: 1s, isolate: n1, name: a, for: 1s}, {at: 1s, " DELAY ", name: b, for: 2s},"
+                 "{at: 1s, " SHIFT ", for: 3s}, {at: 5s, kill: leader, for: 1s},"
+                 "{at: 7s, pause: all, for: 1s}, {at: 9s, stop: n1, for: 500ms}",
+                 "1000 +a +b; 1000 shift n3; 2000 -a; 3000 -b; 4000 reset n3; 5000 kill n3; "
+                 "6000 restart n3; 7000 pause n1 n2 n3; 8000 resume n1 n2 n3; 9000 stop n1; "
+                 "9500 restart n1",
+                 10000);
+}
+
+static void an_end_is_a_record_of_its_own(void **state)
+{
+    (void)state;
+    struct fake fake = {0};
+    size_t count;
+    assert_int_equal(play(&fake, "{at: 1s, kill: 'n1,n2', for: 2s}, {at: 2s, " SHIFT "}"), 0);
+    const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+    assert_int_equal(count, 3);
+    assert_string_equal(records[0].evidence, "evidence of n1; evidence of n2");
+    assert_string_equal(records[2].step->text, "end of kill: n1,n2");
+    assert_string_equal(records[2].became, "restart n1,n2");
+    assert_int_equal(records[2].step->at_ns, 3 * NS_PER_S);
+    assert_int_equal(records[2].proof, NEMESIS_PROVED);
+    forget(&fake);
+}
+
+static void an_end_leaves_later_faults_alone(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){0},
+                 "{at: 1s, isolate: n1, name: a, for: 3s}, {at: 1s, pause: 'n1,n2', for: 3s},"
+                 "{at: 2s, heal: all}, {at: 3s, isolate: n2, name: a}, {at: 3s, kill: n1}",
+                 "1000 +a; 1000 pause n1 n2; 2000 -a; 3000 +a; 3000 kill n1; 4000 resume n2; "
+                 "10000 -a",
+                 10000);
+}
+
+static void steps_of_one_instant_happen_together(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){0},
+                 "{at: 1s, isolate: n1, name: a, for: 1s}, {at: 2s, kill: n3},"
+                 "{at: 2s, isolate: n2, name: a}, {at: 2s, " DELAY ", name: b}",
+                 "1000 +a; 2000 kill n3; 2000 -a +a +b; 10000 -a -b", 10000);
+    expect_calls((struct fake){.confirm_ms = 60},
+                 "{at: 1s, pause: n1}, {at: 1s, pause: n2}, {at: 1s, kill: n3},"
+                 "{at: 1s, restart: n3}",
+                 "1000 pause n1; 1000 pause n2; 1000 kill n3; 1060 restart n3", 10000);
+}
+
+static void a_late_step_keeps_the_length_of_its_fault(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){.leader_from_ms = 4000},
+                 "{at: 1s, isolate: leader, name: a}, {at: 3s, heal: all}", "4000 +a; 6000 -a",
+                 13000);
+    expect_calls((struct fake){.confirm_ms = 3000}, "{at: 1s, stop: n1, for: 1s}",
+                 "1000 stop n1; 5000 restart n1", 13000);
+}
+
+static void a_waiting_step_holds_back_no_end(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"isolate: n1, name: a, for: 2s", "heal: b", "1000 +a; 3000 -a; 5000 +b; 6000 -b"},
+        {"isolate: n1, name: a", "heal: all", "1000 +a; 3000 -a; 5000 +b; 6000 -b"},
+        {"isolate: n1, name: a", "heal: a", "1000 +a; 3000 -a; 5000 +b; 13000 -b"},
+        {DELAY ", name: a", "clear: all", "1000 +a; 3000 -a; 5000 +b; 13000 -b"},
+        {SHIFT, "clear: all", "1000 shift n3; 3000 reset n3; 5000 +b; 13000 -b"},
+        {"kill: n1", "restart: n1", "1000 kill n1; 3000 restart n1; 5000 +b; 13000 -b"},
+        {"pause: all", "resume: all",
+         "1000 pause n1 n2 n3; 3000 resume n1 n2 n3; 5000 +b; 13000 -b"},
+        /* This restart is a fault of its own, so it keeps its place. */
+        {"kill: n1", "restart: n2", "1000 kill n1; 5000 +b; 6000 restart n2; 13000 -b"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct text timeline = {0};
+        text_append(&timeline, "{at: 1s, %s}, {at: 2s, isolate: leader, name: b}, {at: 3s, %s}",
+                    cases[i][0], cases[i][1]);
+        expect_calls((struct fake){.leader_from_ms = 5000}, timeline.data, cases[i][2], 13000);
+        text_free(&timeline);
+    }
+    expect_calls((struct fake){.confirm_ms = 3000},
+                 "{at: 1s, isolate: n1, name: a, for: 2s}, {at: 2s, stop: n2}",
+                 "1000 +a; 2000 stop n2; 3000 -a", 13000);
+}
+
+static void an_end_stays_behind_a_step_that_redefines_its_word(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){.stall_at_ms = 2000, .stall_ms = 3000},
+                 "{at: 1s, kill: leader}, {at: 2s, " DELAY ", name: a}, {at: 2500ms, kill: leader},"
+                 "{at: 3s, restart: leader}",
+                 "1000 kill n3; 5000 +a; 5500 kill n2; 6000 restart n2; 13000 -a", 13000);
+}
+
+static enum check_verdict judge_failure(enum experiment_expectation_kind kind, uint64_t within_s,
+                                        uint64_t stalled_ns, char *summary, size_t size)
+{
+    struct experiment_expectation expectation = {.kind = kind, .within_ns = within_s * NS_PER_S};
+    struct check_timeline timeline = {.stalled_ns = stalled_ns};
+    return check_coverage(&expectation, &(struct check_run){.timeline = &timeline}, CHECK_FAIL,
+                          summary, size);
+}
+
+static void a_stall_is_not_blamed_on_the_cluster(void **state)
+{
+    (void)state;
+    struct fake fake = {.stall_at_ms = 500, .stall_ms = 1500};
+    char summary[200] = "too slow";
+    assert_int_equal(play(&fake, "{at: 1s, isolate: n1, name: a, for: 500ms}"), 0);
+    assert_string_equal(text_get(&fake.calls), "2000 +a; 2500 -a");
+    uint64_t stalled_ns = nemesis_periods(fake.nemesis)->stalled_ns;
+    assert_int_equal(stalled_ns, 1500 * NS_PER_MS);
+    assert_int_equal(judge_failure(EXPECT_LINEARIZABLE, 0, stalled_ns, summary, 200), CHECK_FAIL);
+    assert_int_equal(judge_failure(EXPECT_NEW_LEADER, 20, stalled_ns, summary, 200), CHECK_FAIL);
+    assert_int_equal(judge_failure(EXPECT_LATENCY, 1, 0, summary, 200), CHECK_FAIL);
+    assert_int_equal(judge_failure(EXPECT_NEW_LEADER, 2, stalled_ns, summary, 200), CHECK_UNKNOWN);
+    assert_string_equal(summary, "the machine was overloaded and stalled Sever for 1.50 s, which "
+                                 "may explain this: too slow");
+    struct check_period crash = {.exit = {[1] = CHECK_EXIT_UNEXPECTED}};
+    struct check_timeline crashed = {&crash, 1, .node_count = NODES, .stalled_ns = stalled_ns};
+    assert_int_equal(check_coverage(&(struct experiment_expectation){.kind = EXPECT_SHUTS_DOWN},
+                                    &(struct check_run){.timeline = &crashed}, CHECK_FAIL, summary,
+                                    sizeof(summary)),
+                     CHECK_FAIL);
+    forget(&fake);
+}
+
+static void steps_can_be_added_while_the_timeline_plays(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){.generates = true}, "{at: 1200ms, kill: n3}",
+                 "0 pause n1; 1000 pause n2; 1200 kill n3; 1500 resume n1; 2000 pause n1; "
+                 "2500 resume n2; 3500 resume n1",
+                 10000);
+}
+
+static void a_fault_without_effect_is_unproved(void **state)
+{
+    (void)state;
+    struct fake fake = {.idle = true};
+    size_t count;
+    assert_int_equal(play(&fake, "{at: 1s, isolate: n1, name: a}, {at: 1s, heal: a}"), 0);
+    assert_string_equal(text_get(&fake.calls), "1000 +a; 1000 -a");
+    const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+    assert_int_equal(records[0].proof, NEMESIS_UNPROVED);
+    assert_string_equal(records[0].evidence, "evidence of a");
+    forget(&fake);
+}
+
+static void a_step_that_cannot_be_played_ends_the_run(void **state)
+{
+    (void)state;
+    struct fake bare = {.operations = {.now = now, .wait = wait_until, .state = node_state}};
+    struct fake leaderless = {.leader_from_ms = 7000};
+    assert_int_equal(play(&bare, "{at: 1s, kill: n1}"), -EOPNOTSUPP);
+    assert_string_equal(bare.error.place, "line 6, kill: n1");
+    assert_int_equal(play(&leaderless, "{at: 1s, kill: leader}"), -ENOENT);
+    assert_string_equal(leaderless.error.message, "no node became the leader within 5s");
+    forget(&bare);
+    forget(&leaderless);
+}
+
+static void a_wrong_length_is_refused(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"{at: 1s, heal: all, for: 1s}", "this 'heal' begins no fault"},
+        {"{at: 1s, clock: {node: n1, offset: 0s}, for: 1s}", "this 'clock' begins no fault"},
+        {"{at: 1s, kill: n1, for: 0s}", "for"},
+        {"{at: 1s, kill: n1, for: 9001ms}", "would end after the run"},
+        {"{at: 1s, isolate: n1, name: a, for: 1s}, {at: 2s, heal: a}", "no partition named 'a'"},
+        {"{at: 1s, fault: {type: flap, link: n1->n2, up: 2s, down: 1s}, for: 1s}", "after 1s"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fake fake = {0};
+        assert_int_equal(parse(&fake, cases[i][0]), -EINVAL);
+        if (!strstr(fake.error.message, cases[i][1]))
+            fail_msg("%s", fake.error.message);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_fault_ends_by_itself),
+        cmocka_unit_test(an_end_is_a_record_of_its_own),
+        cmocka_unit_test(an_end_leaves_later_faults_alone),
+        cmocka_unit_test(steps_of_one_instant_happen_together),
+        cmocka_unit_test(a_late_step_keeps_the_length_of_its_fault),
+        cmocka_unit_test(a_waiting_step_holds_back_no_end),
+        cmocka_unit_test(an_end_stays_behind_a_step_that_redefines_its_word),
+        cmocka_unit_test(a_stall_is_not_blamed_on_the_cluster),
+        cmocka_unit_test(steps_can_be_added_while_the_timeline_plays),
+        cmocka_unit_test(a_fault_without_effect_is_unproved),
+        cmocka_unit_test(a_step_that_cannot_be_played_ends_the_run),
+        cmocka_unit_test(a_wrong_length_is_refused),
+    };
+    return cmocka_run_group_tests_name("nemesis", tests, NULL, NULL);
+}
