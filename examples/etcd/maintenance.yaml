@@ -46,16 +46,11 @@ timeline:
   - {at: 10s, restart: {node: leader, command: *new}}
   - {at: 13s, run: [sh, -c, "grep -l 'snapshot count = 100$' {dir}/n*/log"]}     # on the host
 
-  - {at: 14s, delay: {link: "leader<->followers", by: 30ms, match: "tcp port 2380"}}
-  - {at: 16s, clear: all}
-  - {at: 17s, split: bridge follower}
-  - {at: 19s, heal: all}
-  - {at: 20s, split: one-way ring}
-  - {at: 22s, heal: all}
-  - {at: 23s, split: halves}
-  - {at: 25s, heal: all}
-  - {at: 27s, pause: majority}
-  - {at: 28s, resume: all}
+  - {at: 14s, delay: {link: "leader<->followers", by: 30ms, match: "tcp port 2380"}, for: 2s}
+  - {at: 17s, split: bridge follower, for: 2s}
+  - {at: 20s, split: one-way ring, for: 2s}
+  - {at: 23s, split: halves, for: 2s}
+  - {at: 27s, pause: majority, for: 1s}
   - {at: 31s, kill: minority}
   - {at: 33s, restart: all}
 expect:
