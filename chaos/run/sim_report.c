@@ -1,0 +1,37 @@
+/* Connects the simulator to the report and the checkers. */
+#include "chaos/run/sim_report.h"
+
+#include "chaos/run/verdicts.h"
+
+void sim_report_play(const struct sim_setup *setup, struct sim_result *result,
+                     struct report *report)
+{
+    struct error error = {0};
+    int code = sim_run(setup, result, &error);
+    report->experiment = setup->experiment;
+    report->simulated = true;
+    report->seed = setup->seed;
+    report->start_ns = result->start_ns;
+    report->end_ns = result->end_ns;
+    report->history = result->start_ns ? &result->history : NULL;
+    report->periods = code == 0 || code == -ECHILD ? &result->periods : NULL;
+    report->records = result->records;
+    report->record_count = result->record_count;
+    report->exits = result->exits;
+    report->exit_count = result->exit_count;
+    report->roles = memory_copy(result->roles, result->role_count, sizeof(*result->roles));
+    report->role_count = result->role_count;
+    if (code < 0)
+        report_set_run_error(report, &error);
+}
+
+enum report_outcome sim_report_check(const struct sim_setup *setup, struct sim_result *result,
+                                     struct report *report)
+{
+    sim_report_play(setup, result, report);
+    if (report->history) {
+        check_clients(report);
+        check_report(report, NULL, NULL);
+    }
+    return report_decide(report);
+}
