@@ -1,3 +1,4 @@
+/* This file holds what the checkers share: verdicts and the sides of a partition. */
 #include "chaos/check/check.h"
 
 #include <assert.h>
@@ -18,9 +19,9 @@ enum check_verdict check_worse(enum check_verdict a, enum check_verdict b)
 /* Nodes on one side are joined by a chain of links that are open both ways. */
 void check_sides(const bool *cut, const bool *alive, size_t count, uint8_t *side)
 {
-    size_t component[EXPERIMENT_NODES_MAX], size[EXPERIMENT_NODES_MAX] = {0};
-    size_t queue[EXPERIMENT_NODES_MAX];
-    assert(count <= EXPERIMENT_NODES_MAX);
+    size_t component[RULESET_NODES_MAX], size[RULESET_NODES_MAX] = {0};
+    size_t queue[RULESET_NODES_MAX];
+    assert(count <= RULESET_NODES_MAX);
     for (size_t i = 0; i < count; i++)
         component[i] = SIZE_MAX;
     for (size_t first = 0; first < count; first++) {

@@ -1,5 +1,4 @@
-/* The checkers: pure functions from a history (and what happened when) to a verdict with evidence.
- */
+/* The checkers are pure functions that turn a history and its periods into a verdict. */
 #ifndef SEVER_CHAOS_CHECK_H
 #define SEVER_CHAOS_CHECK_H
 
@@ -83,16 +82,16 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
     bool partitioned;
     /* per node of the experiment, in order: its side when partitioned (a side is a set of live
      * nodes that can all reach each other both ways), CHECK_SIDE_NONE when not, or node is down */
-    uint8_t side[EXPERIMENT_NODES_MAX];
-    bool alive[EXPERIMENT_NODES_MAX];
+    uint8_t side[RULESET_NODES_MAX];
+    bool alive[RULESET_NODES_MAX];
     /* The partitions alone leave the node without a majority, whichever nodes are alive. */
-    bool cut_off[EXPERIMENT_NODES_MAX];
+    bool cut_off[RULESET_NODES_MAX];
     /* An enum check_exit, which lasts until the node is restarted. A node that has shut down and is
      * never restarted does not make a period faulty, because Sever injected nothing there. */
-    uint8_t exit[EXPERIMENT_NODES_MAX];
+    uint8_t exit[RULESET_NODES_MAX];
     /* faulty for no other reason than that nodes which were started again do not answer yet */
     bool only_restarting;
-    bool restarting[EXPERIMENT_NODES_MAX]; /* those nodes; they are not alive */
+    bool restarting[RULESET_NODES_MAX]; /* those nodes; they are not alive */
     bool changing; /* an engine is stopping a node: what the next period has begins somewhen here */
 };
 /* The role that a node reported from this moment on. */
@@ -170,7 +169,7 @@ void check_echoes(const struct history *history, struct check_result *result);
 /* Sides of a link matrix: node i's side when cut[i * count + j] says that i->j is cut. A component
  * is a set of live nodes that reach one another both ways over open links, directly or by way of
  * others; the one with more than half of *all* nodes is the majority. Nodes that are not alive get
- * CHECK_SIDE_NONE. count: at most EXPERIMENT_NODES_MAX. */
+ * CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
 void check_sides(const bool *cut, const bool *alive, size_t count, uint8_t *side);
 
 /* Judges one expectation other than linearizable. An operation belongs to the node that it asked

@@ -1,13 +1,15 @@
 /* This is Maelstrom's implementation of the cluster interface (chaos/nemesis/cluster.h).
  *
- * Its context is a struct maelstrom_nemesis, which counts the messages that reach a node that it
- * has killed, paused or skewed. The protocol has no leaders, and an exit ends the test. */
+ * When a step kills, pauses or skews a node, the messages that reach the node count for the fault
+ * in test->playing. The protocol has no leaders, and an exit ends the test. */
+#include <errno.h>
+
 #include "chaos/maelstrom/world.h"
 #include "chaos/sim/rules.h"
 
 static struct maelstrom *test_of(void *context)
 {
-    return ((struct maelstrom_nemesis *)context)->test;
+    return context;
 }
 
 static uint64_t now(void *context)
@@ -44,7 +46,7 @@ static int set_clock(void *context, size_t node, const struct clock_rule *rule, 
 {
     struct maelstrom *test = test_of(context);
     (void)error;
-    test->nodes[node].shifter = clock_rule_is_true(rule) ? NULL : context;
+    test->nodes[node].shifter = clock_rule_is_true(rule) ? NULL : test->playing;
     test->hooks.shift(test->hooks.context, node, rule);
     return 0;
 }
@@ -60,12 +62,10 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
     return !test_of(context)->results.crashed;
 }
 
-static void signal_node(struct maelstrom_nemesis *nemesis, size_t index,
-                        enum experiment_action action)
+static void signal_node(struct maelstrom *test, size_t index, enum experiment_action action)
 {
-    struct maelstrom *test = nemesis->test;
     struct maelstrom_node *node = &test->nodes[index];
-    node->pauser = action == EXPERIMENT_PAUSE ? nemesis : NULL;
+    node->pauser = action == EXPERIMENT_PAUSE ? test->playing : NULL;
     if (action == EXPERIMENT_RESUME) {
         node->resumed_ns = test->events.now_ns;
         test->hooks.order(test->hooks.context, index, MAELSTROM_DO_RESUME);
@@ -73,7 +73,7 @@ static void signal_node(struct maelstrom_nemesis *nemesis, size_t index,
         test->hooks.order(test->hooks.context, index, MAELSTROM_DO_PAUSE);
         maelstrom_clients_hinder(test, index);
     } else if (node->state != MAELSTROM_DOWN) {
-        node->killer = nemesis;
+        node->killer = test->playing;
         node->state = MAELSTROM_DOWN;
         sim_timer_set(&node->timeout, SIM_NEVER);
         test->hooks.order(test->hooks.context, index, MAELSTROM_DO_KILL);
@@ -86,7 +86,8 @@ static void signal_node(struct maelstrom_nemesis *nemesis, size_t index,
 static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
                        struct error *error)
 {
-    (void)error;
+    if (step->action == EXPERIMENT_STOP || step->command.count)
+        return error_set(error, -EOPNOTSUPP, "this cluster does not support the step");
     for (size_t i = 0; i < test_of(context)->node_count; i++)
         if (nodes[i])
             signal_node(context, i, step->action);

@@ -105,8 +105,7 @@ void maelstrom_destroy(struct maelstrom *test)
     maelstrom_services_destroy(test->services);
     if (test->state)
         test->workload->free_state(test->state);
-    for (size_t i = 0; i < test->options->fault_count; i++)
-        cluster_rule_free(&test->nemeses[i].rule);
+    nemesis_destroy(test->nemesis);
     for (size_t i = 0; i < test->change_count; i++)
         free(test->changes[i].what);
     free(test->changes);

@@ -12,7 +12,7 @@
 
 #include "chaos/maelstrom/services.h"
 #include "chaos/maelstrom/workload.h"
-#include "chaos/nemesis/cluster.h"
+#include "chaos/nemesis/nemesis.h"
 #include "chaos/sim/network.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
@@ -41,8 +41,8 @@ struct maelstrom_nemesis { /* The state and the totals of one fault of --nemesis
     struct random_stream random;
     struct sim_timer timer;
     bool on;
-    struct cluster_rule rule; /* The active partition or link fault. */
-    size_t node;              /* The node that it has killed, paused or skewed. */
+    char name[RULESET_NAME_MAX]; /* The name of its latest step. */
+    const char *node;            /* The node that it has last killed, paused or skewed, or NULL. */
     uint64_t since_ns, total_ns;
     size_t times, touched;
 };
@@ -122,7 +122,9 @@ struct maelstrom {
     struct maelstrom_record *records; /* by the number of the message */
     size_t record_count;
 
-    struct maelstrom_nemesis nemeses[MAELSTROM_FAULTS_MAX];
+    struct experiment experiment; /* It has only the nodes, for the nemesis. */
+    struct nemesis *nemesis;
+    struct maelstrom_nemesis nemeses[MAELSTROM_FAULTS_MAX], *playing;
     struct maelstrom_change *changes;
     size_t change_count;
 
@@ -166,12 +168,6 @@ static inline size_t maelstrom_first_client(const struct maelstrom *test)
     return test->node_count + MAELSTROM_SERVICES;
 }
 
-/* An array that only ever grows by this, with room for one more. */
-static inline void *maelstrom_grow(void *array, size_t count, size_t size)
-{
-    return count & (count - 1) ? array : memory_resize(array, count ? 2 * count : 1, size);
-}
-
 /* findings.c */
 void maelstrom_log(struct maelstrom *test, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -205,10 +201,10 @@ void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw bo
 bool maelstrom_response_fits(const struct maelstrom_function *function, struct raw body,
                              struct text *why);
 
-/* cluster.c: the context of these operations is a struct maelstrom_nemesis. */
+/* cluster.c: the context of these operations is a struct maelstrom. */
 extern const struct cluster_operations maelstrom_cluster_operations;
 
-/* schedule.c */
+/* generator.c */
 void maelstrom_nemesis_begin(struct maelstrom *test);
 void maelstrom_nemesis_heal(struct maelstrom *test);
 /* Adds the time and the messages of an active fault to its totals. */

@@ -328,7 +328,7 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
     return select_step(record->step, &play->view, memory, &stream, &play->selection, error);
 }
 
-uint64_t nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
+node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
                          int leader)
 {
     struct select_memory memory = nemesis->memory;

@@ -24,7 +24,8 @@
 
 enum { CLUSTER_EXIT_TEXT_MAX = 512 };
 
-/* This stands for the host where a command can run on a node or on the host. */
+/* This stands for the host where a command can run on a node or on the host. A cluster that
+ * runs commands therefore has no more nodes than an experiment. */
 enum { CLUSTER_HOST = EXPERIMENT_NODES_MAX };
 
 enum cluster_node_state { CLUSTER_DOWN, CLUSTER_RUNNING, CLUSTER_PAUSED };

@@ -16,7 +16,7 @@ int nemesis_start_commands(struct nemesis *nemesis, size_t index, int leader, st
         int code = nemesis->cluster->start_command(nemesis->context, record->step, i, name, error);
         if (code < 0)
             return code;
-        record->commands |= select_bit(i);
+        record->commands |= (uint64_t)select_bit(i);
         nemesis->command_count++;
     }
     return 0;
@@ -29,7 +29,7 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
     struct text evidence = {0};
     int code = nemesis->cluster->poll_command(nemesis->context, record->step, node, &evidence);
     if (code != -EAGAIN) {
-        record->commands &= ~select_bit(node);
+        record->commands &= ~(uint64_t)select_bit(node);
         nemesis->command_count--;
     }
     if (code < 0 && code != -EAGAIN && record->proof == NEMESIS_PENDING)

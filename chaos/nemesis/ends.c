@@ -145,7 +145,7 @@ static bool find_overdue_fault(struct search *search, size_t index, size_t *faul
 /* Returns whether an end must stay behind an earlier step of the queue. That step may act on the
  * same nodes, run a command that prepares them, or give a word such as `leader` a new meaning. */
 static bool depends_on(const struct nemesis *nemesis, const struct experiment_step *end,
-                       uint64_t nodes, const struct nemesis_record *earlier)
+                       node_set nodes, const struct nemesis_record *earlier)
 {
     enum experiment_action action = earlier->step->action;
     bool recalls = action == EXPERIMENT_RESUME || action == EXPERIMENT_RESTART;
@@ -166,7 +166,7 @@ static bool ends_overdue_nodes(struct search *search, size_t index)
     const struct experiment_step *end = nemesis->records[index].step;
     if (!step_ends_fault(end) || select_needs_leader(end, &nemesis->memory))
         return false;
-    uint64_t nodes = nemesis_preview(nemesis, &nemesis->records[index], SELECT_NO_LEADER);
+    node_set nodes = nemesis_preview(nemesis, &nemesis->records[index], SELECT_NO_LEADER);
     for (size_t i = 0, fault; i < nemesis->state.count; i++) {
         if (select_has(nodes, i) && !(find_node_fault(nemesis, i, end->action, &fault) &&
                                       is_overdue(search, fault, end->at_ns)))

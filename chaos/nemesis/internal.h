@@ -39,9 +39,9 @@ struct nemesis {
 
     struct nemesis_rule *rules;
     size_t rule_count;
-    struct nemesis_node nodes[EXPERIMENT_NODES_MAX];
+    struct nemesis_node nodes[RULESET_NODES_MAX];
     struct periods_state state;
-    uint8_t side[EXPERIMENT_NODES_MAX];
+    uint8_t side[RULESET_NODES_MAX];
 
     struct nemesis_exit *exits;
     size_t exit_count;
@@ -74,7 +74,7 @@ bool nemesis_find_overdue_end(struct nemesis *nemesis, size_t *index, uint64_t *
 int nemesis_find_leader(const struct nemesis *nemesis);
 /* Returns the nodes whose processes or clocks a step would act on now. The result is 0 if it acts
  * on none, or if its nodes can't be selected. */
-uint64_t nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
+node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
                          int leader);
 /* Plays the step of a record. A change of the network is only staged, and signals are only sent. */
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error);

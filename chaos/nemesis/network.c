@@ -21,7 +21,7 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     struct periods_state *state = &nemesis->state;
-    memset(state->cut, 0, sizeof(state->cut));
+    memset(state->cut, 0, state->count * state->count);
     state->faults = 0;
     for (size_t i = 0; i < nemesis->rule_count; i++) {
         const struct ruleset_partition *partition = &nemesis->rules[i].rule.partition;

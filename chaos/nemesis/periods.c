@@ -1,3 +1,4 @@
+/* These functions begin a new period whenever the faults or the live nodes change. */
 #include "chaos/nemesis/periods.h"
 
 #include <stdlib.h>
@@ -34,8 +35,8 @@ void periods_state_exit(struct periods_state *state, size_t node, uint8_t side, 
 
 static void find_cut_off(const struct periods_state *state, bool *cut_off)
 {
-    bool all[EXPERIMENT_NODES_MAX];
-    uint8_t side[EXPERIMENT_NODES_MAX];
+    bool all[RULESET_NODES_MAX];
+    uint8_t side[RULESET_NODES_MAX];
     memset(all, true, sizeof(all));
     check_sides(state->cut, all, state->count, side);
     for (size_t i = 0; i < state->count; i++)
@@ -94,11 +95,11 @@ static void extend_fault_to_restart(struct periods *periods, const struct period
 static void change_cuts(struct periods *periods, uint64_t at_ns, const struct periods_state *state)
 {
     struct periods_cuts *last = periods->cut_count ? &periods->cuts[periods->cut_count - 1] : NULL;
-    if (last && memcmp(last->cut, state->cut, sizeof(last->cut)) == 0)
+    size_t size = state->count * state->count;
+    if (last && memcmp(last->cut, state->cut, size) == 0)
         return;
-    ARRAY_APPEND(periods->cuts, periods->cut_count, (struct periods_cuts){.at_ns = at_ns});
-    struct periods_cuts *now = &periods->cuts[periods->cut_count - 1];
-    memcpy(now->cut, state->cut, sizeof(now->cut));
+    struct periods_cuts now = {at_ns, memcpy(memory_allocate(size), state->cut, size)};
+    ARRAY_APPEND(periods->cuts, periods->cut_count, now);
 }
 
 void periods_change(struct periods *periods, uint64_t at_ns, const struct periods_state *state)
@@ -128,6 +129,8 @@ void periods_end(struct periods *periods, uint64_t at_ns)
 
 void periods_free(struct periods *periods)
 {
+    for (size_t i = 0; i < periods->cut_count; i++)
+        free(periods->cuts[i].cut);
     free(periods->items);
     free(periods->cuts);
     *periods = (struct periods){0};

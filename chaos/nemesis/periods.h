@@ -1,4 +1,4 @@
-/* What was in force when, as the checks want it: pure. */
+/* The periods of a run tell the checks which faults were active at which time. */
 #ifndef SEVER_CHAOS_NEMESIS_PERIODS_H
 #define SEVER_CHAOS_NEMESIS_PERIODS_H
 
@@ -9,15 +9,15 @@
 #include "chaos/check/check.h"
 
 struct periods_state {
-    size_t count;                                          /* of nodes */
-    bool cut[EXPERIMENT_NODES_MAX * EXPERIMENT_NODES_MAX]; /* [from * count + to] */
-    bool alive[EXPERIMENT_NODES_MAX];                      /* running, answering, not paused */
-    bool restarting[EXPERIMENT_NODES_MAX];                 /* started again, does not answer yet */
-    bool shifted[EXPERIMENT_NODES_MAX];                    /* its clock is off */
-    bool quit[EXPERIMENT_NODES_MAX];                       /* see periods_state_sides */
-    uint8_t exit[EXPERIMENT_NODES_MAX];                    /* as in struct check_period */
-    unsigned faults;                                       /* delays, losses, rates in force */
-    bool changing;                                         /* as in struct check_period */
+    size_t count;                                    /* of nodes */
+    bool cut[RULESET_NODES_MAX * RULESET_NODES_MAX]; /* [from * count + to] */
+    bool alive[RULESET_NODES_MAX];                   /* running, answering, not paused */
+    bool restarting[RULESET_NODES_MAX];              /* started again, does not answer yet */
+    bool shifted[RULESET_NODES_MAX];                 /* its clock is off */
+    bool quit[RULESET_NODES_MAX];                    /* see periods_state_sides */
+    uint8_t exit[RULESET_NODES_MAX];                 /* as in struct check_period */
+    unsigned faults;                                 /* delays, losses, rates in force */
+    bool changing;                                   /* as in struct check_period */
 };
 
 /* The sides of this state, per node. A node that ended by itself on a side without majority
@@ -31,7 +31,7 @@ void periods_state_exit(struct periods_state *state, size_t node, uint8_t side, 
 
 struct periods_cuts { /* which links were cut from a moment on */
     uint64_t at_ns;
-    bool cut[EXPERIMENT_NODES_MAX * EXPERIMENT_NODES_MAX]; /* as in the state */
+    bool *cut; /* as in the state; owned */
 };
 
 struct periods {

@@ -166,7 +166,8 @@ static int begin(struct nemesis *nemesis, size_t index, int leader, struct error
 
 /* A fault on a link that is cut meets no traffic. If the timeline heals the cut and clears the
  * fault at the same time, the fault could never show an effect. Such a `clear` therefore waits
- * until its faults have affected traffic, but at most for 5 s. */
+ * until its faults have affected traffic, but at most for 5 s. A step from nemesis_add never waits
+ * for this, because its generator decides when the fault ends. */
 static bool awaits_traffic(const struct nemesis *nemesis, const struct experiment_step *clear)
 {
     bool healed = false, pending = false;
@@ -204,7 +205,7 @@ static int begin_first(struct nemesis *nemesis, struct error *error)
         discard(nemesis, index);
         return 0;
     }
-    if (awaits_traffic(nemesis, record->step)) {
+    if ((record->is_automatic || !record->owned_step) && awaits_traffic(nemesis, record->step)) {
         nemesis->next_proof_ns = 0;
         return -EAGAIN;
     }
@@ -221,7 +222,7 @@ static int begin_first(struct nemesis *nemesis, struct error *error)
                   units_format_duration(within_ns, within));
         return fail(nemesis, index, -ENOENT, error);
     }
-    uint64_t nodes = nemesis_preview(nemesis, record, leader);
+    node_set nodes = nemesis_preview(nemesis, record, leader);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         if (select_has(nodes, i) && nemesis->nodes[i].unconfirmed)
             return -EAGAIN;

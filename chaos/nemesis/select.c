@@ -18,24 +18,25 @@ struct resolver {
     struct random_stream *stream;
     struct selection *selection;
     struct error *error;
-    uint64_t all;      /* every node of the cluster */
-    uint64_t eligible; /* the nodes whose state allows the action */
+    node_set all;      /* every node of the cluster */
+    node_set eligible; /* the nodes whose state allows the action */
     const char *state; /* that state, for messages */
-    uint64_t taken;    /* the nodes that the step has selected so far */
+    node_set taken;    /* the nodes that the step has selected so far */
 };
 
-static size_t size_of(uint64_t nodes)
+static size_t size_of(node_set nodes)
 {
-    return (size_t)__builtin_popcountll(nodes);
+    return (size_t)(__builtin_popcountll((uint64_t)nodes) +
+                    __builtin_popcountll((uint64_t)(nodes >> 64)));
 }
 
-static size_t first_of(uint64_t nodes)
+static size_t first_of(node_set nodes)
 {
-    return (size_t)__builtin_ctzll(nodes);
+    return size_of(~nodes & (nodes - 1));
 }
 
 /* In resume and restart, a word means the nodes that it meant before, if it has been used. */
-static uint64_t recall(const struct experiment_step *step, const struct select_memory *memory,
+static node_set recall(const struct experiment_step *step, const struct select_memory *memory,
                        enum experiment_selector_kind kind)
 {
     bool undoes = step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART;
@@ -61,13 +62,13 @@ struct random_stream select_stream(uint64_t seed, size_t index)
 }
 
 /* Draws `count` of the candidates with equal probability. Returns 0 if there are too few. */
-static uint64_t draw(struct resolver *resolver, uint64_t candidates, size_t count)
+static node_set draw(struct resolver *resolver, node_set candidates, size_t count)
 {
-    uint64_t drawn = 0;
+    node_set drawn = 0;
     if (size_of(candidates) < count)
         return 0;
     while (count-- > 0) {
-        uint64_t left = candidates & ~drawn;
+        node_set left = candidates & ~drawn;
         for (uint64_t skip = random_below(random_next(resolver->stream), size_of(left)); skip;
              skip--)
             left &= left - 1;
@@ -76,7 +77,7 @@ static uint64_t draw(struct resolver *resolver, uint64_t candidates, size_t coun
     return drawn;
 }
 
-static int pick_named(struct resolver *resolver, const char *name, uint64_t *nodes)
+static int pick_named(struct resolver *resolver, const char *name, node_set *nodes)
 {
     for (size_t i = 0; i < resolver->view->count; i++)
         if (strcmp(resolver->view->nodes[i], name) == 0)
@@ -84,14 +85,14 @@ static int pick_named(struct resolver *resolver, const char *name, uint64_t *nod
     return *nodes ? 0 : error_set(resolver->error, -ENOENT, "there is no node %s", name);
 }
 
-static uint64_t leader_of(const struct select_view *view)
+static node_set leader_of(const struct select_view *view)
 {
     return view->leader == SELECT_NO_LEADER ? 0 : select_bit((size_t)view->leader);
 }
 
-static int pick_follower(struct resolver *resolver, size_t group, uint64_t *nodes)
+static int pick_follower(struct resolver *resolver, size_t group, node_set *nodes)
 {
-    uint64_t followers = resolver->view->running & ~leader_of(resolver->view);
+    node_set followers = resolver->view->running & ~leader_of(resolver->view);
     /* The first end of a link is drawn without regard to the second, and again if they collide. */
     if (resolver->step->action == EXPERIMENT_FAULT && group == 0)
         *nodes = draw(resolver, followers, 1) & ~resolver->taken;
@@ -104,7 +105,7 @@ static int pick_follower(struct resolver *resolver, size_t group, uint64_t *node
 
 /* `minority` and `majority` fill their group up to that size. */
 static int pick_quorum(struct resolver *resolver, const struct experiment_selector *selector,
-                       size_t group, uint64_t *nodes)
+                       size_t group, node_set *nodes)
 {
     size_t count = resolver->view->count, have = size_of(resolver->selection->groups[group]);
     size_t wanted = selector->kind == EXPERIMENT_NODE_MINORITY ? (count - 1) / 2 : count / 2 + 1;
@@ -122,12 +123,12 @@ static int pick_quorum(struct resolver *resolver, const struct experiment_select
 }
 
 /* Returns the nodes of `followers`, `rest` or `all`. The two ends of a link may share nodes. */
-static uint64_t pick_set(const struct resolver *resolver, enum experiment_selector_kind kind)
+static node_set pick_set(const struct resolver *resolver, enum experiment_selector_kind kind)
 {
     const struct experiment_step *step = resolver->step;
     const struct select_view *view = resolver->view;
     bool shares = step->group_count == 1 || step->action == EXPERIMENT_FAULT;
-    uint64_t nodes = resolver->eligible;
+    node_set nodes = resolver->eligible;
     if (!shares || kind == EXPERIMENT_NODE_REST)
         nodes &= ~resolver->taken;
     if (kind == EXPERIMENT_NODE_FOLLOWERS)
@@ -149,12 +150,12 @@ static int refuse_empty(struct resolver *resolver, const struct experiment_selec
 }
 
 static int pick(struct resolver *resolver, const struct experiment_selector *selector, size_t group,
-                uint64_t *nodes)
+                node_set *nodes)
 {
     enum experiment_selector_kind kind = selector->kind;
     bool role = kind == EXPERIMENT_NODE_LEADER || kind == EXPERIMENT_NODE_FOLLOWER ||
                 kind == EXPERIMENT_NODE_FOLLOWERS;
-    uint64_t recalled = recall(resolver->step, resolver->before, kind);
+    node_set recalled = recall(resolver->step, resolver->before, kind);
     if (recalled) {
         /* A single node stays, so that the action can say what state it is in. */
         *nodes = size_of(recalled) == 1 ? recalled : recalled & resolver->eligible;
@@ -195,16 +196,16 @@ static int place_kind(struct resolver *resolver, enum experiment_selector_kind k
 {
     const struct experiment_step *step = resolver->step;
     struct selection *selection = resolver->selection;
-    uint64_t meant = 0;
+    node_set meant = 0;
     for (size_t g = 0; g < step->group_count; g++)
         for (size_t m = 0; m < step->groups[g].count; m++) {
-            uint64_t nodes = 0;
+            node_set nodes = 0;
             if (step->groups[g].members[m].kind != kind)
                 continue;
             int code = pick(resolver, &step->groups[g].members[m], g, &nodes);
             if (code < 0)
                 return code;
-            uint64_t shared = nodes & resolver->taken & ~(step->shape ? 0 : selection->groups[g]);
+            node_set shared = nodes & resolver->taken & ~(step->shape ? 0 : selection->groups[g]);
             if (shared && step->action != EXPERIMENT_FAULT)
                 return error_set(resolver->error, -EINVAL, "%s would be in two %s",
                                  resolver->view->nodes[first_of(shared)],
@@ -235,7 +236,7 @@ static void fill_shape(struct resolver *resolver)
     shape->one_way = !resolver->step->both_ways;
     shape->node_count = resolver->view->count;
     for (size_t place = resolver->step->groups[0].count; place < shape->node_count; place++) {
-        uint64_t node = draw(resolver, resolver->all & ~resolver->taken, 1);
+        node_set node = draw(resolver, resolver->all & ~resolver->taken, 1);
         shape->row[place] = (uint8_t)first_of(node);
         resolver->taken |= node;
     }
@@ -252,7 +253,7 @@ static void find_eligible(struct resolver *resolver)
 {
     const struct select_view *view = resolver->view;
     enum experiment_action action = resolver->step->action;
-    resolver->all = resolver->eligible = select_bit(view->count) - 1;
+    resolver->all = resolver->eligible = ~(node_set)0 >> (RULESET_NODES_MAX - view->count);
     resolver->state = "";
     if (action == EXPERIMENT_KILL) {
         resolver->eligible = view->running | view->paused;
@@ -270,7 +271,7 @@ static void find_eligible(struct resolver *resolver)
 static int check_groups(const struct resolver *resolver)
 {
     const struct experiment_step *step = resolver->step;
-    const uint64_t *groups = resolver->selection->groups;
+    const node_set *groups = resolver->selection->groups;
     for (size_t g = 0; g < step->group_count && !step->shape; g++)
         if (!groups[g] && !select_outside(&step->groups[g], 0))
             return error_set(resolver->error, -EINVAL, "group %zu is empty", g + 1);

@@ -2,7 +2,7 @@
  *
  * The result depends only on the step, the state of the cluster, the earlier steps and a seeded
  * stream, so it is the same for real and simulated nodes. EXPERIMENTS.md defines the words under
- * "Selecting nodes". A set of nodes is a uint64_t in which bit i stands for node i. */
+ * "Selecting nodes". */
 #ifndef SEVER_CHAOS_NEMESIS_SELECT_H
 #define SEVER_CHAOS_NEMESIS_SELECT_H
 
@@ -18,12 +18,16 @@
 
 enum { SELECT_NO_LEADER = -1 };
 
-static inline uint64_t select_bit(size_t node)
+/* Bit i stands for node i. A Maelstrom test can have more nodes than an experiment. */
+typedef unsigned __int128 node_set;
+_Static_assert(RULESET_NODES_MAX == 8 * sizeof(node_set), "a node_set has one bit for each node");
+
+static inline node_set select_bit(size_t node)
 {
-    return UINT64_C(1) << node;
+    return (node_set)1 << node;
 }
 
-static inline bool select_has(uint64_t nodes, size_t node)
+static inline bool select_has(node_set nodes, size_t node)
 {
     return (nodes & select_bit(node)) != 0;
 }
@@ -32,18 +36,18 @@ static inline bool select_has(uint64_t nodes, size_t node)
 struct select_view {
     const char (*nodes)[RULESET_NAME_MAX];
     size_t count;
-    uint64_t running, paused;
+    node_set running, paused;
     int leader; /* an index, or SELECT_NO_LEADER */
 };
 
 /* What earlier steps selected. It is all zero at the start of a run. */
 struct select_memory {
-    uint64_t meant[EXPERIMENT_NODE_KINDS]; /* what each word last stood for */
-    uint64_t rest;                         /* what `rest` alone would stand for */
+    node_set meant[EXPERIMENT_NODE_KINDS]; /* what each word last stood for */
+    node_set rest;                         /* what `rest` alone would stand for */
 };
 
 struct selection {
-    uint64_t groups[EXPERIMENT_NODES_MAX]; /* the nodes in each of the step's groups */
+    node_set groups[EXPERIMENT_NODES_MAX]; /* the nodes in each of the step's groups */
     struct shape shape;                    /* if the step has one */
     int leader;                            /* as in the view */
 };

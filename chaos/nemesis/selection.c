@@ -7,7 +7,7 @@
 #include "chaos/experiment/step.h"
 #include "chaos/nemesis/select.h"
 
-enum { NAMES_MAX = EXPERIMENT_NODES_MAX + 4 }; /* the nodes, and those outside the cluster */
+enum { NAMES_MAX = RULESET_NODES_MAX + 4 }; /* the nodes, and those outside the cluster */
 
 struct names {
     const char *items[NAMES_MAX];
@@ -18,7 +18,7 @@ static void list_names(const struct experiment_step *step, const struct selectio
                        const char (*nodes)[RULESET_NAME_MAX], size_t group, struct names *names)
 {
     names->count = 0;
-    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+    for (size_t i = 0; i < RULESET_NODES_MAX; i++)
         if (select_has(selection->groups[group], i))
             names->items[names->count++] = nodes[i];
     for (size_t k = 0; select_outside(&step->groups[group], k); k++)

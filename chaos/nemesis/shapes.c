@@ -1,8 +1,6 @@
 /* This file decides which links each partition shape cuts. */
 #include "chaos/nemesis/shapes.h"
 
-const char *const shape_names[SHAPE_KINDS] = {"one", "minority-third", "halves", "ring", "bridge"};
-
 size_t shape_min_nodes(enum shape_kind kind)
 {
     return kind == SHAPE_RING ? 4 : kind == SHAPE_BRIDGE ? 3 : 2;

@@ -26,8 +26,6 @@ struct shape {
     uint8_t row[RULESET_NODES_MAX]; /* This holds the node at each place. */
 };
 
-extern const char *const shape_names[SHAPE_KINDS];
-
 /* Returns the smallest number of nodes among which the shape cuts a link. */
 size_t shape_min_nodes(enum shape_kind kind);
 /* Sets node_count and draws the row. It leaves the other fields alone. */

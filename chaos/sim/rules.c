@@ -6,7 +6,7 @@ static size_t index_of(const struct ruleset *ruleset, const char *name)
     return (size_t)(ruleset_find_node(ruleset, name) - ruleset->nodes);
 }
 
-uint64_t sim_rules_count(const struct sim_network *network, struct cluster_rule *rule)
+uint64_t sim_rules_count(const struct sim_network *network, const struct cluster_rule *rule)
 {
     uint64_t affected = 0;
     for (size_t i = 0; i < rule->link_count; i++) {

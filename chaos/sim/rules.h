@@ -9,7 +9,7 @@
 int sim_rules_change(struct sim_network *network, const struct cluster_change *change,
                      struct error *error);
 /* Returns how many packets an active rule has affected or cut. */
-uint64_t sim_rules_count(const struct sim_network *network, struct cluster_rule *rule);
+uint64_t sim_rules_count(const struct sim_network *network, const struct cluster_rule *rule);
 int sim_rules_measure(const struct sim_network *network, struct cluster_rule *rule,
                       struct text *evidence);
 

@@ -1,5 +1,6 @@
 /* These tests cover the lines, latencies, faults, topologies and seeds of a Maelstrom test. */
-#include "chaos/nemesis/nemesis.h"
+#include <errno.h>
+
 #include "tests/unit/chaos/maelstrom/nodes.h"
 
 #define GOSSIP "-w broadcast --node-count 5 --time-limit 20 --rate 10"
@@ -253,9 +254,10 @@ static void the_nemesis_plays_and_proves_a_timeline(void **state)
         fail_msg("%s: %s", error.place, error.message);
     rig_begin("-w g-set --bin right --node-count 3 --time-limit 10 --rate 30");
     struct maelstrom_nemesis totals = {.test = rig.test};
+    rig.test->playing = &totals;
     struct nemesis *nemesis =
         nemesis_create(&(struct nemesis_setup){.experiment = &experiment,
-                                               .cluster = {&maelstrom_cluster_operations, &totals},
+                                               .cluster = {&maelstrom_cluster_operations, rig.test},
                                                .start_ns = 1});
     sim_events_add(&rig.test->events, NS_PER_MS, advance_nemesis, nemesis, 0);
     rig_finish();
@@ -272,6 +274,80 @@ static void the_nemesis_plays_and_proves_a_timeline(void **state)
     experiment_free(&experiment);
 }
 
+static void a_step_that_the_cluster_cannot_do_is_refused(void **state)
+{
+    static const char *const steps[] = {"stop: n0", "run: [date]",
+                                        "restart: {node: n0, command: [raftkv]}"};
+    (void)state;
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        struct experiment experiment;
+        struct error error;
+        uint64_t next_ns;
+        char text[400];
+        snprintf(text, sizeof(text),
+                 "name: refused\nduration: 1s\n"
+                 "cluster: {nodes: [n0], network: lab, command: [raftkv], ports: {client: 6379}}\n"
+                 "workload: {kind: register, clients: 1, keys: 1, rate: 30}\n"
+                 "timeline: [{at: 0s, %s}]\nexpect: [linearizable]\n",
+                 steps[i]);
+        if (experiment_parse(text, strlen(text), "timeline", &experiment, &error) < 0)
+            fail_msg("%s: %s", error.place, error.message);
+        rig_begin("-w echo --bin right --node-count 1");
+        struct nemesis *nemesis = nemesis_create(
+            &(struct nemesis_setup){.experiment = &experiment,
+                                    .cluster = {&maelstrom_cluster_operations, rig.test},
+                                    .start_ns = 1});
+        assert_int_equal(nemesis_advance(nemesis, &next_ns, &error), -EOPNOTSUPP);
+        assert_string_equal(error.message, "this cluster does not support the step");
+        assert_int_not_equal(rig.test->nodes[0].state, MAELSTROM_DOWN);
+        nemesis_destroy(nemesis);
+        experiment_free(&experiment);
+    }
+}
+
+static void the_nemesis_plays_faults_on_128_nodes(void **state)
+{
+    bool struck_high = false;
+    size_t count;
+    (void)state;
+    expect(MAELSTROM_VALID, "",
+           "-w echo --bin right --node-count 128 --time-limit 12 --rate 100 --nemesis-interval 1 "
+           "--nemesis one-way,kill,pause --seed 1");
+    const struct nemesis_record *records = nemesis_records(rig.test->nemesis, &count);
+    assert_int_equal(count, rig.test->change_count);
+    for (size_t i = 0; i < count; i++) {
+        const struct experiment_step *step = records[i].step;
+        assert_int_equal(records[i].done_ns, rig.test->changes[i].at_ns + 1);
+        if (step->action != EXPERIMENT_KILL && step->action != EXPERIMENT_PAUSE)
+            continue;
+        size_t node = cluster_find_node(&rig.test->experiment.cluster, step->groups->members->name);
+        for (size_t k = 0; k < 128; k++)
+            assert_int_equal(records[i].nodes[k], k == node);
+        struck_high |= node > 63;
+    }
+    assert_true(struck_high);
+}
+
+/* In an experiment, this `clear` would wait for traffic after the heal. */
+static void the_final_heal_also_ends_a_fault_that_met_no_traffic(void **state)
+{
+    size_t record, both = 0;
+    (void)state;
+    for (int seed = 0; seed < 8; seed++) {
+        char line[200];
+        snprintf(line, sizeof(line),
+                 "-w g-set --bin right --time-limit 6 --nemesis-interval 1 "
+                 "--nemesis partition,loss:0.0001%% --seed %d",
+                 seed);
+        rig_begin(line);
+        rig_finish();
+        const struct maelstrom_change *last = &rig.test->changes[rig.test->change_count - 1];
+        both += last->at_ns == last[-1].at_ns;
+        assert_null(nemesis_rule(rig.test->nemesis, 0, &record));
+    }
+    assert_compare(both, >, 0u);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +356,9 @@ int main(void)
         cmocka_unit_test(damage_is_delivered_with_repair),
         cmocka_unit_test(in_a_ring_each_reaches_a_majority_but_not_all),
         cmocka_unit_test(the_nemesis_plays_and_proves_a_timeline),
+        cmocka_unit_test(a_step_that_the_cluster_cannot_do_is_refused),
+        cmocka_unit_test(the_nemesis_plays_faults_on_128_nodes),
+        cmocka_unit_test(the_final_heal_also_ends_a_fault_that_met_no_traffic),
         cmocka_unit_test(a_duplicate_arrives_twice),
         cmocka_unit_test(a_one_way_cut_leaves_the_other_way),
         cmocka_unit_test(a_killed_node_starts_again_with_nothing),

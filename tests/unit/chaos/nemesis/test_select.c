@@ -116,13 +116,13 @@ static void seeded_choices_have_their_size_and_vary(void **state)
 {
     (void)state;
     struct trial trial = {0};
-    const uint64_t *groups = trial.selection.groups;
-    uint64_t followers = 0, companions = 0;
+    const node_set *groups = trial.selection.groups;
+    node_set followers = 0, companions = 0;
     for (trial.seed = 0; trial.seed < 40; trial.seed++) {
         play(&trial, "kill: follower");
         followers |= groups[0];
         play(&trial, "split: leader,minority / majority");
-        assert_int_equal(__builtin_popcountll(groups[0]), 2);
+        assert_int_equal(__builtin_popcountll((uint64_t)groups[0]), 2);
         assert_int_equal(groups[0] ^ groups[1], 31);
         assert_true(select_has(groups[0], 2));
         companions |= groups[0];
@@ -131,7 +131,7 @@ static void seeded_choices_have_their_size_and_vary(void **state)
         play(&trial, "loss: {link: follower->n1, by: 1%}");
         assert_int_equal(groups[0] & 5, 0);
         play(&trial, "kill: minority");
-        uint64_t killed = groups[0];
+        node_set killed = groups[0];
         play(&trial, "kill: minority; split: minority / rest; restart: minority");
         assert_int_equal(groups[0], killed);
     }
