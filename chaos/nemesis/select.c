@@ -26,8 +26,8 @@ struct resolver {
 
 static size_t size_of(node_set nodes)
 {
-    return (size_t)(__builtin_popcountll((uint64_t)nodes) +
-                    __builtin_popcountll((uint64_t)(nodes >> 64)));
+    return (size_t)__builtin_popcountll((uint64_t)nodes) +
+           (size_t)__builtin_popcountll((uint64_t)(nodes >> 64));
 }
 
 static size_t first_of(node_set nodes)
