@@ -39,26 +39,15 @@ const char *session_path(char *buffer, const char *collection, const char *name)
     return buffer;
 }
 
-int session_usage(struct session *session, const char *format, ...)
+int session_stop(struct session *session, int exit_code, const char *format, ...)
 {
     char message[ERROR_MESSAGE_MAX];
     va_list args;
     va_start(args, format);
     vsnprintf(message, sizeof(message), format, args);
     va_end(args);
-    error_set(&session->error, -EINVAL, "%s", message);
-    return SESSION_USAGE;
-}
-
-int session_refuse(struct session *session, const char *format, ...)
-{
-    char message[ERROR_MESSAGE_MAX];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(message, sizeof(message), format, args);
-    va_end(args);
-    error_set(&session->error, -ENOENT, "%s", message);
-    return SESSION_REFUSED;
+    error_set(&session->error, exit_code == SESSION_USAGE ? -EINVAL : -ENOENT, "%s", message);
+    return exit_code;
 }
 
 int session_write(struct session *session)

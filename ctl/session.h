@@ -40,13 +40,11 @@ int session_request(struct session *session, const char *method, const char *pat
 /* "/v1/COLLECTION/NAME", the name percent-encoded, in buffer (SESSION_PATH_MAX). Returns buffer. */
 const char *session_path(char *buffer, const char *collection, const char *name);
 
-/* Fills the error and returns SESSION_USAGE. */
-int session_usage(struct session *session, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-/* The same with SESSION_REFUSED, for what severctl finds out by itself. */
-int session_refuse(struct session *session, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+/* These fill the error and return the exit code. A refusal is one that severctl finds by itself. */
+#define session_usage(session, ...) session_stop(session, SESSION_USAGE, __VA_ARGS__)
+#define session_refuse(session, ...) session_stop(session, SESSION_REFUSED, __VA_ARGS__)
+int session_stop(struct session *session, int exit_code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* Writes session->out to standard output, as table_plain has it, and empties it. SESSION_DONE, or
  * SESSION_UNWRITABLE with the error filled. */

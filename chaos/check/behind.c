@@ -60,11 +60,6 @@ struct lag {
     uint32_t back_client;
 };
 
-static bool writes(const struct register_operation *operation)
-{
-    return operation->kind == REGISTER_WRITE || operation->kind == REGISTER_CAS;
-}
-
 static int compare_values(const void *left, const void *right)
 {
     const struct value *a = left, *b = right;
@@ -91,7 +86,7 @@ static void collect_values(struct key *key)
     key->values = memory_allocate_zeroed(key->count + 1, sizeof(*key->values));
     key->values[key->value_count++] = (struct value){.value = HISTORY_NIL};
     for (size_t i = 0; i < key->count; i++)
-        if (writes(&key->operations[i]))
+        if (register_is_change(&key->operations[i]))
             key->values[key->value_count++] =
                 (struct value){.value = key->operations[i].value,
                                .begun_ns = key->operations[i].invoke_ns,
@@ -133,7 +128,7 @@ static void collect_replacements(struct key *key)
         uint32_t client = key->history->operations[operation->index].client;
         const struct value *value =
             operation->kind == REGISTER_READ ? find_value(key, operation) : NULL;
-        if (writes(operation)) {
+        if (register_is_change(operation)) {
             add_replacement(key, ANYBODY, operation, operation->return_ns);
             add_replacement(key, client, operation, operation->return_ns);
         } else if (is_written_once(key, value) && value->write) {

@@ -3,7 +3,6 @@
  * the acknowledged increments and all decrements that had begun; its upper bound has the reverse.
  * These are four running sums in order of time, so a read costs four binary searches. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "chaos/check/checker.h"

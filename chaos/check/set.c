@@ -1,7 +1,6 @@
 /* Checks the final read of a set against its additions and removals (elements.h has the rules), and
  * against the earlier reads: an element that was read once exists, even if nobody acknowledged its
  * addition. Earlier reads may be stale, but they must not invent or repeat elements. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "chaos/check/checker.h"
@@ -105,13 +104,13 @@ static void check_final_read(struct checking *self)
     struct hash_table there = {0};
     for (size_t i = 0; i < final->count; i++) {
         const struct element *element = elements_find(&self->elements, final->values[i]);
-        bool again = tally_add(&there, final->values[i], 1) > 1;
+        bool again = hash_table_add(&there, final->values[i], 1) > 1;
         self->result->unexpected += again || !elements_last_addition(element, self->return_ns);
     }
     self->result->there = there.count;
     for (size_t i = 0; i < self->elements.count; i++)
         check_element(self, &self->elements.items[i],
-                      tally_get(&there, self->elements.items[i].value) > 0);
+                      hash_table_count(&there, self->elements.items[i].value) > 0);
     hash_table_free(&there);
 }
 

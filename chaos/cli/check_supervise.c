@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/check_finding.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -143,12 +144,10 @@ enum report_outcome check_supervise(const char *path, const struct check_options
     struct text reason = {0};
     if (child < 0)
         text_append(&reason, "cannot start a process for the check: %s", strerror(errno));
-    if (ends[1] >= 0)
-        close(ends[1]);
+    kernel_close(&ends[1]);
     enum report_outcome outcome =
         child < 0 ? report_unknown(&job, &reason) : await_child(&job, child, ends[0]);
-    if (ends[0] >= 0)
-        close(ends[0]);
+    kernel_close(&ends[0]);
     if (job.phase != MAP_FAILED)
         munmap(job.phase, sizeof(*job.phase));
     return outcome;

@@ -4,11 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
+#include "proxy/base/json_text.h"
 
 int adopted_refresh(struct real_cluster *lab, struct error *error)
 {
@@ -24,7 +20,7 @@ json_t *adopted_reported(const struct real_cluster *lab, size_t node)
     size_t i;
     json_array_foreach(json_object_get(lab->adopted->status, "nodes"), i, entry)
     {
-        if (strcmp(text_of(entry, "name"), cluster_node_name(lab, node)) == 0)
+        if (strcmp(json_text_at(entry, "name"), cluster_node_name(lab, node)) == 0)
             return entry;
     }
     return NULL;
@@ -32,7 +28,7 @@ json_t *adopted_reported(const struct real_cluster *lab, size_t node)
 
 const char *adopted_text(const struct real_cluster *lab, size_t node, const char *key)
 {
-    return text_of(adopted_reported(lab, node), key);
+    return json_text_at(adopted_reported(lab, node), key);
 }
 
 pid_t adopted_pid(const struct real_cluster *lab, size_t node)

@@ -8,7 +8,6 @@
  * them from its environment (chaos/driver/external/answer.h). */
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
  * every connection of the cluster crosses severd. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "chaos/cluster/bypass.h"

@@ -4,7 +4,6 @@
 #include <linux/nsfs.h>
 #include <poll.h>
 #include <sched.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -23,12 +22,10 @@ static void join_owner(int network)
 {
     int below = -1, at = ioctl(network, NS_GET_USERNS);
     for (int above; at >= 0 && (above = ioctl(at, NS_GET_PARENT)) >= 0; at = above) {
-        if (below >= 0)
-            close(below);
+        kernel_close(&below);
         below = at;
     }
-    if (at >= 0)
-        close(at);
+    kernel_close(&at);
     if (below >= 0) {
         setns(below, CLONE_NEWUSER); /* if not, the network refuses us again */
         close(below);
@@ -48,8 +45,7 @@ static int open_network(const struct real_cluster *lab, size_t node, struct erro
                             "clients can't enter the network of %s: %s; this needs root, unless "
                             "all nodes are in one user namespace that you own",
                             cluster_node_name(lab, node), strerror(errno));
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&fd);
     return code;
 }
 
@@ -146,8 +142,7 @@ void site_free(struct cluster_site *site)
     while (site) {
         struct cluster_site *before = site->before;
         close(site->network);
-        if (site->process >= 0)
-            close(site->process);
+        kernel_close(&site->process);
         free(site);
         site = before;
     }

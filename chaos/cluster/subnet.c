@@ -7,6 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/random.h"
 
 enum { A_FIRST = 16, A_COUNT = 224, B_COUNT = 256, SUBNETS = A_COUNT * B_COUNT };
@@ -54,9 +55,7 @@ int subnet_take(uint64_t hint, struct subnet *subnet, struct error *error)
 
 void subnet_release(struct subnet *subnet)
 {
-    if (subnet->lock >= 0)
-        close(subnet->lock);
-    subnet->lock = -1;
+    kernel_close(&subnet->lock);
 }
 
 static const char *format(const struct subnet *subnet, size_t host, char *buffer)

@@ -1,8 +1,5 @@
 /* This is the driver for apkv, which speaks the Redis protocol (chaos/workload/exchange.h). */
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "chaos/driver/driver.h"
 #include "chaos/driver/resp_client.h"

@@ -102,7 +102,8 @@ json_t *driver_build_request(const struct history_operation *operation)
 }
 
 /* Also as a text, for many clients have nothing else. */
-bool driver_read_number(const json_t *value, int64_t *number)
+/* Reads an integer, or a string that holds one. */
+static bool driver_read_number(const json_t *value, int64_t *number)
 {
     const char *text = json_string_value(value);
     char *end;

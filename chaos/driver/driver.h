@@ -145,8 +145,6 @@ void driver_interpret_txn(struct history_operation *operation, bool sent, const 
 /* What its answer means. answer: the body; NULL: none came, and message tells why. */
 void driver_interpret_response(struct history_operation *operation, bool sent, const json_t *answer,
                                const char *message);
-/* A whole number, or the text of one. */
-bool driver_read_number(const json_t *value, int64_t *number);
 /* The elements in an answer to `read` or `final`. -EPROTO; the caller frees *values. */
 int driver_read_elements(const json_t *answer, int64_t **values, size_t *count);
 /* As driver_interpret_response, of an operation that is answered with a list. */

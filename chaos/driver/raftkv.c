@@ -2,8 +2,6 @@
  * is a list under one key, with the additions in the order of Raft's log. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "chaos/driver/driver.h"
 #include "chaos/driver/resp_client.h"

@@ -1,6 +1,5 @@
 /* This is the driver for Redis (chaos/workload/exchange.h). It also queries Sentinel. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -15,7 +15,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "proxy/base/monotonic.h"
 #include "proxy/base/wait.h"
 
 enum { READ_SIZE = 16 * 1024 };

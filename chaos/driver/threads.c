@@ -33,6 +33,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
 #include "chaos/workload/probe.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
 enum { STACK_BYTES = 512 * 1024 };
@@ -350,12 +351,9 @@ static void destroy(struct workload *workload)
     }
     free(workload->clients);
     free(workload->counts);
-    if (workload->stop_fd >= 0)
-        close(workload->stop_fd);
-    if (workload->abort_fd >= 0)
-        close(workload->abort_fd);
-    if (workload->there_fd >= 0)
-        close(workload->there_fd);
+    kernel_close(&workload->stop_fd);
+    kernel_close(&workload->abort_fd);
+    kernel_close(&workload->there_fd);
     pthread_cond_destroy(&workload->hook);
     pthread_mutex_destroy(&workload->lock);
     free(workload);

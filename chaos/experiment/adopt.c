@@ -4,7 +4,6 @@
  *   adopt: [n1=shop/db, n2=4711]   # or a list; severd names the nodes where NODE= is left out
  *
  * The key implies `network: adopt`, which may also be written. */
-#include <stdio.h>
 #include <string.h>
 
 #include "chaos/experiment/reader.h"

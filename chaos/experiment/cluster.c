@@ -1,5 +1,4 @@
 /* This file reads the cluster section, except for what runs on the nodes (launch.c). */
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -176,15 +175,7 @@ static int read_system(const struct reader *reader, const struct document_node *
 
 static int read_first(const struct reader *reader, const struct document_node *node)
 {
-    const char *name;
-    char list[READER_LIST_MAX];
-    int result = reader_line(reader, node, "first", RULESET_NAME_MAX - 1, &name);
-    if (!result && !reader_is_node(reader, name))
-        return reader_refuse(reader, node, "unknown node '%s': write one of %s", name,
-                             reader_node_list(reader, list));
-    if (!result)
-        snprintf(reader->experiment->cluster.first, RULESET_NAME_MAX, "%s", name);
-    return result;
+    return reader_node_name(reader, node, "first", reader->experiment->cluster.first);
 }
 
 static int read_start(const struct reader *reader, const struct document_node *node)

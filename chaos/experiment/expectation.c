@@ -10,7 +10,6 @@
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/typing.h"
-#include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 

@@ -278,3 +278,17 @@ const char *reader_node_list(const struct reader *reader, char *buffer)
     }
     return buffer;
 }
+
+int reader_node_name(const struct reader *reader, const struct document_node *node, const char *key,
+                     char *out)
+{
+    const char *name;
+    char list[READER_LIST_MAX];
+    int result = reader_line(reader, node, key, RULESET_NAME_MAX - 1, &name);
+    if (!result && !reader_is_node(reader, name))
+        return reader_refuse(reader, node, "unknown node '%s': write one of %s", name,
+                             reader_node_list(reader, list));
+    if (!result)
+        snprintf(out, RULESET_NAME_MAX, "%s", name);
+    return result;
+}

@@ -56,6 +56,9 @@ bool reader_is_reserved(const char *name);
 int reader_check_node_name(const struct reader *reader, const struct document_node *node,
                            const char *name);
 bool reader_is_node(const struct reader *reader, const char *name);
+/* Reads the name of one node of the cluster into `out`, which has RULESET_NAME_MAX bytes. */
+int reader_node_name(const struct reader *reader, const struct document_node *node, const char *key,
+                     char *out);
 /* "n1, n2, n3" cut to fit; for messages. Returns buffer. */
 enum { READER_LIST_MAX = 160 };
 const char *reader_node_list(const struct reader *reader, char *buffer);

@@ -3,7 +3,6 @@
  * when the step runs (see chaos/nemesis/select.h), so this file refuses only what is wrong in every
  * run. */
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 

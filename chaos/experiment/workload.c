@@ -140,15 +140,7 @@ static int read_readers(const struct reader *reader, const struct document_node 
 
 static int read_final(const struct reader *reader, const struct document_node *node)
 {
-    const char *name;
-    char list[READER_LIST_MAX];
-    int result = reader_line(reader, node, "final", RULESET_NAME_MAX - 1, &name);
-    if (!result && !reader_is_node(reader, name))
-        return reader_refuse(reader, node, "unknown node '%s': write one of %s", name,
-                             reader_node_list(reader, list));
-    if (!result)
-        snprintf(reader->experiment->workload.final, RULESET_NAME_MAX, "%s", name);
-    return result;
+    return reader_node_name(reader, node, "final", reader->experiment->workload.final);
 }
 
 /* Of the workloads that the system has clients for, or of all. */

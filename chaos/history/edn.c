@@ -317,17 +317,7 @@ static void append_quoted(struct edn value, struct text *out)
 {
     struct text plain = {0};
     edn_append_plain(value, &plain);
-    text_append_bytes(out, "\"", 1);
-    for (size_t i = 0; i < plain.length; i++) {
-        unsigned char byte = (unsigned char)plain.data[i];
-        if (byte == '"' || byte == '\\')
-            text_append(out, "\\%c", byte);
-        else if (byte < ' ')
-            text_append(out, "\\u%04x", byte);
-        else
-            text_append_bytes(out, &byte, 1);
-    }
-    text_append_bytes(out, "\"", 1);
+    text_append_quoted(out, plain.data, plain.length);
     text_free(&plain);
 }
 

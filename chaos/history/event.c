@@ -1,8 +1,6 @@
 /* Events that are written as EDN maps or JSON objects, one after the other or all in one list. */
 #include "chaos/history/event.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 /* Jepsen and its tests attach these fields to operations. None changes what was asked. */
@@ -11,17 +9,6 @@ static const char *const harmless_fields[] = {
     "message",   "trace",        "latency",   "retries",    "op-index", "sub-index",
     "final?",    "end-process?", "txn-id",    "request-id", "op_index", "request_id",
     "wall-time", "timeout",      "host",      "final"};
-
-void event_set_error(const struct event_source *source, size_t line, const char *format, ...)
-{
-    char place[ERROR_PLACE_MAX], message[ERROR_MESSAGE_MAX];
-    va_list args;
-    snprintf(place, sizeof(place), "%.200s:%zu", source->name, line);
-    va_start(args, format);
-    vsnprintf(message, sizeof(message), format, args);
-    va_end(args);
-    error_fill(source->error, -EINVAL, place, "%s", message);
-}
 
 bool event_is_nemesis(struct edn process)
 {

@@ -49,8 +49,8 @@ bool event_is_nemesis(struct edn process);
 
 /* Sets the source's error, with "file:line" as the place, and yields -EINVAL. */
 #define event_refuse(source, line, ...) (event_set_error(source, line, __VA_ARGS__), -EINVAL)
-void event_set_error(const struct event_source *source, size_t line, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+#define event_set_error(source, line, ...)                                                         \
+    error_set_line((source)->error, -EINVAL, (source)->name, line, __VA_ARGS__)
 /* The arguments with which "%.*s" prints the beginning of a value. */
 #define EVENT_QUOTE(value)                                                                         \
     (int)((value).length < 40 ? (value).length : 40), (value).at ? (value).at : ""

@@ -172,20 +172,11 @@ static bool is_utf8(const char *text)
 
 static void append_string(struct text *out, const char *text)
 {
-    bool utf8 = is_utf8(text);
-    text_append_bytes(out, "\"", 1);
-    for (const char *p = text; *p; p++) {
-        unsigned char byte = (unsigned char)*p;
-        if (byte == '"' || byte == '\\')
-            text_append(out, "\\%c", byte);
-        else if (byte < 0x20)
-            text_append(out, "\\u%04x", byte);
-        else if (byte >= 0x80 && !utf8)
-            text_append_bytes(out, "?", 1);
-        else
-            text_append_bytes(out, p, 1);
-    }
-    text_append_bytes(out, "\"", 1);
+    size_t at = out->length;
+    text_append_quoted(out, text, strlen(text));
+    for (bool valid = is_utf8(text); !valid && at < out->length; at++)
+        if ((unsigned char)out->data[at] >= 0x80)
+            out->data[at] = '?';
 }
 
 static void append_number(struct text *out, int64_t value)

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "chaos/history/jepsen.h"
-#include "chaos/history/tally.h"
 #include "proxy/base/hash_table.h"
 #include "proxy/base/sorted.h"
 
@@ -158,21 +157,21 @@ static void intersect_final_reads(struct history *history, const struct ending *
         const struct history_operation *operation = &history->operations[i];
         size_t count;
         if (operation->function == HISTORY_REMOVE && operation->outcome != HISTORY_FAIL)
-            tally_add(&removed, operation->value, 1);
+            hash_table_add(&removed, operation->value, 1);
         if (operation->function == HISTORY_ADD && operation->outcome == HISTORY_OK)
-            tally_add(&added, operation->value, 1);
+            hash_table_add(&added, operation->value, 1);
         if (operation->function != HISTORY_LIST || operation->outcome != HISTORY_OK ||
             operation->invoke_ns < ending->settled || operation->return_ns < ending->last->end)
             continue;
         const int64_t *list = history_list(history, operation, &count);
         for (reads++; count > 0; count--)
-            tally_add(&found, list[count - 1], 1);
+            hash_table_add(&found, list[count - 1], 1);
     }
     size_t kept = 0;
     for (size_t i = 0; i < final->count; i++) {
         int64_t element = final->values[i];
-        if (tally_get(&found, element) >= reads || !tally_get(&added, element) ||
-            tally_get(&removed, element))
+        if (hash_table_count(&found, element) >= reads || !hash_table_count(&added, element) ||
+            hash_table_count(&removed, element))
             final->values[kept++] = element;
     }
     final->count = kept;
@@ -193,12 +192,12 @@ static size_t count_unverified(struct history_file *file, const struct call *cal
         bool ok = call->outcome == HISTORY_OK;
         matters |= !call->function->has_argument && call->invoke > ending->settled;
         if (ok && call->function->function == HISTORY_DEQUEUE && call->end > ending->last->end)
-            tally_add(&dequeued, number_of(file, call->result), 1);
+            hash_table_add(&dequeued, number_of(file, call->result), 1);
     }
     for (const struct call *call = ending->last + 1; matters && call < calls + count; call++)
         unverified += call->outcome == HISTORY_OK && call->function->has_argument &&
                       call->invoke > ending->last->end &&
-                      tally_add(&dequeued, number_of(file, call->argument), -1) < 0;
+                      hash_table_add(&dequeued, number_of(file, call->argument), -1) < 0;
     hash_table_free(&dequeued);
     return unverified;
 }

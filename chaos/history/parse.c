@@ -31,17 +31,8 @@ struct parser {
     struct error *error;
 };
 
-static int __attribute__((format(printf, 2, 3)))
-refuse(const struct parser *parser, const char *format, ...)
-{
-    char place[ERROR_PLACE_MAX], message[ERROR_MESSAGE_MAX];
-    va_list args;
-    snprintf(place, sizeof(place), "%.200s:%zu", parser->file, parser->line);
-    va_start(args, format);
-    vsnprintf(message, sizeof(message), format, args);
-    va_end(args);
-    return error_set_at(parser->error, -EINVAL, place, "%s", message);
-}
+#define refuse(parser, ...)                                                                        \
+    error_set_line((parser)->error, -EINVAL, (parser)->file, (parser)->line, __VA_ARGS__)
 
 /* A whole number from 0 to maximum. */
 static int read_count(const struct parser *parser, const json_t *line, const char *name,
@@ -175,8 +166,8 @@ static int read_difference(struct parser *parser, const json_t *line,
         answer.removed = numbers + answer.added_count;
         read->function = HISTORY_LIST;
         read->expected = reads_store(parser->history, &answer);
-        tally_add(&parser->difference_lines, read - parser->history->operations,
-                  (int64_t)parser->line);
+        hash_table_add(&parser->difference_lines, read - parser->history->operations,
+                       (int64_t)parser->line);
     }
     free(numbers);
     return fine ? 0
@@ -193,7 +184,7 @@ static int check_differences(struct parser *parser)
     reads_walk_close(&walk);
     if (!walk.broken)
         return 0;
-    parser->line = (size_t)tally_get(&parser->difference_lines, (int64_t)walk.index);
+    parser->line = (size_t)hash_table_count(&parser->difference_lines, (int64_t)walk.index);
     return refuse(parser, "this \"difference\" does not fit the previous read of the same client, "
                           "node and key; a line may be missing");
 }

@@ -99,15 +99,15 @@ static void count_changes(const struct reads_values *before, const int64_t *now,
         while (match < end && before->items[match] != now[i])
             match++;
         if (match == end) {
-            tally_add(changes, now[i], 1);
+            hash_table_add(changes, now[i], 1);
             continue;
         }
         while (old < match)
-            tally_add(changes, before->items[old++], -1);
+            hash_table_add(changes, before->items[old++], -1);
         old++;
     }
     while (old < before->count)
-        tally_add(changes, before->items[old++], -1);
+        hash_table_add(changes, before->items[old++], -1);
 }
 
 /* Returns where it stored the difference, or -1 if that would save less than half of the space. */
@@ -184,7 +184,7 @@ static void push_missing(const struct hash_table *these, const struct hash_table
                          struct reads_values *out)
 {
     for (size_t i = 0; i < these->count; i++)
-        if (these->entries[i].value > 0 && tally_get(others, these->entries[i].key) <= 0)
+        if (these->entries[i].value > 0 && hash_table_count(others, these->entries[i].key) <= 0)
             push(out, these->entries[i].key);
 }
 
@@ -192,7 +192,7 @@ static void take_whole(struct reads_walk *walk, const struct reads_response *ans
 {
     struct hash_table now = {0};
     for (size_t i = 0; i < answer->size; i++)
-        tally_add(&now, answer->added[i], 1);
+        hash_table_add(&now, answer->added[i], 1);
     push_missing(&now, &walk->elements, &walk->entered);
     push_missing(&walk->elements, &now, &walk->left);
     hash_table_free(&walk->elements);
@@ -207,13 +207,13 @@ static void take_difference(struct reads_walk *walk, const struct reads_response
     for (size_t i = 0; i < answer->removed_count; i++)
         walk->broken |= !reads_walk_has(walk, answer->removed[i]);
     for (size_t i = 0; i < answer->added_count; i++) {
-        if (tally_add(&walk->elements, answer->added[i], 1) == 1)
+        if (hash_table_add(&walk->elements, answer->added[i], 1) == 1)
             push(&walk->entered, answer->added[i]);
         else
             walk->duplicates++;
     }
     for (size_t i = 0; i < answer->removed_count; i++) {
-        int64_t count = tally_add(&walk->elements, answer->removed[i], -1);
+        int64_t count = hash_table_add(&walk->elements, answer->removed[i], -1);
         if (count == 0)
             push(&walk->left, answer->removed[i]);
         walk->duplicates -= count > 0;
@@ -248,7 +248,7 @@ bool reads_walk_next(struct reads_walk *walk)
 
 bool reads_walk_has(const struct reads_walk *walk, int64_t element)
 {
-    return tally_get(&walk->elements, element) > 0;
+    return hash_table_count(&walk->elements, element) > 0;
 }
 
 void reads_walk_close(struct reads_walk *walk)

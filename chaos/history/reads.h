@@ -10,7 +10,6 @@
 #define SEVER_CHAOS_HISTORY_READS_H
 
 #include "chaos/history/history.h"
-#include "chaos/history/tally.h"
 #include "proxy/base/hash_table.h"
 
 enum { READS_WHOLE_MAX = 100 }; /* An answer with at most this many elements is stored whole. */

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text.h"
@@ -46,8 +47,7 @@ static int make_given(const char *wanted, char **told, struct error *error)
     int folder = safe_path_make_directory(wanted, &made, error);
     if (folder != -ENOTDIR && (folder < 0 || is_empty(own_path(folder, own))))
         return folder;
-    if (folder >= 0)
-        close(folder);
+    kernel_close(&folder);
     return error_set_at(error, -EEXIST, wanted, "already exists: choose a new or empty directory");
 }
 
@@ -80,8 +80,7 @@ static int make_fresh(const char *name, char **told, struct error *error)
             error_set_at(error, code, text_get(&path), "%s" ELSEWHERE, strerror(-code));
         text_free(&path);
     }
-    if (above >= 0)
-        close(above);
+    kernel_close(&above);
     return code == -EEXIST
                ? error_set_at(error, code, DIRECTORY_FRESH,
                               "has no unused name left for this run: remove old results")

@@ -7,6 +7,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
+
 static int abort_fd = -1;
 static volatile sig_atomic_t caught; /* the signal; 0: none */
 static volatile sig_atomic_t count;
@@ -31,9 +33,7 @@ int signals_open(struct error *error)
 
 void signals_close(void)
 {
-    if (abort_fd >= 0)
-        close(abort_fd);
-    abort_fd = -1;
+    kernel_close(&abort_fd);
 }
 
 void signals_catch(bool catch)

@@ -1,8 +1,6 @@
 /* Runs an experiment in virtual time, for one seed or as a search over many. The result is printed,
  * checked and reported in the same way as that of a real run. */
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "chaos/run/account.h"
 #include "chaos/run/command_support.h"

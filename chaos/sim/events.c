@@ -67,7 +67,7 @@ const struct sim_event *sim_events_first(const struct sim_events *events)
     return late && is_before(late, soon) ? late : soon;
 }
 
-void sim_events_remove(struct sim_events *events, const struct sim_event *first)
+static void sim_events_remove(struct sim_events *events, const struct sim_event *first)
 {
     if (first == events->late)
         remove_from_heap(events);

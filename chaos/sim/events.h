@@ -33,7 +33,6 @@ void sim_events_add(struct sim_events *events, uint64_t at_ns, sim_event_fn *run
 bool sim_events_step(struct sim_events *events, uint64_t until_ns);
 /* The next event, or NULL; it can be removed without running it. */
 const struct sim_event *sim_events_first(const struct sim_events *events);
-void sim_events_remove(struct sim_events *events, const struct sim_event *first);
 void sim_events_free(struct sim_events *events);
 
 /* Something that is to happen once, at a time that may change: that costs an event only when it

@@ -2,7 +2,6 @@
  * that arrives together is thus handled together, and the node can be killed in between. Its
  * messages and responses leave when the turn ends. While it is paused, its input waits as it would
  * in the kernel's buffers. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,6 @@
  *
  * Each event carries the number of its request, and is ignored once that request is over. */
 #include <errno.h>
-#include <string.h>
 
 #include "chaos/sim/world.h"
 

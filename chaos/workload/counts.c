@@ -12,7 +12,9 @@ static size_t significant_length(const char *reason)
     return code ? word : strlen(reason);
 }
 
-bool workload_timed_out(const struct history_operation *operation)
+/* Whether the operation is a read, or an attempt to connect, that got no answer in time. A history
+ * records it as failed because it changed nothing. */
+static bool workload_timed_out(const struct history_operation *operation)
 {
     static const char read[] = "timed out", connect[] = "connect timed out";
     return operation->outcome == HISTORY_FAIL &&

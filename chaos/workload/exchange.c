@@ -1,8 +1,6 @@
 /* This file performs single-request operations and dispatches those that need several. */
 #include "chaos/workload/exchange.h"
 
-#include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

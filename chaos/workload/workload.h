@@ -77,9 +77,6 @@ struct workload_counts { /* of one node; counters only go up */
     uint64_t unsent; /* the client's program was not running; these are not in the history */
     char reason[64]; /* what tells the last refusal or loss */
 };
-/* Whether the operation is a read, or an attempt to connect, that got no answer in time. A history
- * records it as failed because it changed nothing. */
-bool workload_timed_out(const struct history_operation *operation);
 /* Adds what came of an operation. */
 void workload_count(struct workload_counts *counts, const struct history_operation *operation);
 

@@ -24,8 +24,8 @@ int clock_environment_find(struct session *session, const char *node, json_t **f
     *found = NULL;
     json_array_foreach(json_object_get(response, "clocks"), index, clock)
     {
-        text_append(&names, "%s%s", index ? ", " : "", format_string(clock, "node"));
-        if (strcmp(format_string(clock, "node"), node) == 0)
+        text_append(&names, "%s%s", index ? ", " : "", json_text_at(clock, "node"));
+        if (strcmp(json_text_at(clock, "node"), node) == 0)
             *found = json_incref(clock);
     }
     json_decref(response);
@@ -68,7 +68,7 @@ static void put_first(const char *variable, const char *value)
 static int set_environment(struct session *session, const char *node, json_t *clock,
                            const char *library)
 {
-    const char *named = format_string(clock, "page");
+    const char *named = json_text_at(clock, "page");
     struct error reason = {0};
     char *page = realpath(named, NULL);
     int code = page ? clock_program_check_page(page, &reason)
@@ -113,7 +113,7 @@ int clock_environment_prepare(struct session *session, json_t *clock, const char
     bool reached = can_be_shifted(program, library, &needed, anyway ? NULL : &session->error);
     if (!reached && !anyway)
         return EXEC_NOT_EXECUTABLE;
-    code = set_environment(session, format_string(clock, "node"), clock, library);
+    code = set_environment(session, json_text_at(clock, "node"), clock, library);
     if (!code && reached && (traced || needed))
         *launch = (struct clock_launch){clock_tracer_start(getenv(CLOCK_PAGE_ENVIRONMENT)),
                                         needed && !anyway};

@@ -32,7 +32,7 @@ void clock_survey_processes(json_t *clocks)
     json_array_foreach(clocks, index, clock)
     {
         json_t *processes = json_array();
-        if (realpath(format_string(clock, "page"), page))
+        if (realpath(json_text_at(clock, "page"), page))
             json_object_set_nocheck(by_page, page, processes);
         json_object_set_new(clock, "processes", processes);
     }

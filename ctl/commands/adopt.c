@@ -20,7 +20,7 @@ static void add_devices(struct table *table, json_t *devices)
     for (size_t i = 0; i < json_array_size(devices); i++) {
         json_t *device = json_array_get(devices, i),
                *addresses = json_object_get(device, "addresses");
-        text_append(&text, "%s%s", i ? ", " : "", format_string(device, "name"));
+        text_append(&text, "%s%s", i ? ", " : "", json_text_at(device, "name"));
         for (size_t j = 0; json_is_string(json_array_get(addresses, j)); j++)
             text_append(&text, " %s", json_string_value(json_array_get(addresses, j)));
         lost += format_number(device, "lost");
@@ -32,11 +32,10 @@ static void add_devices(struct table *table, json_t *devices)
 
 static void add_row(struct table *table, json_t *node)
 {
-    const char *state = format_string(node, "state"), *container = format_string(node, "container");
-    table_add(table, TABLE_PLAIN, "%s", format_string(node, "name"));
+    const char *state = json_text_at(node, "state"), *container = json_text_at(node, "container");
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(node, "name"));
     table_add(table, strcmp(state, "adopted") == 0 ? TABLE_GREEN : TABLE_RED, "%s", state);
-    table_add(table, TABLE_PLAIN, "%s",
-              container[0] ? container : format_string(node, "namespace"));
+    table_add(table, TABLE_PLAIN, "%s", container[0] ? container : json_text_at(node, "namespace"));
     add_devices(table, json_object_get(node, "devices"));
 }
 
@@ -44,9 +43,9 @@ static void format_bypasses(struct text *text, json_t *nodes)
 {
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         json_t *node = json_array_get(nodes, i);
-        if (format_string(node, "bypass")[0])
+        if (json_text_at(node, "bypass")[0])
             text_append(text, "warning: traffic may bypass a partition of %s: %s\n",
-                        format_string(node, "name"), format_string(node, "bypass"));
+                        json_text_at(node, "name"), json_text_at(node, "bypass"));
     }
 }
 
@@ -75,12 +74,12 @@ static void format_adopted(struct text *text, json_t *response, bool colour)
     table_end(&table, colour, text);
     text_append(
         text, "intercepted by %s; all other addresses belong to the nodes host, peers and world\n",
-        format_string(response, "way"));
+        json_text_at(response, "way"));
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         json_t *node = json_array_get(nodes, i);
-        if (format_string(node, "problem")[0])
-            text_append(text, "%s: %s\n", format_string(node, "name"),
-                        format_string(node, "problem"));
+        if (json_text_at(node, "problem")[0])
+            text_append(text, "%s: %s\n", json_text_at(node, "name"),
+                        json_text_at(node, "problem"));
     }
     format_bypasses(text, nodes);
     if (format_number(response, "lapses")) {

@@ -50,7 +50,7 @@ static bool is_node(json_t *lab, const char *name)
     size_t index;
     json_array_foreach(json_object_get(lab, "nodes"), index, node)
     {
-        if (strcmp(format_string(node, "name"), name) == 0)
+        if (strcmp(json_text_at(node, "name"), name) == 0)
             return true;
     }
     return false;

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -37,7 +36,7 @@ static int show_clocks(struct session *session, const char *node)
 
 static void describe_clock(struct text *text, json_t *clock)
 {
-    text_append(text, "clock of %s: ", format_string(clock, "node"));
+    text_append(text, "clock of %s: ", json_text_at(clock, "node"));
     format_clock_shift(text, clock);
 }
 

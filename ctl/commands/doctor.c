@@ -12,7 +12,7 @@ static void append_lacking(struct text *text, json_t *response)
     json_array_foreach(checks, index, check)
     {
         if (!format_true(check, "ok") && format_true(check, "needed"))
-            text_append(text, "%s%s", text->length ? ", " : "", format_string(check, "name"));
+            text_append(text, "%s%s", text->length ? ", " : "", json_text_at(check, "name"));
     }
 }
 

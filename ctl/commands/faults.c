@@ -31,11 +31,11 @@ static void print_fault(struct session *session, json_t *fault, const char *plac
         return;
     }
     format_fault_parameters(&parameters, fault);
-    text_append(&session->out, "%s on %s%s%s as %s", format_string(fault, "type"), place,
-                parameters.length ? ": " : "", text_get(&parameters), format_string(fault, "name"));
+    text_append(&session->out, "%s on %s%s%s as %s", json_text_at(fault, "type"), place,
+                parameters.length ? ": " : "", text_get(&parameters), json_text_at(fault, "name"));
     format_span(&session->out, fault);
     session_end_line(session);
-    append_applied(&session->out, format_string(fault, "applied"));
+    append_applied(&session->out, json_text_at(fault, "applied"));
     text_free(&parameters);
 }
 
@@ -121,7 +121,7 @@ static int change_fault(struct session *session, const struct arguments *argumen
     }
     session_path(path, "faults", arguments->words[2]);
     code = session_request(session, "GET", path, NULL, &fault);
-    if (!code && (ruleset_parse_fault_type(format_string(fault, "type"), &type, &session->error) ||
+    if (!code && (ruleset_parse_fault_type(json_text_at(fault, "type"), &type, &session->error) ||
                   target_parse_span(arguments, body, &session->error) ||
                   fault_words_read_changes(type, arguments->words + 3, arguments->word_count - 3,
                                            arguments, body, &session->error)))

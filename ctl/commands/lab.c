@@ -27,7 +27,7 @@ static const struct wire_lab_member host = {
 /* What severd warns of in a node or a port. */
 static void pass_warning(json_t *made)
 {
-    char *warning = plain_copy(format_string(made, "warning"), PLAIN_LINE);
+    char *warning = plain_copy(json_text_at(made, "warning"), PLAIN_LINE);
     if (warning[0])
         fprintf(stderr, "severctl: %s\n", warning);
     free(warning);
@@ -175,7 +175,7 @@ static void append_node(struct text *text, json_t *nodes, size_t index)
 {
     json_t *node = json_array_get(nodes, index);
     json_t *address = json_array_get(json_object_get(node, "addresses"), 0);
-    text_append(text, "%s%s %s", format_string(node, "name"),
+    text_append(text, "%s%s %s", json_text_at(node, "name"),
                 format_true(node, "host") ? " (this host)" : "",
                 json_is_string(address) ? json_string_value(address) : "");
 }
@@ -199,9 +199,9 @@ static void append_nodes(struct text *text, json_t *nodes)
 static void print_up(struct session *session, json_t *lab, bool ipv6_wanted)
 {
     json_t *nodes = json_object_get(lab, "nodes");
-    const char *first = format_string(json_array_get(nodes, 0), "name"), *second = first;
+    const char *first = json_text_at(json_array_get(nodes, 0), "name"), *second = first;
     if (json_array_size(nodes) > 1)
-        second = format_string(json_array_get(nodes, 1), "name");
+        second = json_text_at(json_array_get(nodes, 1), "name");
     text_append(&session->out, "lab up: ");
     append_nodes(&session->out, nodes);
     session_end_line(session);
@@ -302,7 +302,7 @@ static int lab_add(struct session *session, const struct arguments *arguments)
     } else {
         json_t *address = json_array_get(json_object_get(node, "addresses"), 0);
         text_append(&session->out, "node %s added to the lab as a %s at %s", member.name,
-                    format_string(node, "kind"),
+                    json_text_at(node, "kind"),
                     json_is_string(address) ? json_string_value(address) : "no address");
         session_end_line(session);
     }
@@ -342,11 +342,11 @@ static int add_port(struct session *session, const struct wire_lab_port *port)
     json_decref(body);
     if (code)
         return code;
-    const char *listen = format_string(made, "listen");
+    const char *listen = json_text_at(made, "listen");
     if (session->json)
         session_print_json(session, made);
     else if (port->out[0])
-        text_append(&session->out, "%s forwards to %s\n", listen, format_string(made, "out"));
+        text_append(&session->out, "%s forwards to %s\n", listen, json_text_at(made, "out"));
     else
         text_append(&session->out, "%s forwards to %s port %u\n", listen, port->node, port->port);
     code = session_write(session); /* the address stays the first word of all that is printed */

@@ -5,8 +5,8 @@
 
 static void describe_node(struct text *text, json_t *node)
 {
-    text_append(text, "node %s added as a %s", format_string(node, "name"),
-                format_string(node, "kind"));
+    text_append(text, "node %s added as a %s", json_text_at(node, "name"),
+                json_text_at(node, "kind"));
 }
 
 static int add_node(struct session *session, const struct arguments *arguments)

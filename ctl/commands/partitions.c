@@ -43,7 +43,7 @@ static int report(struct session *session, json_t *partition, const char *verb, 
         return SESSION_DONE;
     }
     struct text *out = &session->out;
-    text_append(out, "%s %s as %s", verb, target, format_string(partition, "name"));
+    text_append(out, "%s %s as %s", verb, target, json_text_at(partition, "name"));
     format_span(out, partition);
     if (counted) {
         text_append(out, ": ");
@@ -52,9 +52,9 @@ static int report(struct session *session, json_t *partition, const char *verb, 
     }
     session_end_line(session);
     json_t *mechanism = json_object_get(partition, "mechanism");
-    const char *tcp = format_string(mechanism, "tcp");
+    const char *tcp = json_text_at(mechanism, "tcp");
     bool packets = json_object_get(mechanism, "lab") || json_object_get(mechanism, "adopted");
-    const char *applied = format_string(mechanism, "applied");
+    const char *applied = json_text_at(mechanism, "applied");
     if (applied[0])
         text_append(out, "applies to %s\n", applied);
     else if (strncmp(tcp, "stall", 5) == 0 && (!packets || has_routes(session)))
@@ -130,8 +130,8 @@ int run_heal(struct session *session, const struct arguments *arguments)
     bool named = false;
     json_array_foreach(json_object_get(response, "partitions"), index, partition)
     {
-        text_append(&names, "%s%s", index ? ", " : "healed ", format_string(partition, "name"));
-        named |= name && strcmp(format_string(partition, "name"), name) == 0;
+        text_append(&names, "%s%s", index ? ", " : "healed ", json_text_at(partition, "name"));
+        named |= name && strcmp(json_text_at(partition, "name"), name) == 0;
     }
     json_decref(response);
     code = named ? heal_one(session, name)

@@ -35,7 +35,7 @@ static bool has_node(json_t *ruleset, const char *name)
     json_t *nodes = json_object_get(ruleset, "nodes"), *node;
     size_t index;
     json_array_foreach(nodes, index,
-                       node) if (strcmp(format_string(node, "name"), name) == 0) return true;
+                       node) if (strcmp(json_text_at(node, "name"), name) == 0) return true;
     return false;
 }
 
@@ -57,7 +57,7 @@ static int check_nodes(struct session *session, const char *path, const struct r
 
 static bool is_of_regions(json_t *fault)
 {
-    return strncmp(format_string(fault, "name"), REGIONS_PREFIX, strlen(REGIONS_PREFIX)) == 0;
+    return strncmp(json_text_at(fault, "name"), REGIONS_PREFIX, strlen(REGIONS_PREFIX)) == 0;
 }
 
 /* Puts the faults in front of the ruleset's, in place of those of regions. How many those were. */

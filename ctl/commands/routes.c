@@ -5,9 +5,9 @@
 
 static void describe_route(struct text *text, json_t *route)
 {
-    text_append(text, "route %s: %s %s -> %s", format_string(route, "name"),
-                format_string(route, "protocol"), format_string(route, "listening"),
-                format_string(route, "upstream"));
+    text_append(text, "route %s: %s %s -> %s", json_text_at(route, "name"),
+                json_text_at(route, "protocol"), json_text_at(route, "listening"),
+                json_text_at(route, "upstream"));
 }
 
 static int add_route(struct session *session, const struct arguments *arguments)
@@ -26,7 +26,7 @@ static int add_route(struct session *session, const struct arguments *arguments)
 
 static void describe_enabled(struct text *text, json_t *route)
 {
-    text_append(text, "route %s %s", format_string(route, "name"),
+    text_append(text, "route %s %s", json_text_at(route, "name"),
                 format_true(route, "enabled") ? "enabled" : "disabled");
 }
 

@@ -29,7 +29,7 @@ static int upload(struct session *session, json_t *body, bool *added)
     int code = session_request(session, "POST", "/v1/tables", body, NULL);
     *added = code == SESSION_DONE;
     if (session->error.code != -EEXIST ||
-        !has_values(session, format_string(body, "name"), json_object_get(body, "values")))
+        !has_values(session, json_text_at(body, "name"), json_object_get(body, "values")))
         return code;
     session->error = (struct error){0};
     return SESSION_DONE;
@@ -41,7 +41,7 @@ int tables_upload(struct session *session, enum table_text_kind kind, const char
     json_t *body = table_file_read(kind, file, NULL, &session->error);
     if (!body)
         return SESSION_USAGE;
-    snprintf(name, RULESET_NAME_MAX, "%s", format_string(body, "name"));
+    snprintf(name, RULESET_NAME_MAX, "%s", json_text_at(body, "name"));
     int code = upload(session, body, added);
     const char *slash = strrchr(file, '/'), *whole = slash ? slash + 1 : file;
     if (session->error.code == -EEXIST && strcmp(whole, name) != 0 &&
@@ -62,7 +62,7 @@ int tables_upload(struct session *session, enum table_text_kind kind, const char
 
 static void describe_table(struct text *text, json_t *table)
 {
-    text_append(text, "table %s: ", format_string(table, "name"));
+    text_append(text, "table %s: ", json_text_at(table, "name"));
     format_count(text, (int64_t)json_array_size(json_object_get(table, "values")), "value");
 }
 

@@ -91,7 +91,7 @@ void format_fault_parameters(struct text *text, json_t *fault)
     struct formatting formatting = {.text = text, .fault = fault, .begin = text->length};
     struct error ignored;
     size_t count;
-    if (ruleset_parse_fault_type(format_string(fault, "type"), &formatting.type, &ignored))
+    if (ruleset_parse_fault_type(json_text_at(fault, "type"), &formatting.type, &ignored))
         return; /* a newer severd's */
     const struct fault_verb *verb = &fault_type_of(formatting.type)->verb;
     const struct ruleset_parameter *parameters = ruleset_parameters(formatting.type, &count);

@@ -9,12 +9,6 @@
 #include "proxy/base/units.h"
 #include "proxy/wire/codec.h"
 
-const char *format_string(json_t *object, const char *key)
-{
-    const char *value = json_string_value(json_object_get(object, key));
-    return value ? value : "";
-}
-
 int64_t format_number(json_t *object, const char *key)
 {
     return json_integer_value(json_object_get(object, key));
@@ -69,10 +63,10 @@ void format_uptime(struct text *text, uint64_t uptime_ns)
 
 void format_fault_place(struct text *text, json_t *fault)
 {
-    const char *route = format_string(fault, "route");
-    const char *direction = format_string(fault, "direction");
+    const char *route = json_text_at(fault, "route");
+    const char *direction = json_text_at(fault, "direction");
     if (!route[0])
-        text_append(text, "%s", format_string(fault, "link"));
+        text_append(text, "%s", json_text_at(fault, "link"));
     else if (!direction[0] || strcmp(direction, "both") == 0)
         text_append(text, "route %s", route);
     else
@@ -140,8 +134,8 @@ static void append_changes(struct text *text, json_t *data)
 {
     json_t *changes = json_object_get(data, "changes"), *change;
     size_t index;
-    if (format_string(data, "by")[0])
-        text_append(text, " by %s", format_string(data, "by"));
+    if (json_text_at(data, "by")[0])
+        text_append(text, " by %s", json_text_at(data, "by"));
     json_array_foreach(changes, index, change)
         text_append(text, "%s %s", index ? ";" : ":", json_string_value(change));
 }

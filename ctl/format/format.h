@@ -9,10 +9,10 @@
 
 #include <jansson.h>
 
+#include "proxy/base/json_text.h"
 #include "proxy/base/text.h"
 
-/* object[key], "" or 0 or false when it isn't there. */
-const char *format_string(json_t *object, const char *key);
+/* These return object[key], or 0 or false if it is missing. */
 int64_t format_number(json_t *object, const char *key);
 bool format_true(json_t *object, const char *key);
 

@@ -50,7 +50,7 @@ static void append_restart_hint(struct text *text, json_t *lab)
         struct wire_process process;
         if (is_process_down(node, &process) && process.state == WIRE_PROCESS_EXITED) {
             text_append(text, "\nTo start a process again, run: severctl lab restart %s\n",
-                        format_string(node, "name"));
+                        json_text_at(node, "name"));
             return;
         }
     }
@@ -66,8 +66,8 @@ static void append_nodes(struct text *text, json_t *lab, bool colour)
     json_array_foreach(json_object_get(lab, "nodes"), index, node)
     {
         int64_t lost = format_number(node, "lost");
-        table_add(&table, TABLE_PLAIN, "%s", format_string(node, "name"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(node, "kind"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(node, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(node, "kind"));
         add_state(&table, node);
         add_addresses(&table, node);
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(node, "pid"));
@@ -78,7 +78,7 @@ static void append_nodes(struct text *text, json_t *lab, bool colour)
 
 static bool leads_out(json_t *port)
 {
-    return format_string(port, "out")[0] != '\0';
+    return json_text_at(port, "out")[0] != '\0';
 }
 
 static void append_ports(struct text *text, json_t *ports, bool colour)
@@ -95,8 +95,8 @@ static void append_ports(struct text *text, json_t *ports, bool colour)
     {
         if (leads_out(port))
             continue;
-        table_add(&table, TABLE_PLAIN, "%s", format_string(port, "listen"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(port, "node"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(port, "listen"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(port, "node"));
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(port, "port"));
     }
     table_end(&table, colour, text);
@@ -111,15 +111,15 @@ static void append_gateway(struct text *text, json_t *lab)
     json_array_foreach(json_object_get(lab, "nodes"), index, node)
     {
         if (format_true(node, "host") && format_true(node, "running"))
-            text_append(&lines, "%s is this host\n", format_string(node, "name"));
-        if (format_string(node, "warning")[0])
-            text_append(&lines, "%s\n", format_string(node, "warning"));
+            text_append(&lines, "%s is this host\n", json_text_at(node, "name"));
+        if (json_text_at(node, "warning")[0])
+            text_append(&lines, "%s\n", json_text_at(node, "warning"));
     }
     json_array_foreach(json_object_get(lab, "ports"), index, port)
     {
         if (leads_out(port))
-            text_append(&lines, "%s forwards to %s\n", format_string(port, "listen"),
-                        format_string(port, "out"));
+            text_append(&lines, "%s forwards to %s\n", json_text_at(port, "listen"),
+                        json_text_at(port, "out"));
     }
     if (text_get(&lines)[0])
         text_append(text, "\n%s", text_get(&lines));
@@ -151,13 +151,13 @@ void format_lab_connections(struct text *text, json_t *response, bool colour)
                                               ">RETRANSMITS", NULL});
     json_array_foreach(connections, index, connection)
     {
-        const char *cut = format_string(connection, "cut"), *to = format_string(connection, "to");
+        const char *cut = json_text_at(connection, "cut"), *to = json_text_at(connection, "to");
         bool is_cut = strcmp(cut, "none") != 0;
-        table_add(&table, TABLE_PLAIN, "%s", format_string(connection, "node"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(connection, "local"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(connection, "remote"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(connection, "node"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(connection, "local"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(connection, "remote"));
         table_add(&table, TABLE_PLAIN, "%s", to[0] ? to : "-");
-        table_add(&table, TABLE_PLAIN, "%s", format_string(connection, "state"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(connection, "state"));
         table_add(&table, is_cut ? TABLE_RED : TABLE_PLAIN, "%s", cut);
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(connection, "retransmits"));
     }

@@ -41,11 +41,11 @@ static uint64_t per_second(json_t *now, json_t *before, const char *key, uint64_
 static json_t *find_before(json_t *response, json_t *link, size_t index)
 {
     json_t *links = json_object_get(response, "links"), *other = json_array_get(links, index);
-    const char *name = format_string(link, "link");
-    if (!response || strcmp(format_string(other, "link"), name) == 0)
+    const char *name = json_text_at(link, "link");
+    if (!response || strcmp(json_text_at(other, "link"), name) == 0)
         return other;
     json_array_foreach(links, index,
-                       other) if (strcmp(format_string(other, "link"), name) == 0) return other;
+                       other) if (strcmp(json_text_at(other, "link"), name) == 0) return other;
     return NULL;
 }
 
@@ -112,7 +112,7 @@ static void append_delay(struct text *text, json_t *faults, json_t *by_name)
     {
         json_t *fault = json_object_get(by_name, json_string_value(name));
         uint64_t jitter_ns = (uint64_t)format_number(fault, "jitter_ns");
-        if (strcmp(format_string(fault, "type"), "latency") != 0)
+        if (strcmp(json_text_at(fault, "type"), "latency") != 0)
             continue;
         text_append(text, "%s%s", text->length ? "+" : "",
                     units_format_duration((uint64_t)format_number(fault, "delay_ns"), buffer));
@@ -140,7 +140,7 @@ static void add_row(struct table *table, const struct live_row *row, json_t *by_
     static const enum table_colour colours[] = {TABLE_RED, TABLE_YELLOW, TABLE_GREEN};
     json_t *faults = json_object_get(row->link, "faults");
     struct text cell = {0};
-    table_add(table, TABLE_PLAIN, "%s", format_string(row->link, "link"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(row->link, "link"));
     table_add(table, colours[row->rank], "%s", row->rank ? "open" : "cut");
     table_add(table, TABLE_PLAIN, "%" PRIu64, row->units_per_s);
     live_format_rate(&cell, row->bytes_per_s);
@@ -170,7 +170,7 @@ static json_t *index_faults(json_t *response)
     json_t *by_name = json_object(), *fault;
     size_t index;
     json_array_foreach(json_object_get(response, "faults"), index, fault)
-        json_object_set(by_name, format_string(fault, "name"), fault);
+        json_object_set(by_name, json_text_at(fault, "name"), fault);
     return by_name;
 }
 

@@ -45,11 +45,11 @@ static void append_cut_summary(struct text *text, json_t *status)
     if (cut) {
         text_append(text, "cut method   ");
         if (json_object_get(cut, "lab"))
-            text_append(text, "the lab: %s; ", format_string(cut, "lab"));
+            text_append(text, "the lab: %s; ", json_text_at(cut, "lab"));
         if (json_object_get(cut, "adopted"))
-            text_append(text, "adopted nodes: %s; ", format_string(cut, "adopted"));
-        text_append(text, "TCP routes: %s; UDP routes: %s\n", format_string(cut, "tcp"),
-                    format_string(cut, "udp"));
+            text_append(text, "adopted nodes: %s; ", json_text_at(cut, "adopted"));
+        text_append(text, "TCP routes: %s; UDP routes: %s\n", json_text_at(cut, "tcp"),
+                    json_text_at(cut, "udp"));
     }
 }
 
@@ -72,7 +72,7 @@ static void append_ending(struct text *text, json_t *ending)
             text_append(text, ", and %zu more", count - index);
             break;
         }
-        text_append(text, "%s%s in ", index ? ", " : "expires      ", format_string(thing, "name"));
+        text_append(text, "%s%s in ", index ? ", " : "expires      ", json_text_at(thing, "name"));
         append_left(text, thing);
     }
     if (count)
@@ -99,8 +99,8 @@ void format_status(struct text *text, json_t *status, const char *url)
 {
     json_t *connections = json_object_get(status, "connections");
     json_t *sessions = json_object_get(status, "sessions");
-    text_append(text, "%s %s at %s, pid %" PRId64 ", ", format_string(status, "program"),
-                format_string(status, "program_version"), url, format_number(status, "pid"));
+    text_append(text, "%s %s at %s, pid %" PRId64 ", ", json_text_at(status, "program"),
+                json_text_at(status, "program_version"), url, format_number(status, "pid"));
     format_count(text, format_number(status, "workers"), "worker");
     text_append(text, ", up ");
     format_uptime(text, (uint64_t)format_number(status, "uptime_ns"));
@@ -139,8 +139,8 @@ void format_nodes(struct text *text, json_t *response, bool colour)
     table_begin(&table, (const char *const[]){"NODE", "KIND", "ADDRESSES", NULL});
     json_array_foreach(nodes, index, node)
     {
-        table_add(&table, TABLE_PLAIN, "%s", format_string(node, "name"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(node, "kind"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(node, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(node, "kind"));
         ADD_CELL(&table, TABLE_PLAIN, append_names(&cell, json_object_get(node, "addresses")));
     }
     table_end(&table, colour, text);
@@ -151,7 +151,7 @@ static void add_link_state(struct table *table, json_t *link)
     bool open = format_true(link, "open");
     bool slowed = json_array_size(json_object_get(link, "faults")) > 0;
     enum table_colour colour = !open ? TABLE_RED : slowed ? TABLE_YELLOW : TABLE_GREEN;
-    table_add(table, TABLE_PLAIN, "%s", format_string(link, "link"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(link, "link"));
     table_add(table, colour, "%s", open ? "open" : "cut");
     ADD_CELL(table, TABLE_PLAIN, append_names(&cell, json_object_get(link, "partitions")));
     ADD_CELL(table, TABLE_PLAIN, append_names(&cell, json_object_get(link, "faults")));
@@ -199,13 +199,13 @@ void format_links(struct text *text, json_t *response, bool colour)
 
 static void add_route(struct table *table, json_t *route)
 {
-    const char *failure = format_string(route, "error");
-    const char *listening = format_string(route, "listening");
-    table_add(table, TABLE_PLAIN, "%s", format_string(route, "name"));
-    table_add(table, TABLE_PLAIN, "%s", format_string(route, "protocol"));
-    table_add(table, TABLE_PLAIN, "%s", listening[0] ? listening : format_string(route, "listen"));
-    table_add(table, TABLE_PLAIN, "%s", format_string(route, "upstream"));
-    const char *from = format_string(route, "from"), *to = format_string(route, "to");
+    const char *failure = json_text_at(route, "error");
+    const char *listening = json_text_at(route, "listening");
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(route, "name"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(route, "protocol"));
+    table_add(table, TABLE_PLAIN, "%s", listening[0] ? listening : json_text_at(route, "listen"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(route, "upstream"));
+    const char *from = json_text_at(route, "from"), *to = json_text_at(route, "to");
     table_add(table, TABLE_PLAIN, "%s", from[0] ? from : "by address");
     table_add(table, TABLE_PLAIN, "%s", to[0] ? to : "-");
     if (failure[0])
@@ -258,8 +258,8 @@ void format_partitions(struct text *text, json_t *response, bool colour)
     table_begin(&table, (const char *const[]){"PARTITION", "SET BY", "SET AT", "LINKS CUT", NULL});
     json_array_foreach(partitions, index, partition)
     {
-        table_add(&table, TABLE_RED, "%s", format_string(partition, "name"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(partition, "set_by"));
+        table_add(&table, TABLE_RED, "%s", json_text_at(partition, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(partition, "set_by"));
         ADD_CELL(&table, TABLE_PLAIN, append_moment(&cell, partition));
         ADD_CELL(&table, TABLE_PLAIN,
                  format_links_short(&cell, json_object_get(partition, "links"), LINKS_SHOWN));
@@ -280,14 +280,14 @@ void format_faults(struct text *text, json_t *response, bool colour)
                                               "SET BY", "SET AT", "APPLIES TO", NULL});
     json_array_foreach(faults, index, fault)
     {
-        table_add(&table, TABLE_YELLOW, "%s", format_string(fault, "name"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(fault, "type"));
+        table_add(&table, TABLE_YELLOW, "%s", json_text_at(fault, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(fault, "type"));
         ADD_CELL(&table, TABLE_PLAIN, format_fault_place(&cell, fault));
         ADD_CELL(&table, TABLE_PLAIN, format_fault_parameters(&cell, fault));
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(fault, "touched"));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(fault, "set_by"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(fault, "set_by"));
         ADD_CELL(&table, TABLE_PLAIN, append_moment(&cell, fault));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(fault, "applied"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(fault, "applied"));
     }
     table_end(&table, colour, text);
 }
@@ -310,12 +310,12 @@ void format_clock_processes(struct text *text, json_t *response, bool colour)
             if (count++ == 0)
                 table_begin(&table, (const char *const[]){"NODE", ">PID", "PROGRAM", "READS VIA",
                                                           "WAITS VIA", "PROBLEM", NULL});
-            table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "node"));
+            table_add(&table, TABLE_PLAIN, "%s", json_text_at(clock, "node"));
             table_add(&table, TABLE_PLAIN, "%d", (int)format_number(process, "pid"));
-            table_add(&table, TABLE_PLAIN, "%s", format_string(process, "name"));
+            table_add(&table, TABLE_PLAIN, "%s", json_text_at(process, "name"));
             add_means(&table, process, "readings", "NOTHING");
             add_means(&table, process, "waits", "nothing");
-            table_add(&table, TABLE_PLAIN, "%s", format_string(process, "why"));
+            table_add(&table, TABLE_PLAIN, "%s", json_text_at(process, "why"));
         }
     }
     if (count == 0)
@@ -351,10 +351,10 @@ void format_clocks(struct text *text, json_t *response, bool colour)
     json_array_foreach(clocks, index, clock)
     {
         bool shifted = format_clock_is_shifted(clock);
-        table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "node"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(clock, "node"));
         ADD_CELL(&table, shifted ? TABLE_YELLOW : TABLE_GREEN, format_clock_shift(&cell, clock));
         ADD_CELL(&table, TABLE_PLAIN, append_measured(&cell, clock));
-        table_add(&table, TABLE_PLAIN, "%s", format_string(clock, "page"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(clock, "page"));
     }
     table_end(&table, colour, text);
     format_clock_processes(text, response, colour);
@@ -372,7 +372,7 @@ void format_tables(struct text *text, json_t *response, bool colour)
     table_begin(&table, (const char *const[]){"TABLE", ">VALUES", "USED BY", NULL});
     json_array_foreach(tables, index, row)
     {
-        table_add(&table, TABLE_PLAIN, "%s", format_string(row, "name"));
+        table_add(&table, TABLE_PLAIN, "%s", json_text_at(row, "name"));
         table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(row, "value_count"));
         ADD_CELL(&table, TABLE_PLAIN, append_names(&cell, json_object_get(row, "used_by")));
     }
@@ -381,15 +381,15 @@ void format_tables(struct text *text, json_t *response, bool colour)
 
 static void add_check(struct table *table, json_t *check)
 {
-    table_add(table, TABLE_PLAIN, "%s", format_string(check, "name"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(check, "name"));
     if (format_true(check, "ok"))
         table_add(table, TABLE_GREEN, "ok");
     else if (format_true(check, "needed"))
         table_add(table, TABLE_RED, "MISSING");
     else
         table_add(table, TABLE_YELLOW, "no");
-    table_add(table, TABLE_PLAIN, "%s", format_string(check, "found"));
-    table_add(table, TABLE_PLAIN, "%s", format_string(check, "means"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(check, "found"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(check, "means"));
 }
 
 void format_doctor(struct text *text, json_t *response, bool colour)
@@ -402,9 +402,9 @@ void format_doctor(struct text *text, json_t *response, bool colour)
     table_end(&table, colour, text);
     json_array_foreach(checks, index, check)
     {
-        if (format_true(check, "ok") || !format_string(check, "advice")[0])
+        if (format_true(check, "ok") || !json_text_at(check, "advice")[0])
             continue;
         text_append(text, "%s  %s: %s\n", advised++ ? "" : "\nWhat to do:\n",
-                    format_string(check, "name"), format_string(check, "advice"));
+                    json_text_at(check, "name"), json_text_at(check, "advice"));
     }
 }

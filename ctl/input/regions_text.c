@@ -5,7 +5,6 @@
 #include "ctl/input/regions_text.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,17 +29,7 @@ struct reading {
     struct error *error;
 };
 
-static int __attribute__((format(printf, 3, 4)))
-refuse(struct reading *reading, int code, const char *format, ...)
-{
-    char place[32], message[ERROR_MESSAGE_MAX];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(message, sizeof(message), format, args);
-    va_end(args);
-    snprintf(place, sizeof(place), "line %zu", reading->line);
-    return error_set_at(reading->error, code, place, "%s", message);
-}
+#define refuse(from, code, ...) error_set_line((from)->error, code, NULL, (from)->line, __VA_ARGS__)
 
 static int shown(struct word word)
 {

@@ -17,7 +17,7 @@ static int get_process(struct session *session, const char *name, struct wire_pr
     int code = session_request(session, "GET", "/v1/lab", NULL, &lab);
     json_array_foreach(json_object_get(lab, "nodes"), index, node)
     {
-        if (strcmp(format_string(node, "name"), name) == 0)
+        if (strcmp(json_text_at(node, "name"), name) == 0)
             found = json_object_get(node, "process");
     }
     if (!code && wire_decode_process(found, process, NULL) < 0)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "proxy/base/address.h"
+#include "proxy/base/json_text.h"
 #include "proxy/fault/ruleset_text.h"
 
 #define DIGITS "0123456789"
@@ -42,14 +43,9 @@ static int add(struct targets *targets, const char *node, enum target_kind kind,
 
 /* --- responses of container runtimes --- */
 
-static const char *text_of(json_t *json)
-{
-    return json_is_string(json) ? json_string_value(json) : "";
-}
-
 static const char *without_slash(json_t *name)
 {
-    return text_of(name) + (text_of(name)[0] == '/');
+    return json_text(name) + (json_text(name)[0] == '/');
 }
 
 /* Docker also lists what other containers call it, as "/web/db". */
@@ -68,7 +64,7 @@ static const char *label_of(json_t *container, const char *label)
 {
     char key[64];
     snprintf(key, sizeof(key), "com.docker.compose.%s", label);
-    return text_of(json_object_get(json_object_get(container, "Labels"), key));
+    return json_text(json_object_get(json_object_get(container, "Labels"), key));
 }
 
 /* In the order in which they are tried. */
@@ -103,7 +99,7 @@ static bool means(json_t *container, enum meaning meaning, const char *what)
     if (meaning == CONTAINER)
         return strcmp(name_of(container), what) == 0 ||
                (length >= SHORT_ID &&
-                strncmp(text_of(json_object_get(container, "Id")), what, length) == 0);
+                strncmp(json_text(json_object_get(container, "Id")), what, length) == 0);
     if (strcasecmp(label_of(container, "oneoff"), "true") == 0) /* of `compose run` */
         return false;
     return meaning == PROJECT ? means_project(project, what)
@@ -150,7 +146,7 @@ static int by_node(const void *a, const void *b)
 
 static bool is_idle(json_t *container)
 {
-    const char *state = text_of(json_object_get(container, "State"));
+    const char *state = json_text(json_object_get(container, "State"));
     return state[0] && strcmp(state, "running") != 0 && strcmp(state, "paused") != 0;
 }
 
@@ -218,7 +214,7 @@ static json_t *setting_of(json_t *answer, const char *key)
 
 const char *target_network_mode(json_t *answer)
 {
-    return text_of(setting_of(answer, "NetworkMode"));
+    return json_text(setting_of(answer, "NetworkMode"));
 }
 
 bool target_publishes(json_t *answer)
@@ -230,11 +226,11 @@ bool target_publishes(json_t *answer)
 static void add_port(struct target_ports *ports, json_t *binding, uint16_t protocol)
 {
     struct address address;
-    unsigned long port = strtoul(text_of(json_object_get(binding, "HostPort")), NULL, 10);
+    unsigned long port = strtoul(json_text(json_object_get(binding, "HostPort")), NULL, 10);
     struct packet_published published = {.port = (uint16_t)port, .protocol = protocol};
     if (port == 0 || port > UINT16_MAX)
         return;
-    if (address_parse_host(text_of(json_object_get(binding, "HostIp")), &address, NULL) == 0 &&
+    if (address_parse_host(json_text(json_object_get(binding, "HostIp")), &address, NULL) == 0 &&
         !address_is_any(&address))
         address_get_ipv6(&address, published.address.bytes);
     if (ports->count && memcmp(&ports->list[ports->count - 1], &published, sizeof(published)) == 0)
@@ -261,7 +257,7 @@ void target_read_ports(json_t *answer, struct target_ports *ports)
 
 static int read_id(json_t *container, char id[TARGET_ID_MAX])
 {
-    const char *reported = text_of(json_object_get(container, "Id"));
+    const char *reported = json_text(json_object_get(container, "Id"));
     if (strlen(reported) != TARGET_ID_MAX - 1 || !is_made_of(reported, DIGITS "abcdef"))
         return -ENOENT;
     memcpy(id, reported, TARGET_ID_MAX);
@@ -367,7 +363,7 @@ int targets_resolve(struct targets *targets, json_t *words, int stop, struct err
     int result = 0;
     struct lookup lookup = {.runtimes = runtimes_find(), .stop = stop};
     for (size_t i = 0; i < json_array_size(words) && !result; i++) {
-        const char *word = text_of(json_array_get(words, i));
+        const char *word = json_text(json_array_get(words, i));
         if ((result = resolve(targets, &lookup, word, error)))
             error_prefix_place(error, word);
     }

@@ -9,7 +9,6 @@
 
 #include "proxy/base/clock_words.h"
 #include "proxy/base/text.h"
-#include "proxy/base/units.h"
 
 enum { TEXT_MAX = 256 };
 

@@ -9,7 +9,6 @@
 
 #include "proxy/api/metrics.h"
 #include "proxy/api/toxiproxy/http.h"
-#include "proxy/base/units.h"
 #include "proxy/base/version.h"
 
 #define PER_S 1e9

@@ -15,6 +15,18 @@ void error_fill(struct error *error, int code, const char *place, const char *fo
     va_end(args);
 }
 
+int error_set_line(struct error *error, int code, const char *file, size_t line, const char *format,
+                   ...)
+{
+    char place[ERROR_PLACE_MAX], message[ERROR_MESSAGE_MAX];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(message, sizeof(message), format, args);
+    va_end(args);
+    snprintf(place, sizeof(place), "%.200s%s%zu", file ? file : "line", file ? ":" : " ", line);
+    return error_set_at(error, code, place, "%s", message);
+}
+
 void error_prefix_place(struct error *error, const char *outer)
 {
     char inner[ERROR_PLACE_MAX];

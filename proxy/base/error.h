@@ -27,6 +27,9 @@ struct error {
     })
 void error_fill(struct error *error, int code, const char *place, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* Works like error_set. The place is "FILE:LINE", or "line LINE" if `file` is NULL. */
+int error_set_line(struct error *error, int code, const char *file, size_t line, const char *format,
+                   ...) __attribute__((format(printf, 5, 6)));
 
 /* Puts `outer` before the place already there ("outer.inner"), or sets it when there is none. */
 void error_prefix_place(struct error *error, const char *outer);

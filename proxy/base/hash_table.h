@@ -63,6 +63,10 @@ static inline int64_t hash_table_get(const struct hash_table *table, int64_t key
     return slot ? table->entries[slot - 1].value : missing;
 }
 
+/* These use the table to count keys. Adding returns the new count, which may be negative. */
+#define hash_table_add(table, key, change) (*hash_table_at(table, key, 0) += (change))
+#define hash_table_count(table, key) hash_table_get(table, key, 0)
+
 /* Leaves the table empty and ready for use. */
 static inline void hash_table_free(struct hash_table *table)
 {

@@ -27,11 +27,4 @@ static inline uint16_t internet_checksum(const void *bytes, size_t length)
     return (uint16_t)~internet_checksum_fold(internet_checksum_add(0, bytes, length));
 }
 
-/* The checksum of a packet after one of its words was changed (RFC 1624, equation 3). */
-static inline uint16_t internet_checksum_update(uint16_t checksum, uint16_t before, uint16_t after)
-{
-    return (uint16_t)~internet_checksum_fold((uint64_t)(uint16_t)~checksum + (uint16_t)~before +
-                                             after);
-}
-
 #endif

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
+
 enum { LINKS_MAX = 40 }; /* the kernel's own limit */
 
 static bool others_can_write(const struct stat *status)
@@ -30,8 +32,7 @@ int safe_path_open_directory(int parent, const char *name, struct error *error)
     int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &status)) {
         int code = errno;
-        if (fd >= 0)
-            close(fd);
+        kernel_close(&fd);
         return error_set_at(error, -code, name, "%s",
                             code == ENOTDIR ? "it is a symbolic link or not a directory"
                                             : strerror(code));
@@ -115,8 +116,7 @@ static int walk(const char *path, bool *made)
             at = next;
             next = before;
         }
-        if (next >= 0)
-            close(next);
+        kernel_close(&next);
     }
     if (code && at >= 0)
         close(at);
@@ -239,8 +239,7 @@ int safe_path_open_file(const char *path, struct error *error)
         code = -EPERM;
     if (!code)
         return fd;
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&fd);
     return error_set_at(
         error, code, path, "%s",
         code == -EPERM   ? "it must be a regular file with one link that only you or root can write"

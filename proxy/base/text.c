@@ -118,6 +118,21 @@ void text_append_wrapped(struct text *text, const char *words, size_t indent, si
     }
 }
 
+void text_append_quoted(struct text *text, const char *bytes, size_t length)
+{
+    text_append_bytes(text, "\"", 1);
+    for (size_t i = 0; i < length; i++) {
+        unsigned char byte = (unsigned char)bytes[i];
+        if (byte == '"' || byte == '\\')
+            text_append(text, "\\%c", byte);
+        else if (byte < ' ')
+            text_append(text, "\\u%04x", byte);
+        else
+            text_append_bytes(text, &byte, 1);
+    }
+    text_append_bytes(text, "\"", 1);
+}
+
 void text_clear(struct text *text)
 {
     text->length = 0;

@@ -25,6 +25,8 @@ void text_append_bytes(struct text *text, const void *bytes, size_t length);
  * line. The caller has filled `indent` columns of the first line; the other lines are indented by
  * as much. Newlines in the words are kept. Columns are counted in bytes. */
 void text_append_wrapped(struct text *text, const char *words, size_t indent, size_t width);
+/* Appends the bytes as a JSON string. Bytes above 127 are copied as they are. */
+void text_append_quoted(struct text *text, const char *bytes, size_t length);
 void text_clear(struct text *text); /* keeps the memory */
 void text_free(struct text *text);
 

@@ -101,7 +101,5 @@ uint16_t captures_name(struct captures *captures, const char *name);
 /* What became of the packet, "n1->n2 delivered after 80.012 ms", in a buffer of
  * CAPTURE_COMMENT_MAX. by: the record's name. */
 enum { CAPTURE_COMMENT_MAX = 512 };
-void capture_describe(const struct captures *captures, const struct capture_record *record,
-                      const char *by, char *buffer);
 
 #endif

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proxy/base/relaxed.h"
 #include "proxy/capture/internal.h"
 
 /* Returns the name of the fault or partition that caused a drop or a reply. */
@@ -61,13 +62,6 @@ static uint16_t name_of(const struct capture_set *set, uint16_t slot)
     return slot < RULESET_NODES_MAX ? set->name_of[slot] : CAPTURE_NO_NAME;
 }
 
-/* One writer: a plain load, add and store. */
-static void add_lost(_Atomic uint64_t *counter)
-{
-    uint64_t value = atomic_load_explicit(counter, memory_order_relaxed);
-    atomic_store_explicit(counter, value + 1, memory_order_relaxed);
-}
-
 static void set_checksum(struct capture_record *record, const struct capture_packet *packet)
 {
     uint32_t at = (uint32_t)packet->checksum_start + packet->checksum_offset;
@@ -122,8 +116,8 @@ void capture_note(struct capture_set *set, unsigned worker, const struct capture
         if (!write_record(set, capture, feed, packet)) {
             uint16_t name =
                 capture->kind == CAPTURE_NODE ? capture->from_name : name_of(set, packet->from);
-            add_lost(&feed->lost[name < CAPTURE_NAMES_MAX ? name : CAPTURE_NAMES_MAX - 1]);
-            add_lost(&feed->lost_sum);
+            relaxed_add(&feed->lost[name < CAPTURE_NAMES_MAX ? name : CAPTURE_NAMES_MAX - 1], 1);
+            relaxed_add(&feed->lost_sum, 1);
         }
         wake_reader(capture);
     }

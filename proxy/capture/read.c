@@ -56,8 +56,8 @@ static void describe_drop(const struct capture_record *record, const char *by, c
     }
 }
 
-void capture_describe(const struct captures *captures, const struct capture_record *record,
-                      const char *by, char *buffer)
+static void capture_describe(const struct captures *captures, const struct capture_record *record,
+                             const char *by, char *buffer)
 {
     char drop[CAPTURE_COMMENT_MAX / 2], held[48] = "";
     uint64_t us = (record->held_ns + 500) / NS_PER_US;

@@ -1,6 +1,5 @@
 /* Resolves what each capture selects under one plan. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "proxy/base/text.h"
 #include "proxy/capture/internal.h"

@@ -3,7 +3,6 @@
 
 #include "proxy/capture/capture.h"
 #include "proxy/daemon/backend_internal.h"
-#include "proxy/daemon/lab_state.h"
 
 _Static_assert((int)API_CAPTURE_BYTES >= (int)CAPTURE_READ_MIN, "a read has the room it needs");
 

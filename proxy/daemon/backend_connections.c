@@ -1,5 +1,4 @@
 /* Lists the TCP connections of the lab's nodes and of adopted nodes. */
-#include <string.h>
 #include <unistd.h>
 
 #include "proxy/daemon/backend_internal.h"

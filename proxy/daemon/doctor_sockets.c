@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/daemon/doctor_probes.h"
 #include "proxy/io/filter.h"
 #include "proxy/io/socket.h"
@@ -52,8 +53,7 @@ bool doctor_congestion(const struct doctor *doctor, char *found)
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)doctor;
     int result = getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, &length) ? -errno : 0;
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&fd);
     doctor_report(found, result ? "unknown" : name, result);
     return result == 0 && strncmp(name, "bbr", 3) != 0;
 }
@@ -65,8 +65,7 @@ bool doctor_receive_queue(const struct doctor *doctor, char *found)
     (void)doctor;
     socket_set_receive_bytes(fd, PACKET_QUEUE_BYTES / 2);
     int bytes = socket_receive_bytes(fd);
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&fd);
     snprintf(found, API_CHECK_FOUND_MAX, "%d KiB", bytes >> 10);
     return bytes >= PACKET_QUEUE_BYTES;
 }
@@ -78,8 +77,7 @@ bool doctor_ipv6(const struct doctor *doctor, char *found)
     int result = address_parse("[::1]:0", &loopback, NULL);
     if (result == 0)
         result = socket_listen(&loopback, false, &bound, NULL);
-    if (result >= 0)
-        close(result);
+    kernel_close(&result);
     return doctor_report(found, result < 0 ? "cannot listen on ::1" : "there",
                          result < 0 ? result : 0);
 }
@@ -91,9 +89,7 @@ bool doctor_reuse_port(const struct doctor *doctor, char *found)
     int result = address_parse("127.0.0.1:0", &any, NULL);
     int first = result ? result : socket_listen(&any, true, &bound, NULL);
     int second = first < 0 ? first : socket_listen(&bound, true, NULL, NULL);
-    if (first >= 0)
-        close(first);
-    if (second >= 0)
-        close(second);
+    kernel_close(&first);
+    kernel_close(&second);
     return doctor_report(found, second < 0 ? "refused" : "allowed", second < 0 ? second : 0);
 }

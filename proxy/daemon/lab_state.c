@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proxy/base/address.h"
 #include "proxy/base/log.h"
 #include "proxy/base/text.h"
 #include "proxy/daemon/lab_memory.h"

@@ -12,6 +12,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 
 struct task {
@@ -89,10 +90,8 @@ static void *thread_main(void *context)
 
 static void free_thread(struct lab_thread *thread)
 {
-    if (thread->wake_fd >= 0)
-        close(thread->wake_fd);
-    if (thread->call_fd >= 0)
-        close(thread->call_fd);
+    kernel_close(&thread->wake_fd);
+    kernel_close(&thread->call_fd);
     pthread_cond_destroy(&thread->changed);
     pthread_mutex_destroy(&thread->lock);
     free(thread);

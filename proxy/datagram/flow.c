@@ -24,7 +24,7 @@ static struct datagram_unit *unit_of(struct fault_unit *unit)
 
 static void count_drop(struct datagram_flow *flow, enum fault_cause cause, uint64_t datagrams)
 {
-    fault_counter_add(&flow->counters->dropped[cause], datagrams);
+    relaxed_add(&flow->counters->dropped[cause], datagrams);
 }
 
 static struct fault_route_counters *route_counters(struct datagram_flow *flow)
@@ -74,10 +74,10 @@ static void flow_send(struct datagram_flow *flow, uint16_t port, const struct da
         return;
     }
     datagram_send(session->plane, &target, views, count, &sent);
-    fault_counter_add(&flow->counters->units, sent.units);
-    fault_counter_add(&flow->counters->bytes, sent.bytes);
-    fault_counter_add(&flow->counters->refused, sent.refused);
-    fault_counter_add(&route_counters(flow)->sent[!flow->upstream], sent.bytes);
+    relaxed_add(&flow->counters->units, sent.units);
+    relaxed_add(&flow->counters->bytes, sent.bytes);
+    relaxed_add(&flow->counters->refused, sent.refused);
+    relaxed_add(&route_counters(flow)->sent[!flow->upstream], sent.bytes);
     count_drop(flow, FAULT_CAUSE_QUEUE, sent.dropped);
     datagram_session_touch(session);
     if (flow->upstream && session->trial.keeps)
@@ -207,7 +207,7 @@ static void report_sender(struct datagram_flow *flow, const struct datagram_unit
     if (answer_limit_allow(&session->listener->limit, ANSWER_LIMIT_BURST, loop_now_ns(plane->loop)))
         unreachable_send(&plane->unreachable, &source, &destination, unit->length);
     else
-        fault_counter_add(&route_counters(flow)->untold, 1);
+        relaxed_add(&route_counters(flow)->untold, 1);
 }
 
 /* The sink of the pipeline. */
@@ -244,7 +244,7 @@ static void sink_touched(void *context, uint16_t fault_slot)
 {
     struct datagram_flow *flow = context;
     if (fault_slot < RULESET_FAULTS_MAX)
-        fault_counter_add(&flow->session->plane->counters->touched[fault_slot], 1);
+        relaxed_add(&flow->session->plane->counters->touched[fault_slot], 1);
 }
 
 static bool sink_flip(void *context, struct fault_unit *fault_unit, uint64_t bit)

@@ -43,7 +43,7 @@ static unsigned place_read(void *context)
     struct datagram_flow *flow = &session->flows[DATAGRAM_UP];
     uint32_t lost;
     unsigned count = datagram_receive(plane, place->watch.fd, &place->overflowed, &lost);
-    fault_counter_add(&flow->counters->dropped[FAULT_CAUSE_QUEUE], lost);
+    relaxed_add(&flow->counters->dropped[FAULT_CAUSE_QUEUE], lost);
     datagram_count_received(plane, session->route_slot, DATAGRAM_UP, plane->views, count);
     if (count > 0)
         datagram_flow_take(flow, place->port, plane->views, count);

@@ -133,7 +133,7 @@ void datagram_count_received(struct datagram_plane *plane, uint16_t route_slot, 
     uint64_t bytes = 0;
     for (unsigned i = 0; i < count; i++)
         bytes += views[i].length;
-    fault_counter_add(&plane->counters->routes[route_slot].received[direction], bytes);
+    relaxed_add(&plane->counters->routes[route_slot].received[direction], bytes);
 }
 
 /* For the datagrams from begin to end, whose sender has no session yet. NULL: they are dropped and
@@ -153,9 +153,9 @@ static struct datagram_session *open_session(struct datagram_listener *listener,
     uint64_t datagrams = 0;
     for (unsigned i = begin; i < end; i++)
         datagrams += datagram_view_count(&plane->views[i]);
-    fault_counter_add(&fault_counters_link(plane->counters, from, spec->to)
-                           ->dropped[cut ? FAULT_CAUSE_CUT : FAULT_CAUSE_QUEUE],
-                      datagrams);
+    relaxed_add(&fault_counters_link(plane->counters, from, spec->to)
+                     ->dropped[cut ? FAULT_CAUSE_CUT : FAULT_CAUSE_QUEUE],
+                datagrams);
     return NULL;
 }
 
@@ -188,7 +188,7 @@ static unsigned listener_read(void *context)
     uint32_t lost;
     unsigned count = datagram_receive(plane, spec->fd, &listener->overflowed, &lost);
     if (lost) /* nobody knows whose they were */
-        fault_counter_add(
+        relaxed_add(
             &fault_counters_link(plane->counters, spec->from, spec->to)->dropped[FAULT_CAUSE_QUEUE],
             lost);
     datagram_count_received(plane, listener->spec->slot, DATAGRAM_UP, plane->views, count);

@@ -13,14 +13,9 @@
 #include "proxy/base/log.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
+#include "proxy/base/relaxed.h"
 #include "proxy/datagram/internal.h"
 #include "proxy/io/socket.h"
-
-static void count_up(_Atomic uint64_t *counter, uint64_t amount)
-{
-    uint64_t value = atomic_load_explicit(counter, memory_order_relaxed);
-    atomic_store_explicit(counter, value + amount, memory_order_relaxed);
-}
 
 /* Extracts the bytes that identify a peer, without padding: family, port and host. */
 static size_t peer_key(const struct address *peer, uint64_t key[4])
@@ -159,7 +154,7 @@ static unsigned session_read(void *context)
     struct datagram_flow *flow = &session->flows[DATAGRAM_DOWN];
     uint32_t lost;
     unsigned count = datagram_receive(plane, session->watch.fd, &session->overflowed, &lost);
-    fault_counter_add(&flow->counters->dropped[FAULT_CAUSE_QUEUE], lost);
+    relaxed_add(&flow->counters->dropped[FAULT_CAUSE_QUEUE], lost);
     if (count > 0 && session->trial.open)
         datagram_upstream_settle(session);
     datagram_count_received(plane, session->route_slot, DATAGRAM_DOWN, plane->views, count);
@@ -177,7 +172,7 @@ void datagram_session_on_event(struct loop_watch *watch, uint32_t events)
 {
     struct datagram_session *session = loop_container(watch, struct datagram_session, watch);
     if ((events & EPOLLERR) && socket_take_error(watch->fd) == -ECONNREFUSED) {
-        fault_counter_add(&session->flows[DATAGRAM_UP].counters->refused, 1);
+        relaxed_add(&session->flows[DATAGRAM_UP].counters->refused, 1);
         datagram_upstream_refused(session);
     }
     if (!(events & EPOLLIN))
@@ -274,10 +269,10 @@ struct datagram_session *datagram_session_begin(struct datagram_listener *listen
     if (log_shows(LOG_LEVEL_DEBUG))
         report_arrival(session);
     datagram_session_apply(session);
-    fault_counter_add(&session->flows[DATAGRAM_UP].counters->connections, 1);
-    fault_counter_add(&plane->counters->routes[session->route_slot].connections, 1);
-    count_up(&plane->open_count, 1);
-    count_up(&plane->total_count, 1);
+    relaxed_add(&session->flows[DATAGRAM_UP].counters->connections, 1);
+    relaxed_add(&plane->counters->routes[session->route_slot].connections, 1);
+    relaxed_add(&plane->open_count, 1);
+    relaxed_add(&plane->total_count, 1);
     if (!plane->idle_timer.loop)
         loop_timer_set(plane->loop, &plane->idle_timer, session->used_ns + plane->idle_ns);
     return session;
@@ -298,7 +293,7 @@ void datagram_session_end(struct datagram_session *session, const char *why)
         link = &(*link)->next;
     *link = session->next;
     age_remove(session);
-    fault_counter_add(&plane->counters->routes[session->route_slot].ended, 1);
+    relaxed_add(&plane->counters->routes[session->route_slot].ended, 1);
     session_free(session);
-    count_up(&plane->open_count, (uint64_t)-1);
+    relaxed_add(&plane->open_count, (uint64_t)-1);
 }

@@ -90,7 +90,7 @@ static void on_first_addresses(struct resolver_waiter *waiter, const struct addr
         return;
     }
     log_failure(session, resolver_explain(code));
-    fault_counter_add(&flow->counters->refused, 1);
+    relaxed_add(&flow->counters->refused, 1);
     datagram_flow_give_up(flow, FAULT_CAUSE_QUEUE);
 }
 

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proxy/base/relaxed.h"
 #include "proxy/fault/pipeline.h"
 
 typedef _Atomic uint64_t fault_counter;
@@ -51,13 +52,6 @@ struct fault_counters {
     struct fault_route_counters routes[RULESET_ROUTES_MAX]; /* by route slot */
     fault_counter unfiltered;                               /* of all routes */
 };
-
-/* Single writer: a plain load, add and store. */
-static inline void fault_counter_add(fault_counter *counter, uint64_t amount)
-{
-    uint64_t value = atomic_load_explicit(counter, memory_order_relaxed);
-    atomic_store_explicit(counter, value + amount, memory_order_relaxed);
-}
 
 static inline uint64_t fault_counter_get(const fault_counter *counter)
 {

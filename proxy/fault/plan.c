@@ -413,11 +413,6 @@ uint64_t fault_plan_version(const struct fault_plan *plan)
     return plan->version;
 }
 
-uint64_t fault_plan_seed(const struct fault_plan *plan)
-{
-    return plan->seed;
-}
-
 uint16_t fault_plan_node_slot(const struct fault_plan *plan, const char *name)
 {
     return slot_by_name(&plan->nodes, &plan->node_names, name);
@@ -493,12 +488,6 @@ size_t fault_plan_fault_slots(const struct fault_plan *plan)
 uint64_t fault_plan_best_second(const struct ruleset_table *table)
 {
     return ((const struct plan_table *)(const void *)table)->best_second;
-}
-
-const struct ruleset_table *fault_plan_table(const struct fault_plan *plan, const char *name)
-{
-    const struct plan_table *found = find_table(plan, name);
-    return found ? &found->table : NULL;
 }
 
 bool fault_plan_has_type(const struct fault_plan *plan, enum ruleset_fault_type type)

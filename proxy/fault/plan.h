@@ -29,7 +29,6 @@ int fault_plan_create(const struct ruleset *ruleset, const struct fault_plan *pr
 void fault_plan_destroy(struct fault_plan *plan); /* NULL is fine */
 
 uint64_t fault_plan_version(const struct fault_plan *plan);
-uint64_t fault_plan_seed(const struct fault_plan *plan);
 
 /* Slots by name; FAULT_NO_NODE / FAULT_NO_ROUTE when unknown. Not for the data path. */
 uint16_t fault_plan_node_slot(const struct fault_plan *plan, const char *name);
@@ -75,8 +74,6 @@ bool fault_plan_has_type(const struct fault_plan *plan, enum ruleset_fault_type 
  * many slots there are. */
 uint16_t fault_plan_fault_of_slot(const struct fault_plan *plan, uint16_t slot);
 size_t fault_plan_fault_slots(const struct fault_plan *plan);
-/* The values of a table of the ruleset, which live as long as the plan. NULL when there is none. */
-const struct ruleset_table *fault_plan_table(const struct fault_plan *plan, const char *name);
 /* table: of the entry of a trace. The most opportunities that it has within any second. */
 uint64_t fault_plan_best_second(const struct ruleset_table *table);
 

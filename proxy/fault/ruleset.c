@@ -6,7 +6,6 @@
  * and fault_plan_create need thousands, so they hash the names first. */
 #include "proxy/fault/ruleset.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -28,11 +28,6 @@ static const char *const node_kind_names[] = {
 
 #define COUNT(names) (sizeof(names) / sizeof((names)[0]))
 
-static const char *name_of(const char *const *names, size_t count, size_t value)
-{
-    return value < count ? names[value] : "unknown";
-}
-
 /* Index of text, or -EINVAL with "what must be one of a, b, c". */
 static int parse(const char *text, const char *what, const char *const *names, size_t count,
                  struct error *error)
@@ -49,30 +44,26 @@ static int parse(const char *text, const char *what, const char *const *names, s
                      RULESET_NAME_MAX, text);
 }
 
-const char *ruleset_distribution_name(enum ruleset_distribution distribution)
-{
-    return name_of(distribution_names, COUNT(distribution_names), (size_t)distribution);
-}
-
-const char *ruleset_loss_model_name(enum ruleset_loss_model model)
-{
-    return name_of(loss_model_names, COUNT(loss_model_names), (size_t)model);
-}
-
-const char *ruleset_direction_name(enum ruleset_direction direction)
-{
-    return name_of(direction_names, COUNT(direction_names), (size_t)direction);
-}
-
-const char *ruleset_protocol_name(enum ruleset_protocol protocol)
-{
-    return name_of(protocol_names, COUNT(protocol_names), (size_t)protocol);
-}
-
-const char *ruleset_node_kind_name(enum ruleset_node_kind kind)
-{
-    return name_of(node_kind_names, COUNT(node_kind_names), (size_t)kind);
-}
+/* Defines ruleset_NAME_name and ruleset_parse_NAME, which convert an enum to and from the words in
+ * NAME_names. Error messages call the value `what`. */
+#define CONVERSIONS(name, what)                                                                    \
+    const char *ruleset_##name##_name(enum ruleset_##name value)                                   \
+    {                                                                                              \
+        return (size_t)value < COUNT(name##_names) ? name##_names[value] : "unknown";              \
+    }                                                                                              \
+    int ruleset_parse_##name(const char *text, enum ruleset_##name *value, struct error *error)    \
+    {                                                                                              \
+        int index = parse(text, what, name##_names, COUNT(name##_names), error);                   \
+        if (index < 0)                                                                             \
+            return index;                                                                          \
+        *value = (enum ruleset_##name)index;                                                       \
+        return 0;                                                                                  \
+    }
+CONVERSIONS(distribution, "distribution")
+CONVERSIONS(loss_model, "model")
+CONVERSIONS(direction, "direction")
+CONVERSIONS(protocol, "protocol")
+CONVERSIONS(node_kind, "kind")
 
 int ruleset_parse_fault_type(const char *text, enum ruleset_fault_type *type, struct error *error)
 {
@@ -83,53 +74,6 @@ int ruleset_parse_fault_type(const char *text, enum ruleset_fault_type *type, st
     if (value < 0)
         return value;
     *type = (enum ruleset_fault_type)value;
-    return 0;
-}
-
-int ruleset_parse_distribution(const char *text, enum ruleset_distribution *distribution,
-                               struct error *error)
-{
-    int value = parse(text, "distribution", distribution_names, COUNT(distribution_names), error);
-    if (value < 0)
-        return value;
-    *distribution = (enum ruleset_distribution)value;
-    return 0;
-}
-
-int ruleset_parse_loss_model(const char *text, enum ruleset_loss_model *model, struct error *error)
-{
-    int value = parse(text, "model", loss_model_names, COUNT(loss_model_names), error);
-    if (value < 0)
-        return value;
-    *model = (enum ruleset_loss_model)value;
-    return 0;
-}
-
-int ruleset_parse_direction(const char *text, enum ruleset_direction *direction,
-                            struct error *error)
-{
-    int value = parse(text, "direction", direction_names, COUNT(direction_names), error);
-    if (value < 0)
-        return value;
-    *direction = (enum ruleset_direction)value;
-    return 0;
-}
-
-int ruleset_parse_protocol(const char *text, enum ruleset_protocol *protocol, struct error *error)
-{
-    int value = parse(text, "protocol", protocol_names, COUNT(protocol_names), error);
-    if (value < 0)
-        return value;
-    *protocol = (enum ruleset_protocol)value;
-    return 0;
-}
-
-int ruleset_parse_node_kind(const char *text, enum ruleset_node_kind *kind, struct error *error)
-{
-    int value = parse(text, "kind", node_kind_names, COUNT(node_kind_names), error);
-    if (value < 0)
-        return value;
-    *kind = (enum ruleset_node_kind)value;
     return 0;
 }
 

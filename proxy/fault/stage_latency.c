@@ -1,6 +1,5 @@
 /* The latency fault delays each unit from its arrival. A unit never overtakes the previous one
  * unless the fault is configured to reorder. */
-#include "proxy/base/random.h"
 #include "proxy/fault/distribution.h"
 #include "proxy/fault/parameter_rows.h"
 #include "proxy/fault/stage.h"

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "proxy/base/array.h"
@@ -26,17 +25,7 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\r' || c == '\v' || c == '\f';
 }
 
-static int __attribute__((format(printf, 3, 4)))
-refuse(struct reader *reader, int code, const char *format, ...)
-{
-    char place[32], message[ERROR_MESSAGE_MAX];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(message, sizeof(message), format, args);
-    va_end(args);
-    snprintf(place, sizeof(place), "line %zu", reader->line);
-    return error_set_at(reader->error, code, place, "%s", message);
-}
+#define refuse(from, code, ...) error_set_line((from)->error, code, NULL, (from)->line, __VA_ARGS__)
 
 /* To the next number; false: there is none. */
 static bool find_number(struct reader *reader)

@@ -39,6 +39,7 @@
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/relaxed.h"
 #include "proxy/base/text.h"
 #include "proxy/io/early.h"
 #include "proxy/io/linger.h"
@@ -98,12 +99,9 @@ void loop_destroy(struct loop *loop)
 {
     if (!loop)
         return;
-    if (loop->epoll_fd >= 0)
-        close(loop->epoll_fd);
-    if (loop->wake_fd >= 0)
-        close(loop->wake_fd);
-    if (loop->timer_fd >= 0)
-        close(loop->timer_fd);
+    kernel_close(&loop->epoll_fd);
+    kernel_close(&loop->wake_fd);
+    kernel_close(&loop->timer_fd);
     free(loop->heap);
     free(loop);
 }
@@ -250,18 +248,11 @@ void loop_timer_cancel(struct loop_timer *timer)
     heap_down(loop, last->heap_index);
 }
 
-/* The loop's thread is the only writer. */
-static void add_relaxed(_Atomic uint64_t *counter, uint64_t amount)
-{
-    uint64_t value = atomic_load_explicit(counter, memory_order_relaxed);
-    atomic_store_explicit(counter, value + amount, memory_order_relaxed);
-}
-
 static void note_lateness(struct loop *loop, uint64_t late_ns)
 {
     int index = late_ns ? 63 - __builtin_clzll(late_ns) : 0;
-    add_relaxed(&loop->lateness[index < LATENESS_BUCKETS ? index : LATENESS_BUCKETS - 1], 1);
-    add_relaxed(&loop->lateness_sum_ns, late_ns);
+    relaxed_add(&loop->lateness[index < LATENESS_BUCKETS ? index : LATENESS_BUCKETS - 1], 1);
+    relaxed_add(&loop->lateness_sum_ns, late_ns);
 }
 
 void loop_get_lateness(const struct loop *loop, struct loop_lateness *lateness)

@@ -13,6 +13,8 @@
 
 #include <linux/sockios.h>
 
+#include "proxy/base/kernel.h"
+
 enum { LISTEN_BACKLOG = 4096 };
 
 static int fail(int fd, const char *what, const struct address *address, struct error *error)
@@ -20,8 +22,7 @@ static int fail(int fd, const char *what, const struct address *address, struct 
     int code = -errno;
     char text[ADDRESS_TEXT_MAX];
     bool file = code == -EADDRINUSE && address->storage.ss_family == AF_UNIX;
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&fd);
     return error_set(
         error, code, "%s %s: %s%s", what, address_format(address, text), strerror(-code),
         file ? ": the file is in use or belongs to another user: remove it, or choose another path"
@@ -161,8 +162,7 @@ static bool is_dead(const struct place *place)
                  place->name) >= (int)sizeof(un->sun_path))
         return false;
     int fd = socket_connect(&address, NULL, NULL);
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&fd);
     return fd == -ECONNREFUSED;
 }
 

@@ -15,6 +15,7 @@
 #include <linux/icmp.h>
 
 #include "proxy/base/internet_checksum.h"
+#include "proxy/base/kernel.h"
 #include "proxy/io/ip_header.h"
 
 enum { ICMP_HEADER = 8 }; /* type, code, checksum, unused: the same in both versions */
@@ -39,11 +40,8 @@ void unreachable_open(struct unreachable *unreachable)
 
 void unreachable_close(struct unreachable *unreachable)
 {
-    if (unreachable->ipv4 >= 0)
-        close(unreachable->ipv4);
-    if (unreachable->ipv6 >= 0)
-        close(unreachable->ipv6);
-    unreachable->ipv4 = unreachable->ipv6 = -1;
+    kernel_close(&unreachable->ipv4);
+    kernel_close(&unreachable->ipv6);
 }
 
 bool unreachable_works(const struct unreachable *unreachable)

@@ -19,7 +19,6 @@
 #include "proxy/base/kernel.h"
 #include "proxy/io/loop.h"
 #include "proxy/io/pool.h"
-#include "proxy/lab/lab.h"
 #include "proxy/lab/message.h"
 #include "proxy/lab/view.h"
 #include "proxy/stream/stream.h"
@@ -61,8 +60,7 @@ static void change_table(struct gateway *gateway, uint16_t slot, const struct ro
     stream_plane_apply(gateway->plane, gateway->plan, &gateway->tables[next]);
     stream_plane_settle(gateway->plane);
     gateway->current = next;
-    if (leaving >= 0)
-        close(leaving);
+    kernel_close(&leaving);
 }
 
 static void serve(struct gateway *gateway, const struct gateway_request *request, int fd,

@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "proxy/base/monotonic.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/wait.h"
 
 /* One control message, aligned. */
@@ -93,9 +93,6 @@ int message_receive(int fd, void *bytes, size_t size, int *fds, size_t fd_count,
 
 void message_close_fds(int *fds, size_t fd_count)
 {
-    for (size_t i = 0; i < fd_count; i++) {
-        if (fds[i] >= 0)
-            close(fds[i]);
-        fds[i] = -1;
-    }
+    for (size_t i = 0; i < fd_count; i++)
+        kernel_close(&fds[i]);
 }

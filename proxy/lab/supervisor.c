@@ -63,8 +63,7 @@ static int write_hosts(const struct supervisor *supervisor, struct error *error)
 
 static void close_if_open(int fd)
 {
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&fd);
 }
 
 static int start(struct supervisor *supervisor, const struct directories *directories,

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "proxy/base/relaxed.h"
 #include "proxy/packet/internal.h"
 #include "proxy/packet/neighbour.h"
 
@@ -41,16 +42,6 @@ static struct learned_claims *find_claims(const struct packet_plane *plane,
     return NULL;
 }
 
-static uint64_t load(const _Atomic uint64_t *value)
-{
-    return atomic_load_explicit(value, memory_order_relaxed);
-}
-
-static void store(_Atomic uint64_t *value, uint64_t to)
-{
-    atomic_store_explicit(value, to, memory_order_relaxed);
-}
-
 static void take_claim(struct packet_node *node, const struct packet_frame *frame)
 {
     const struct packet_port_spec *owner;
@@ -62,10 +53,10 @@ static void take_claim(struct packet_node *node, const struct packet_frame *fram
         return;
     uint64_t now_ns = loop_now_ns(node->plane->loop);
     if (memcmp(claim.mac, owner->mac, FRAME_MAC) == 0) {
-        store(&claims->own_ns, now_ns);
+        relaxed_store(&claims->own_ns, now_ns);
     } else {
-        store(&claims->other, learned_number(claim.mac));
-        store(&claims->other_ns, now_ns);
+        relaxed_store(&claims->other, learned_number(claim.mac));
+        relaxed_store(&claims->other_ns, now_ns);
     }
 }
 
@@ -84,7 +75,7 @@ static bool is_others(const struct packet_plane *plane, const struct learned_cla
     bool owner_cut = fault_plan_is_cut(plane->plan, owner->node, asking->slot);
     if (other_cut != owner_cut)
         return owner_cut;
-    return load(&claims->other_ns) > load(&claims->own_ns);
+    return relaxed_load(&claims->other_ns) > relaxed_load(&claims->own_ns);
 }
 
 static bool are_apart(const struct packet_plane *plane, uint16_t a, uint16_t b)
@@ -102,7 +93,7 @@ static const unsigned char *look_up(const void *context, const unsigned char *ad
     const struct learned_claims *claims = find_claims(plane, address, size, &owner);
     if (!claims)
         return NULL;
-    uint64_t number = load(&claims->other);
+    uint64_t number = relaxed_load(&claims->other);
     for (int i = 0; i < FRAME_MAC; i++)
         query->mac[i] = (unsigned char)(number >> 8 * i);
     const struct packet_node *other =

@@ -1,7 +1,6 @@
 #include "proxy/packet/frame.h"
 
 #include <netinet/in.h>
-#include <string.h>
 
 #include <linux/if_ether.h>
 

@@ -7,7 +7,7 @@
 
 void packet_count_drop(struct packet_link *link, enum fault_cause cause, uint64_t packets)
 {
-    fault_counter_add(&link->counters->dropped[cause], packets);
+    relaxed_add(&link->counters->dropped[cause], packets);
 }
 
 static void log_packet(const struct fault_plan *plan, const struct capture_packet *packet)
@@ -60,8 +60,7 @@ void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
                                .arrived_ns = plane->arrived_ns,
                                .cause = cause,
                                .fault_slot = UINT16_MAX};
-    fault_counter_add(&fault_counters_link(plane->counters, from, to)->dropped[cause],
-                      view->segments);
+    relaxed_add(&fault_counters_link(plane->counters, from, to)->dropped[cause], view->segments);
     packet_note(plane, view, &fate);
 }
 
@@ -102,8 +101,8 @@ static void count_fate(const struct packet_leaving *leaving, bool taken)
 {
     struct packet_link *link = leaving->link;
     if (taken) {
-        fault_counter_add(&link->counters->units, leaving->view.segments);
-        fault_counter_add(&link->counters->bytes, leaving->view.wire_bytes);
+        relaxed_add(&link->counters->units, leaving->view.segments);
+        relaxed_add(&link->counters->bytes, leaving->view.wire_bytes);
     } else {
         packet_count_drop(link, FAULT_CAUSE_QUEUE, leaving->view.segments);
     }

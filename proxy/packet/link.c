@@ -69,7 +69,7 @@ static void report_sender(struct packet_link *link, const struct packet_port *po
     if (answer_limit_allow(&link->limits[kind], burst, loop_now_ns(plane->loop)))
         packet_send_reply(plane, port, link->to, link->from, answer, fault_slot);
     else
-        fault_counter_add(&link->counters->untold[kind], 1);
+        relaxed_add(&link->counters->untold[kind], 1);
 }
 
 /* Drops the unit and notifies its sender. */
@@ -158,7 +158,7 @@ static void sink_touched(void *context, uint16_t fault_slot)
 {
     struct packet_link *link = context;
     if (fault_slot < RULESET_FAULTS_MAX)
-        fault_counter_add(&link->plane->counters->touched[fault_slot], 1);
+        relaxed_add(&link->plane->counters->touched[fault_slot], 1);
 }
 
 static bool sink_flip(void *context, struct fault_unit *fault_unit, uint64_t bit)

@@ -23,7 +23,7 @@ static void ask_for_lost(struct packet_reader *reader)
     uint64_t lost = packet_port_lost(reader->port);
     struct fault_link_counters *counters =
         fault_counters_link(reader->plane->counters, reader->slot, FAULT_NO_NODE);
-    fault_counter_add(&counters->dropped[FAULT_CAUSE_QUEUE], lost - reader->lost);
+    relaxed_add(&counters->dropped[FAULT_CAUSE_QUEUE], lost - reader->lost);
     reader->lost = lost;
 }
 

@@ -37,9 +37,9 @@ static void check_admission(const struct stream_connection *connection,
     fault_admit(entries, count, description, loop_now_ns(plane->loop), admission);
     for (size_t i = 0; i < admission->touched_count; i++)
         if (admission->touched[i] < RULESET_FAULTS_MAX)
-            fault_counter_add(&plane->counters->touched[admission->touched[i]], 1);
+            relaxed_add(&plane->counters->touched[admission->touched[i]], 1);
     if (admission->refused)
-        fault_counter_add(&connection->flows[STREAM_UP].counters->dropped[FAULT_CAUSE_REJECT], 1);
+        relaxed_add(&connection->flows[STREAM_UP].counters->dropped[FAULT_CAUSE_REJECT], 1);
 }
 
 bool stream_connection_admit(struct stream_connection *connection)

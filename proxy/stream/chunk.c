@@ -88,9 +88,9 @@ void stream_chunk_release(struct stream_flow *flow, struct stream_chunk *chunk)
 
 void stream_flow_count_dropped(struct stream_flow *flow, uint64_t bytes, enum fault_cause cause)
 {
-    fault_counter_add(&flow->route->dropped[flow->way], bytes);
+    relaxed_add(&flow->route->dropped[flow->way], bytes);
     if (cause < FAULT_CAUSES)
-        fault_counter_add(&flow->counters->dropped[cause], 1);
+        relaxed_add(&flow->counters->dropped[cause], 1);
 }
 
 void stream_chunk_truncate(struct stream_flow *flow, struct stream_chunk *chunk, uint32_t length)

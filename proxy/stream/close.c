@@ -78,7 +78,7 @@ bool stream_flow_drain(struct stream_flow *flow)
     struct stream_plane *plane = flow->connection->plane;
     ssize_t received = recv(flow->source->fd, plane->scratch, sizeof(plane->scratch), MSG_DONTWAIT);
     if (received > 0) {
-        fault_counter_add(&flow->route->received[flow->way], (uint64_t)received);
+        relaxed_add(&flow->route->received[flow->way], (uint64_t)received);
         stream_flow_count_dropped(flow, (uint64_t)received, FAULT_CAUSE_DISCARD);
     } else if (received == 0) {
         flow->ended = true;

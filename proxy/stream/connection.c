@@ -9,14 +9,9 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "proxy/base/relaxed.h"
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
-
-static void count_up(_Atomic uint64_t *counter, uint64_t amount)
-{
-    uint64_t value = atomic_load_explicit(counter, memory_order_relaxed);
-    atomic_store_explicit(counter, value + amount, memory_order_relaxed);
-}
 
 static struct stream_end *other_end(struct stream_end *end)
 {
@@ -70,7 +65,7 @@ void stream_connection_end(struct stream_connection *connection, bool reset, con
         connection->state == STREAM_CLOSING ? FAULT_CAUSE_DISCARD : FAULT_CAUSES;
     loop_timer_cancel(&connection->timer);
     stream_connection_stop_dialling(connection);
-    fault_counter_add(&connection->flows[STREAM_UP].route->ended, 1);
+    relaxed_add(&connection->flows[STREAM_UP].route->ended, 1);
     for (int i = 0; i < STREAM_FLOWS; i++)
         stream_flow_discard(&connection->flows[i], cause);
     for (int i = 0; i < STREAM_ENDS; i++)
@@ -85,7 +80,7 @@ void stream_connection_end(struct stream_connection *connection, bool reset, con
         connection->next->previous = connection->previous;
     connection->next = plane->free;
     plane->free = connection;
-    count_up(&plane->open_count, (uint64_t)-1);
+    relaxed_add(&plane->open_count, (uint64_t)-1);
     descriptors_give(plane->descriptors, STREAM_ENDS);
     if (plane->accept_paused)
         stream_plane_resume_accept(plane);
@@ -237,12 +232,12 @@ void stream_connection_begin(struct stream_listener *listener, int fd, const str
     if (plane->live)
         plane->live->previous = connection;
     plane->live = connection;
-    count_up(&plane->open_count, 1);
-    count_up(&plane->total_count, 1);
+    relaxed_add(&plane->open_count, 1);
+    relaxed_add(&plane->total_count, 1);
     stream_connection_enter(connection, STREAM_HELD);
     connection_apply_flows(connection, connection->node);
-    fault_counter_add(&connection->flows[STREAM_UP].counters->connections, 1);
-    fault_counter_add(&connection->flows[STREAM_UP].route->connections, 1);
+    relaxed_add(&connection->flows[STREAM_UP].counters->connections, 1);
+    relaxed_add(&connection->flows[STREAM_UP].route->connections, 1);
     connection->ends[STREAM_CLIENT].fd = fd;
     stream_end_filter(&connection->ends[STREAM_CLIENT]);
     if (stream_end_watch(&connection->ends[STREAM_CLIENT], EPOLLET)) {

@@ -48,7 +48,7 @@ static void give_up(struct stream_connection *connection, const char *reason)
     fault_plan_place(connection->plane->plan, spec->slot, connection->node, spec->to, place);
     upstream_log_failure(&listener->failures, spec, place, reason,
                          loop_now_ns(connection->plane->loop));
-    fault_counter_add(&connection->flows[STREAM_UP].counters->refused, 1);
+    relaxed_add(&connection->flows[STREAM_UP].counters->refused, 1);
     stream_connection_end(connection, !spec->close_unreached, "its upstream is unreachable");
 }
 

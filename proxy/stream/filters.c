@@ -165,8 +165,8 @@ static void note_refused(struct stream_listener *listener, bool *refused, bool n
     if (*refused == now)
         return;
     uint64_t more = now ? 1 : (uint64_t)-1;
-    fault_counter_add(&counters->routes[listener - listener->plane->listeners].unfiltered, more);
-    fault_counter_add(&counters->unfiltered, more);
+    relaxed_add(&counters->routes[listener - listener->plane->listeners].unfiltered, more);
+    relaxed_add(&counters->unfiltered, more);
     *refused = now;
 }
 
@@ -205,9 +205,9 @@ static void count_more(struct stream_plane *plane, int fd, int64_t *seen,
         return;
     uint64_t more = (uint64_t)(dropped - *seen);
     *seen = dropped;
-    fault_counter_add(&link->dropped[cut ? FAULT_CAUSE_CUT : FAULT_CAUSE_LOSS], more);
+    relaxed_add(&link->dropped[cut ? FAULT_CAUSE_CUT : FAULT_CAUSE_LOSS], more);
     if (!cut && loss_slot < RULESET_FAULTS_MAX)
-        fault_counter_add(&plane->counters->touched[loss_slot], more);
+        relaxed_add(&plane->counters->touched[loss_slot], more);
 }
 
 void stream_end_count_dropped(struct stream_end *end)

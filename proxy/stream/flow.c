@@ -64,7 +64,7 @@ static void sink_touched(void *context, uint16_t fault_slot)
 {
     struct stream_flow *flow = context;
     if (fault_slot < RULESET_FAULTS_MAX)
-        fault_counter_add(&flow->connection->plane->counters->touched[fault_slot], 1);
+        relaxed_add(&flow->connection->plane->counters->touched[fault_slot], 1);
 }
 
 static bool sink_flip(void *context, struct fault_unit *unit, uint64_t bit)
@@ -173,8 +173,8 @@ static void flow_set_cut(struct stream_flow *flow, bool cut)
 {
     struct stream_plane *plane = flow->connection->plane;
     if (cut && !flow->cut) {
-        fault_counter_add(&flow->counters->held_connections, 1);
-        fault_counter_add(&flow->counters->held_bytes, flow->queued_bytes);
+        relaxed_add(&flow->counters->held_connections, 1);
+        relaxed_add(&flow->counters->held_bytes, flow->queued_bytes);
         flow->pending_seen = 0; /* what waits in the socket is counted by the timer */
     }
     if (cut != flow->cut)
@@ -188,7 +188,7 @@ void stream_flow_count_held(struct stream_flow *flow)
         return;
     unsigned pending = socket_pending_bytes(flow->source->fd);
     if (pending > flow->pending_seen)
-        fault_counter_add(&flow->counters->held_bytes, pending - flow->pending_seen);
+        relaxed_add(&flow->counters->held_bytes, pending - flow->pending_seen);
     flow->pending_seen = pending;
     stream_flow_keep(flow);
 }

@@ -13,7 +13,6 @@
  *
  * Copies may use as much of the pool as they leave free, and are released first. They count as free
  * memory for flows, and all of them are released when a flow cannot get a block. */
-#include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/uio.h>

@@ -147,7 +147,7 @@ static void listener_refuse(struct stream_listener *listener)
     loop_watch_remove(&listener->watch); /* it would report a hang-up in each turn */
     listener->refusing = true;
     listener->small_segments = false; /* the kernel forgets; set again by stream_plane_settle */
-    fault_counter_add(&listener->plane->counters->routes[listener->spec->slot].refusing, 1);
+    relaxed_add(&listener->plane->counters->routes[listener->spec->slot].refusing, 1);
 }
 
 static void listener_revive(struct stream_listener *listener)
@@ -159,8 +159,7 @@ static void listener_revive(struct stream_listener *listener)
         return;
     }
     listener->refusing = false;
-    fault_counter_add(&listener->plane->counters->routes[listener->spec->slot].refusing,
-                      (uint64_t)-1);
+    relaxed_add(&listener->plane->counters->routes[listener->spec->slot].refusing, (uint64_t)-1);
     listener_watch(listener);
 }
 

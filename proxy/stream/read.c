@@ -67,10 +67,10 @@ static bool flow_send_scratch(struct stream_flow *flow, size_t length, size_t *s
     if (result < 0 && !stream_would_block(-errno))
         return false;
     flow->blocked = *sent < length;
-    fault_counter_add(&flow->counters->bytes, *sent);
-    fault_counter_add(&flow->route->sent[flow->way], *sent);
+    relaxed_add(&flow->counters->bytes, *sent);
+    relaxed_add(&flow->route->sent[flow->way], *sent);
     if (*sent == length)
-        fault_counter_add(&flow->counters->units, 1);
+        relaxed_add(&flow->counters->units, 1);
     return true;
 }
 
@@ -89,7 +89,7 @@ static bool flow_read_plain(struct stream_flow *flow, size_t room)
     if (length == 0)
         return alive;
     stream_flow_restore(flow, plane->scratch, length, true);
-    fault_counter_add(&flow->route->received[flow->way], length);
+    relaxed_add(&flow->route->received[flow->way], length);
     if (!flow_send_scratch(flow, length, &sent)) {
         stream_flow_count_dropped(flow, length, FAULT_CAUSES);
         return stream_end_broken(flow->sink);
@@ -119,7 +119,7 @@ static bool flow_read_peek(struct stream_flow *flow)
         return stream_end_broken(flow->sink);
     if (sent > 0) {
         ssize_t consumed = recv(flow->source->fd, plane->scratch, sent, MSG_DONTWAIT);
-        fault_counter_add(&flow->route->received[flow->way], sent);
+        relaxed_add(&flow->route->received[flow->way], sent);
         stream_flow_restore(flow, plane->scratch, sent, true);
         if (consumed != (ssize_t)sent) /* never seen; going on would repeat what was sent */
             return stream_end_reset(flow->source);
@@ -174,7 +174,7 @@ static bool flow_read_piped(struct stream_flow *flow)
                 return false;
             break;
         }
-        fault_counter_add(&flow->route->received[flow->way], (uint64_t)received);
+        relaxed_add(&flow->route->received[flow->way], (uint64_t)received);
         stream_flow_restore(flow, stream_chunk_data(chunk), (size_t)received, true);
         chunk = stream_chunk_fill(flow, chunk, (uint32_t)received);
         fault_pipeline_push(flow->pipeline, &chunk->unit, loop_arrival_ns(plane->loop));

@@ -22,7 +22,7 @@ bool stream_would_block(ssize_t result)
 static void ready_done(struct stream_flow *flow, struct stream_chunk *chunk)
 {
     if (chunk->length > 0) /* a limit may have left nothing of it */
-        fault_counter_add(&flow->counters->units, 1);
+        relaxed_add(&flow->counters->units, 1);
     if (chunk->unit.last && flow->connection->ending == STREAM_GOES_ON)
         flow->connection->ending = STREAM_TO_CLOSE;
     stream_ready_pop(flow);
@@ -32,8 +32,8 @@ static void ready_done(struct stream_flow *flow, struct stream_chunk *chunk)
 /* Takes the sent bytes, and chunks that have none, off the ready queue. */
 static void ready_consume(struct stream_flow *flow, size_t sent)
 {
-    fault_counter_add(&flow->counters->bytes, sent);
-    fault_counter_add(&flow->route->sent[flow->way], sent);
+    relaxed_add(&flow->counters->bytes, sent);
+    relaxed_add(&flow->route->sent[flow->way], sent);
     while (flow->ready_head && flow->ready_head->kind == STREAM_DATA) {
         struct stream_chunk *chunk = flow->ready_head;
         size_t step = chunk->length - chunk->offset;

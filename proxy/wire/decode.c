@@ -14,18 +14,8 @@
 
 static const char *const none[] = {NULL};
 
-/* The enumerations' parsers with one signature. */
-#define PARSER(name)                                                                               \
-    static int parse_##name(const char *text, int *value, struct error *error)                     \
-    {                                                                                              \
-        enum ruleset_##name parsed;                                                                \
-        int code = ruleset_parse_##name(text, &parsed, error);                                     \
-        if (code == 0)                                                                             \
-            *value = (int)parsed;                                                                  \
-        return code;                                                                               \
-    }
-PARSER(protocol)
-PARSER(node_kind)
+READER_PARSER(protocol)
+READER_PARSER(node_kind)
 
 int wire_decode_node(json_t *json, struct ruleset_node *out, struct error *error)
 {
@@ -59,25 +49,30 @@ static const char *const route_keys[] = {"name", "protocol", "listen", "upstream
                                          "to",   "enabled",  "spread", "close_unreached", NULL};
 static const char *const route_reported[] = {"listening", "refusing", NULL};
 
+static void read_route(struct reader *reader, bool required, struct ruleset_route *route)
+{
+    int protocol = (int)route->protocol;
+    reader_text(reader, "name", required, route->name, sizeof(route->name));
+    reader_enum(reader, "protocol", false, parse_protocol, &protocol);
+    route->protocol = (enum ruleset_protocol)protocol;
+    reader_text(reader, "listen", required, route->listen, sizeof(route->listen));
+    reader_text(reader, "upstream", required, route->upstream, sizeof(route->upstream));
+    reader_text(reader, "from", false, route->from, sizeof(route->from));
+    reader_text(reader, "to", false, route->to, sizeof(route->to));
+    reader_bool(reader, "enabled", &route->enabled);
+    reader_bool(reader, "spread", &route->spread);
+    reader_bool(reader, "close_unreached", &route->close_unreached);
+}
+
 int wire_decode_route(json_t *json, struct ruleset_route *out, struct error *error)
 {
-    struct ruleset_route route = {.enabled = true};
+    struct ruleset_route route = {.protocol = RULESET_TCP, .enabled = true};
     struct reader reader;
     struct error ignored = {0};
-    int protocol = RULESET_TCP;
     reader_open(&reader, json, route_keys, route_reported, error ? error : &ignored);
-    reader_text(&reader, "name", true, route.name, sizeof(route.name));
-    reader_enum(&reader, "protocol", false, parse_protocol, &protocol);
-    reader_text(&reader, "listen", true, route.listen, sizeof(route.listen));
-    reader_text(&reader, "upstream", true, route.upstream, sizeof(route.upstream));
-    reader_text(&reader, "from", false, route.from, sizeof(route.from));
-    reader_text(&reader, "to", false, route.to, sizeof(route.to));
-    reader_bool(&reader, "enabled", &route.enabled);
-    reader_bool(&reader, "spread", &route.spread);
-    reader_bool(&reader, "close_unreached", &route.close_unreached);
+    read_route(&reader, true, &route);
     if (reader.code < 0)
         return reader.code;
-    route.protocol = (enum ruleset_protocol)protocol;
     *out = route;
     return 0;
 }
@@ -109,18 +104,8 @@ int wire_decode_route_patch(json_t *json, struct ruleset_route *route, struct er
     struct ruleset_route patched = *route;
     struct reader reader;
     struct error ignored = {0};
-    int protocol = (int)route->protocol;
     reader_open(&reader, json, route_keys, route_reported, error ? error : &ignored);
-    reader_text(&reader, "name", false, patched.name, sizeof(patched.name));
-    reader_enum(&reader, "protocol", false, parse_protocol, &protocol);
-    patched.protocol = (enum ruleset_protocol)protocol;
-    reader_text(&reader, "listen", false, patched.listen, sizeof(patched.listen));
-    reader_text(&reader, "upstream", false, patched.upstream, sizeof(patched.upstream));
-    reader_text(&reader, "from", false, patched.from, sizeof(patched.from));
-    reader_text(&reader, "to", false, patched.to, sizeof(patched.to));
-    reader_bool(&reader, "enabled", &patched.enabled);
-    reader_bool(&reader, "spread", &patched.spread);
-    reader_bool(&reader, "close_unreached", &patched.close_unreached);
+    read_route(&reader, false, &patched);
     refuse_other_route(&reader, route, &patched);
     if (reader.code == 0)
         *route = patched;

@@ -12,41 +12,10 @@
 
 enum { KEYS_MAX = 32 };
 
-static int parse_fault_type(const char *text, int *value, struct error *error)
-{
-    enum ruleset_fault_type type;
-    int code = ruleset_parse_fault_type(text, &type, error);
-    if (code == 0)
-        *value = (int)type;
-    return code;
-}
-
-static int parse_direction(const char *text, int *value, struct error *error)
-{
-    enum ruleset_direction direction;
-    int code = ruleset_parse_direction(text, &direction, error);
-    if (code == 0)
-        *value = (int)direction;
-    return code;
-}
-
-static int parse_distribution(const char *text, int *value, struct error *error)
-{
-    enum ruleset_distribution distribution;
-    int code = ruleset_parse_distribution(text, &distribution, error);
-    if (code == 0)
-        *value = (int)distribution;
-    return code;
-}
-
-static int parse_loss_model(const char *text, int *value, struct error *error)
-{
-    enum ruleset_loss_model model;
-    int code = ruleset_parse_loss_model(text, &model, error);
-    if (code == 0)
-        *value = (int)model;
-    return code;
-}
+READER_PARSER(fault_type)
+READER_PARSER(direction)
+READER_PARSER(distribution)
+READER_PARSER(loss_model)
 
 static void read_link(struct reader *reader, struct ruleset_fault *fault)
 {

@@ -31,14 +31,7 @@ const struct wire_lab_node *wire_lab_find_node(const struct wire_lab *lab, const
 
 /* --- reading --- */
 
-static int parse_kind(const char *text, int *value, struct error *error)
-{
-    enum ruleset_node_kind kind;
-    int code = ruleset_parse_node_kind(text, &kind, error);
-    if (code == 0)
-        *value = (int)kind;
-    return code;
-}
+READER_PARSER(node_kind)
 
 /* An unsigned number up to max. */
 static void read_number(struct reader *reader, const char *key, bool required, uint64_t max,
@@ -78,7 +71,7 @@ static void read_member(struct reader *reader, struct wire_lab_member *member)
         read_implied(reader, "name", WIRE_LAB_GATEWAY, member->name, sizeof(member->name));
     else
         reader_text(reader, "name", true, member->name, sizeof(member->name));
-    reader_enum(reader, "kind", false, parse_kind, &kind);
+    reader_enum(reader, "kind", false, parse_node_kind, &kind);
     if (member->host && kind != RULESET_NODE_CLIENT)
         reader_fail(reader, "kind", "the host is always a client: omit the key");
     member->kind = (enum ruleset_node_kind)kind;
@@ -240,7 +233,7 @@ int wire_decode_lab_node(json_t *json, struct wire_lab_node *out, struct error *
     uint64_t number = 0, pid = 0;
     open_response(&reader, json, error ? error : &ignored);
     reader_text(&reader, "name", true, node.name, sizeof(node.name));
-    reader_enum(&reader, "kind", false, parse_kind, &kind);
+    reader_enum(&reader, "kind", false, parse_node_kind, &kind);
     read_number(&reader, "number", false, UINT32_MAX, &number);
     read_number(&reader, "pid", true, INT32_MAX, &pid);
     reader_text(&reader, "mac", false, node.mac, sizeof(node.mac));

@@ -49,4 +49,15 @@ int reader_copy_text(json_t *json, const char *place, char *buffer, size_t size,
 /* "text", "a number", ... for messages. */
 const char *reader_type_name(const json_t *json);
 
+/* Defines parse_NAME, which adapts ruleset_parse_NAME for reader_enum. */
+#define READER_PARSER(name)                                                                        \
+    static int parse_##name(const char *text, int *value, struct error *error)                     \
+    {                                                                                              \
+        enum ruleset_##name parsed;                                                                \
+        int code = ruleset_parse_##name(text, &parsed, error);                                     \
+        if (code == 0)                                                                             \
+            *value = (int)parsed;                                                                  \
+        return code;                                                                               \
+    }
+
 #endif

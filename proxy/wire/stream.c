@@ -4,7 +4,6 @@
  * 200 ms even if nothing arrives. It gets the bytes from within curl's write callback. A response
  * with a status other than 200 is collected for its error message. */
 #include <errno.h>
-#include <string.h>
 
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"

@@ -79,14 +79,6 @@ static void show(struct counterexample *counterexample, uint32_t member)
     counterexample->shows[member] = true;
 }
 
-static int compare_returns(const void *left, const void *right, void *context)
-{
-    const struct kv_key *key = context;
-    uint64_t a = kv_member(key, *(const uint32_t *)left)->end;
-    uint64_t b = kv_member(key, *(const uint32_t *)right)->end;
-    return COMPARE(a, b);
-}
-
 /* Adds the operations that were called at this time and give evidence of a place. If `returns` is
  * not NULL, it adds those that returned at this time instead. */
 static void show_at(struct counterexample *counterexample, uint64_t time, const uint32_t *returns)
@@ -195,8 +187,8 @@ static void complete(struct kv_key *key, bool *shows, uint32_t count)
     counterexample.returns = memory_allocate(key->count * sizeof(counterexample.returns[0]));
     for (uint32_t i = 0; i < key->count; i++)
         counterexample.returns[i] = i;
-    qsort_r(counterexample.returns, key->count, sizeof(counterexample.returns[0]), compare_returns,
-            key);
+    qsort_r(counterexample.returns, key->count, sizeof(counterexample.returns[0]),
+            kv_compare_returns, key);
     counterexample.by = memory_allocate(key->place_count * sizeof(counterexample.by[0]));
     counterexample.expanded =
         memory_allocate_zeroed(key->text_count + 1, sizeof(counterexample.expanded[0]));

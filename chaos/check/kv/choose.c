@@ -227,14 +227,6 @@ static void on_return(struct walk *walk, uint32_t member)
         pass_gap(walk, member);
 }
 
-static int compare_returns(const void *left, const void *right, void *context)
-{
-    const struct kv_key *key = context;
-    uint64_t a = kv_member(key, *(const uint32_t *)left)->end;
-    uint64_t b = kv_member(key, *(const uint32_t *)right)->end;
-    return COMPARE(a, b);
-}
-
 static void find_returns(struct walk *walk)
 {
     struct kv_key *key = walk->key;
@@ -258,7 +250,7 @@ static void find_returns(struct walk *walk)
         if (operation->outcome == HISTORY_OK && !idle && !strange)
             walk->returns[walk->return_count++] = i;
     }
-    qsort_r(walk->returns, walk->return_count, sizeof(walk->returns[0]), compare_returns, key);
+    qsort_r(walk->returns, walk->return_count, sizeof(walk->returns[0]), kv_compare_returns, key);
 }
 
 static void go_all_the_way(struct walk *walk)

@@ -5,6 +5,7 @@
 
 #include "chaos/check/register/register.h"
 #include "chaos/history/kv.h"
+#include "proxy/base/sorted.h"
 
 #define KV_NONE UINT32_MAX
 
@@ -95,6 +96,15 @@ static inline void kv_key_set_maker(struct kv_key *key, uint32_t place, uint32_t
 {
     key->places[place].maker = member;
     key->place_of[member] = place;
+}
+
+/* Orders indices of members by return time, for qsort_r. The context is their key. */
+static inline int kv_compare_returns(const void *left, const void *right, void *context)
+{
+    const struct kv_key *key = context;
+    uint64_t a = kv_member(key, *(const uint32_t *)left)->end;
+    uint64_t b = kv_member(key, *(const uint32_t *)right)->end;
+    return COMPARE(a, b);
 }
 
 #endif

@@ -142,11 +142,6 @@ static void explain_bars(const struct event_log *event_log, uint64_t origin_ns, 
 /* ---- why ---------------------------------------------------------------------------------------
  */
 
-static bool is_change(const struct register_operation *operation)
-{
-    return operation->kind == REGISTER_WRITE || operation->kind == REGISTER_CAS;
-}
-
 /* True when the operation surely saw a value: a read, or a cas that swapped. */
 static bool saw(const struct register_operation *operation, int64_t *value)
 {
@@ -210,7 +205,7 @@ static bool explain_never_written(const struct event_log *event_log)
             const struct history_operation *operation = &event_log->history->operations[j];
             struct register_operation change;
             if (!same_key(event_log, operation) || j == event_log->counterexample[i].index ||
-                !register_operation_of(operation, j, &change) || !is_change(&change) ||
+                !register_operation_of(operation, j, &change) || !register_is_change(&change) ||
                 change.value != value)
                 continue;
             before = change.invoke_ns <= event_log->counterexample[i].return_ns;
@@ -241,8 +236,8 @@ static bool none_between(const struct event_log *event_log, int64_t value, uint6
 {
     for (size_t i = 0; i < event_log->count; i++) {
         const struct register_operation *operation = &event_log->counterexample[i];
-        if (is_change(operation) && operation->value == value && operation->return_ns >= time_ns &&
-            operation->invoke_ns <= until_ns)
+        if (register_is_change(operation) && operation->value == value &&
+            operation->return_ns >= time_ns && operation->invoke_ns <= until_ns)
             return false;
     }
     return true;
@@ -319,7 +314,7 @@ static bool explain_stale(const struct event_log *event_log)
             continue;
         for (size_t j = 0; j < event_log->count; j++) {
             const struct register_operation *change = &event_log->counterexample[j];
-            if (!is_change(change) || change->value == value || i == j ||
+            if (!register_is_change(change) || change->value == value || i == j ||
                 !none_between(event_log, value, change->invoke_ns,
                               event_log->counterexample[i].return_ns))
                 continue;
@@ -354,7 +349,7 @@ static bool explain_double_cas(const struct event_log *event_log)
             bool swap = other->kind == REGISTER_CAS && !other->optional &&
                         other->expected == first->expected;
             swaps += swap;
-            writes += is_change(other) && other->value == first->expected;
+            writes += register_is_change(other) && other->value == first->expected;
             second = swap && j != i ? j : second;
         }
         if (swaps <= writes)
@@ -380,14 +375,14 @@ static bool explain_false_mismatch(const struct event_log *event_log)
             continue;
         size_t source = SIZE_MAX; /* the latest change to the expected value */
         for (size_t j = 0; j < event_log->count; j++)
-            if (is_change(&event_log->counterexample[j]) &&
+            if (register_is_change(&event_log->counterexample[j]) &&
                 event_log->counterexample[j].value == cas->expected &&
                 event_log->counterexample[j].return_ns < cas->invoke_ns)
                 source = j;
         uint64_t since_ns = source == SIZE_MAX ? 0 : event_log->counterexample[source].invoke_ns;
         bool alone = source != SIZE_MAX || cas->expected == HISTORY_NIL;
         for (size_t j = 0; j < event_log->count; j++)
-            if (is_change(&event_log->counterexample[j]) &&
+            if (register_is_change(&event_log->counterexample[j]) &&
                 event_log->counterexample[j].value != cas->expected &&
                 event_log->counterexample[j].return_ns >= since_ns &&
                 event_log->counterexample[j].invoke_ns <= cas->return_ns)

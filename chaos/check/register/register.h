@@ -24,6 +24,11 @@ struct register_operation {
     size_t index;                  /* in the history */
 };
 
+static inline bool register_is_change(const struct register_operation *operation)
+{
+    return operation->kind == REGISTER_WRITE || operation->kind == REGISTER_CAS;
+}
+
 struct register_result {
     enum check_verdict verdict;
     uint64_t steps;

@@ -104,8 +104,6 @@ static inline bool candidate_changes(const struct candidate *candidate)
 
 /* Sets up the lists. */
 void search_fill_stock(struct search *search);
-/* Under which value the operation stands in the list; NO_ENTRY: it doesn't. */
-uint32_t search_listed(const struct search *search, uint32_t operation, enum list list);
 /* Takes the operation out of its lists, and puts it back: the last taken first. */
 void search_draw(struct search *search, uint32_t operation);
 void search_give_back(struct search *search, uint32_t operation);

@@ -46,11 +46,6 @@ struct shrink {
     uint64_t blocked_ns;
 };
 
-static bool is_change(const struct register_operation *operation)
-{
-    return operation->kind == REGISTER_WRITE || operation->kind == REGISTER_CAS;
-}
-
 static bool may_have_seen(const struct register_operation *operation, int64_t value)
 {
     switch (operation->kind) {
@@ -76,7 +71,7 @@ static void find_makers(struct shrink *shrink)
 {
     shrink->maker_count = shrink->optional_count = 0;
     for (size_t i = 0; i < shrink->count; i++) {
-        if (is_change(&shrink->operations[i]))
+        if (register_is_change(&shrink->operations[i]))
             shrink->makers[shrink->maker_count++] = i;
         if (shrink->operations[i].optional && shrink->operations[i].kind == REGISTER_CAS)
             shrink->optional[shrink->optional_count++] = i;
@@ -121,7 +116,7 @@ static void find_between(struct shrink *shrink)
     earliest[shrink->count] = HISTORY_NEVER; /* earliest return of a change from here on */
     for (size_t i = shrink->count; i-- > 0;) {
         const struct register_operation *here = &shrink->operations[i];
-        bool sure = is_change(here) && !here->optional;
+        bool sure = register_is_change(here) && !here->optional;
         earliest[i] = sure && here->return_ns < earliest[i + 1] ? here->return_ns : earliest[i + 1];
     }
     for (size_t i = 0; i < shrink->count; i++)
@@ -152,7 +147,7 @@ static void remove_dependent(struct shrink *shrink, const struct register_operat
         !may_have_seen(here, gone->value))
         return;
     shrink->removed[at] = true;
-    if (is_change(here))
+    if (register_is_change(here))
         shrink->queue[(*waiting)++] = at;
 }
 
@@ -174,7 +169,7 @@ static bool close_removal(struct shrink *shrink)
 {
     size_t waiting = 0;
     for (size_t i = 0; i < shrink->count; i++)
-        if (shrink->removed[i] && is_change(&shrink->operations[i]))
+        if (shrink->removed[i] && register_is_change(&shrink->operations[i]))
             shrink->queue[waiting++] = i;
     do {
         while (waiting > 0) {
@@ -187,7 +182,7 @@ static bool close_removal(struct shrink *shrink)
             if (shrink->removed[i] || !is_orphan(shrink, i))
                 continue;
             shrink->removed[i] = true;
-            if (is_change(&shrink->operations[i]))
+            if (register_is_change(&shrink->operations[i]))
                 shrink->queue[waiting++] = i;
         }
     } while (waiting > 0);
@@ -229,7 +224,7 @@ static void try_tail(struct shrink *shrink)
     for (size_t i = 0; i < shrink->count; i++) {
         const struct register_operation *here = &shrink->operations[i];
         shrink->removed[i] = here->invoke_ns > shrink->blocked_ns ||
-                             (!is_change(here) && here->return_ns > shrink->blocked_ns);
+                             (!register_is_change(here) && here->return_ns > shrink->blocked_ns);
     }
     try_removal(shrink);
 }

@@ -6,7 +6,8 @@
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
-uint32_t search_listed(const struct search *search, uint32_t operation, enum list list)
+/* Returns the value under which the list has the operation, or NO_ENTRY if it is not listed. */
+static uint32_t search_listed(const struct search *search, uint32_t operation, enum list list)
 {
     const struct candidate *candidate = &search->candidates[operation];
     if (list == LIST_MAKE)

@@ -44,11 +44,6 @@ enum {
     ZONE_EXPECTED = 4,   /* a cas failed that expected its value */
 };
 
-static inline bool zones_is_change(const struct register_operation *operation)
-{
-    return operation->kind == REGISTER_WRITE || operation->kind == REGISTER_CAS;
-}
-
 static inline bool zones_takes_part(const struct zones *zones, uint32_t change)
 {
     return zones->flags[change] & ZONE_TAKES_PART;

@@ -61,7 +61,7 @@ static void find_makers(struct zones *zones)
     *find_slot(zones, HISTORY_NIL) = zones->count;
     zones->flags[zones->count] = ZONE_TAKES_PART;
     for (uint32_t i = 0; i < zones->count; i++) {
-        if (!zones_is_change(&zones->operations[i]))
+        if (!register_is_change(&zones->operations[i]))
             continue;
         uint32_t *slot = find_slot(zones, zones->operations[i].value);
         if (*slot == ZONE_NONE)
@@ -129,7 +129,7 @@ static bool join(struct zones *zones)
     zones->zones[zones->count].by = 1;
     for (uint32_t i = 0; i < zones->count; i++) {
         const struct register_operation *operation = &zones->operations[i];
-        if (!zones_is_change(operation) || !zones_takes_part(zones, i))
+        if (!register_is_change(operation) || !zones_takes_part(zones, i))
             continue;
         zones->zones[i].from = zones->zones[i].until = i + 1;
         zones->zones[i].by = zones_return(zones, i);
@@ -189,7 +189,7 @@ static bool line_up_all(struct zones *zones)
             return false;
     for (uint32_t i = 0; i < zones->count; i++) {
         const struct register_operation *operation = &zones->operations[i];
-        uint32_t change = zones_is_change(operation) ? i : zones->seen[i];
+        uint32_t change = register_is_change(operation) ? i : zones->seen[i];
         if (operation->optional || operation->kind == REGISTER_MISMATCH ||
             zones->zones[change].root != ZONE_NONE)
             continue;

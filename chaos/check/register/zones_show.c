@@ -20,7 +20,7 @@ void zones_show_both(struct zones *zones, uint32_t root, uint32_t call, uint32_t
     bool open = true;
     for (uint32_t i = 0; zones->shows && i < zones->count; i++) {
         const struct register_operation *operation = &zones->operations[i];
-        uint32_t change = zones_is_change(operation) ? i : zones->seen[i];
+        uint32_t change = register_is_change(operation) ? i : zones->seen[i];
         if (operation->kind == REGISTER_MISMATCH || !zones_takes_part(zones, change) ||
             zones->zones[change].root != root)
             continue;
@@ -38,7 +38,7 @@ static uint64_t worth(const struct zones *zones, uint32_t change, uint32_t root,
                       uint32_t until)
 {
     const struct register_operation *operation = &zones->operations[change];
-    if (!zones_is_change(operation) || !zones_takes_part(zones, change) ||
+    if (!register_is_change(operation) || !zones_takes_part(zones, change) ||
         zones->zones[change].root == root || change + 1 < from ||
         zones_return(zones, change) > until)
         return 0;
@@ -48,7 +48,7 @@ static uint64_t worth(const struct zones *zones, uint32_t change, uint32_t root,
 /* The earliest return of the changes that an operation rests on. */
 static uint32_t first_return(const struct zones *zones, uint32_t operation)
 {
-    bool change = zones_is_change(&zones->operations[operation]);
+    bool change = register_is_change(&zones->operations[operation]);
     uint32_t first = zones->count + 1;
     for (uint32_t at = change ? operation : zones->seen[operation]; at != ZONE_NONE;
          at = zones->seen[at]) {

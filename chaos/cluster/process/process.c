@@ -349,8 +349,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
     int code = reaper < 0 ? -errno : 0;
     close(log_fd);
     close(report[1]);
-    if (shared->tracer >= 0)
-        close(shared->tracer);
+    kernel_close(&shared->tracer);
     if (reaper > 0) {
         code = -await_exec(report[0]);
         *process = (struct process){
@@ -381,8 +380,7 @@ static void take_status(struct process *process, int reaper_status)
     process->went_back = process->status == 0 && process->shared->left;
     munmap(process->shared, sizeof(*process->shared));
     process->shared = NULL;
-    if (process->home_fd >= 0)
-        close(process->home_fd);
+    kernel_close(&process->home_fd);
     process->home_fd = -1;
 }
 

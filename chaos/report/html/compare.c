@@ -137,8 +137,8 @@ static const char *verdict_of(const struct html_report *html, const char *expect
     size_t i;
     json_array_foreach(json_object_get(html->verdict, "expectations"), i, item)
     {
-        if (strcmp(html_string(item, "expectation"), expectation) == 0)
-            return html_string(item, "verdict");
+        if (strcmp(json_text_at(item, "expectation"), expectation) == 0)
+            return json_text_at(item, "verdict");
     }
     return "-"; /* was not expected there */
 }
@@ -151,14 +151,14 @@ static void append_expectations(const struct html_report *one, const struct html
     size_t i;
     json_array_foreach(json_object_get(one->verdict, "expectations"), i, item)
     {
-        const char *name = html_string(item, "expectation");
-        append_row(out, name, html_string(item, "verdict"), verdict_of(other, name));
+        const char *name = json_text_at(item, "expectation");
+        append_row(out, name, json_text_at(item, "verdict"), verdict_of(other, name));
     }
     json_array_foreach(json_object_get(other->verdict, "expectations"), i, item)
     {
-        const char *name = html_string(item, "expectation");
+        const char *name = json_text_at(item, "expectation");
         if (strcmp(verdict_of(one, name), "-") == 0)
-            append_row(out, name, "-", html_string(item, "verdict"));
+            append_row(out, name, "-", json_text_at(item, "verdict"));
     }
 }
 
@@ -170,8 +170,8 @@ int html_compare(const struct html_run runs[2], struct text *out, struct error *
         code = html_read(&reports[1], &runs[1], error);
     if (code == 0) {
         struct figures a = measure(&reports[0]), b = measure(&reports[1]);
-        append_row(out, "verdict", html_string(reports[0].verdict, "verdict"),
-                   html_string(reports[1].verdict, "verdict"));
+        append_row(out, "verdict", json_text_at(reports[0].verdict, "verdict"),
+                   json_text_at(reports[1].verdict, "verdict"));
         append_expectations(&reports[0], &reports[1], out);
         append_number(out, "requests", 12, "", (double)reports[0].count, (double)reports[1].count);
         append_number(out, "completed", 12, "", (double)a.count[HTML_OK], (double)b.count[HTML_OK]);

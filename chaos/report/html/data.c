@@ -14,12 +14,6 @@
 #define DURATION_MIN 1e-3
 enum { CLIENTS_MAX = 100000 };
 
-const char *html_string(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-    return text ? text : "";
-}
-
 double html_seconds(const json_t *object, const char *name)
 {
     return json_number_value(json_object_get(object, name)) / NS_PER_SECOND;
@@ -72,7 +66,8 @@ static bool is_in_minority(const struct html_report *html, const char *node, dou
     for (const struct html_span *span = html->spans; span < html->spans + html->span_count; span++)
         if (at >= span->begin && at < span->end)
             return span->has_minority &&
-                   strcmp(html_string(json_object_get(span->nodes, node), "side"), "minority") == 0;
+                   strcmp(json_text_at(json_object_get(span->nodes, node), "side"), "minority") ==
+                       0;
     return false;
 }
 
@@ -81,7 +76,7 @@ static bool is_in_minority(const struct html_report *html, const char *node, dou
 static enum html_found find_workload(const struct html_report *html)
 {
     const struct history *history = html->history;
-    const char *name = html_string(json_object_get(html->journal, "experiment"), "workload");
+    const char *name = json_text_at(json_object_get(html->journal, "experiment"), "workload");
     if (name[0] ? strcmp(name, "bank") == 0 : history->txns && history->txns->balances)
         return HTML_FOUND_ACCOUNTS;
     if (name[0] ? strcmp(name, "counter") == 0
@@ -164,7 +159,7 @@ static bool has_minority(json_t *nodes)
     json_t *node;
     json_object_foreach(nodes, name, node)
     {
-        if (strcmp(html_string(node, "side"), "minority") == 0)
+        if (strcmp(json_text_at(node, "side"), "minority") == 0)
             return true;
     }
     return false;
@@ -195,7 +190,7 @@ static bool is_explained(const json_t *expectation)
 
 static bool has_failed(const json_t *expectation)
 {
-    return strcmp(html_string(expectation, "verdict"), "fail") == 0;
+    return strcmp(json_text_at(expectation, "verdict"), "fail") == 0;
 }
 
 /* The counterexample is that of the explained expectation, or else of the first that failed. */

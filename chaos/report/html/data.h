@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "chaos/report/html/html.h"
+#include "proxy/base/json_text.h"
 
 enum html_outcome { HTML_OK, HTML_REFUSED, HTML_UNKNOWN, HTML_OUTCOMES };
 
@@ -46,7 +47,6 @@ struct html_report {
 /* data.c */
 int html_read(struct html_report *html, const struct html_run *run, struct error *error);
 void html_free(struct html_report *html);
-const char *html_string(const json_t *object, const char *name); /* "" if it is missing */
 double html_seconds(const json_t *object, const char *name);
 /* Appends escaped text between two pieces of markup. */
 void html_append_between(struct text *out, const char *before, const char *text, const char *after);

@@ -31,29 +31,29 @@ static struct event *collect_events(const struct html_report *html, size_t *coun
     size_t i;
     json_array_foreach(json_object_get(html->journal, "timeline"), i, item)
     {
-        const char *became = html_string(item, "became"), *proof = html_string(item, "proof");
+        const char *became = json_text_at(item, "became"), *proof = json_text_at(item, "proof");
         if (!became[0])
             continue;
         struct event *event = add_event(&events, count, html_seconds(item, "began_ns"));
         bool can_fail = strncmp(became, "run ", 4) == 0 || strncmp(became, "stop ", 5) == 0;
         const char *unproved = can_fail ? " (FAILED)" : " (NO EFFECT was observed)";
-        text_append(&event->what, "%s%s%s%s", became, html_string(item, "evidence")[0] ? ": " : "",
-                    html_string(item, "evidence"), strcmp(proof, "unproved") == 0 ? unproved : "");
+        text_append(&event->what, "%s%s%s%s", became, json_text_at(item, "evidence")[0] ? ": " : "",
+                    json_text_at(item, "evidence"), strcmp(proof, "unproved") == 0 ? unproved : "");
     }
     json_array_foreach(json_object_get(html->journal, "roles"), i, item)
     {
-        const char *term = html_string(item, "term");
+        const char *term = json_text_at(item, "term");
         double at = html_seconds(item, "time_ns");
-        if (at < 0 || !html_string(item, "role")[0])
+        if (at < 0 || !json_text_at(item, "role")[0])
             continue;
         struct event *event = add_event(&events, count, at);
-        text_append(&event->what, "%s is %s%s%s", html_string(item, "node"),
-                    html_string(item, "role"), term[0] ? " in term " : "", term);
+        text_append(&event->what, "%s is %s%s%s", json_text_at(item, "node"),
+                    json_text_at(item, "role"), term[0] ? " in term " : "", term);
     }
     json_array_foreach(json_object_get(html->journal, "exits"), i, item)
     {
         struct event *event = add_event(&events, count, html_seconds(item, "time_ns"));
-        text_append(&event->what, "%s %s", html_string(item, "node"), html_string(item, "what"));
+        text_append(&event->what, "%s %s", json_text_at(item, "node"), json_text_at(item, "what"));
     }
     return events;
 }

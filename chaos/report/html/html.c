@@ -1,7 +1,6 @@
 /* Assembles the HTML report, and writes its heading and verdicts. */
 #include "chaos/report/html/html.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "chaos/report/html/data.h"
@@ -17,7 +16,7 @@ static size_t count_verdict(const struct html_report *html, const char *verdict,
     size_t i, count = 0;
     json_array_foreach(json_object_get(html->verdict, "expectations"), i, expectation)
     {
-        if (strcmp(html_string(expectation, "verdict"), verdict) == 0 && count++ == 0)
+        if (strcmp(json_text_at(expectation, "verdict"), verdict) == 0 && count++ == 0)
             *first = expectation;
     }
     return count;
@@ -33,8 +32,8 @@ static void append_first_with(const struct html_report *html, const char *verdic
     text_append(html->out, "%zu of %zu expectations %s%s: ", count,
                 json_array_size(json_object_get(html->verdict, "expectations")), what,
                 count > 1 ? ". First" : "");
-    html_append_text(html->out, html_string(first, "expectation"));
-    html_append_between(html->out, ": ", html_string(first, "summary"), ".");
+    html_append_text(html->out, json_text_at(first, "expectation"));
+    html_append_between(html->out, ": ", json_text_at(first, "summary"), ".");
 }
 
 /* Appends the run error, or else the first fault that had no effect. */
@@ -42,12 +41,12 @@ static void append_run_error(const struct html_report *html, struct text *out)
 {
     const json_t *step;
     size_t i;
-    text_append(out, "%s", html_string(html->verdict, "obstacle"));
+    text_append(out, "%s", json_text_at(html->verdict, "obstacle"));
     json_array_foreach(json_object_get(html->journal, "timeline"), i, step)
     {
-        if (out->length == 0 && strcmp(html_string(step, "proof"), "unproved") == 0)
-            text_append(out, "'%s' had no effect: %s", html_string(step, "step"),
-                        html_string(step, "evidence"));
+        if (out->length == 0 && strcmp(json_text_at(step, "proof"), "unproved") == 0)
+            text_append(out, "'%s' had no effect: %s", json_text_at(step, "step"),
+                        json_text_at(step, "evidence"));
     }
 }
 
@@ -56,10 +55,10 @@ static void append_lesson(const struct html_report *html)
     const json_t *lesson = json_object_get(html->journal, "lesson");
     if (!lesson)
         return;
-    html_append_between(html->out, "<p class=\"lesson\"><b>", html_string(lesson, "question"),
+    html_append_between(html->out, "<p class=\"lesson\"><b>", json_text_at(lesson, "question"),
                         "</b><br>");
-    html_append_text(html->out, html_string(lesson, "answer"));
-    if (strcmp(html_string(html->verdict, "verdict"), "fail") == 0)
+    html_append_text(html->out, json_text_at(lesson, "answer"));
+    if (strcmp(json_text_at(html->verdict, "verdict"), "fail") == 0)
         text_append(html->out, "<br>This lesson is meant to fail.");
     text_append(html->out, "</p>\n");
 }
@@ -67,7 +66,7 @@ static void append_lesson(const struct html_report *html)
 /* States the verdict in one sentence. */
 static void append_verdict(const struct html_report *html)
 {
-    const char *verdict = html_string(html->verdict, "verdict");
+    const char *verdict = json_text_at(html->verdict, "verdict");
     bool pass = strcmp(verdict, "pass") == 0, fail = strcmp(verdict, "fail") == 0;
     bool unknown = strcmp(verdict, "unknown") == 0;
     struct text run_error = {0};
@@ -117,16 +116,16 @@ static void append_expectations(const struct html_report *html)
     text_append(html->out, "<table>\n");
     json_array_foreach(json_object_get(html->verdict, "expectations"), i, expectation)
     {
-        const char *verdict = html_string(expectation, "verdict"), *mark = "not checked";
+        const char *verdict = json_text_at(expectation, "verdict"), *mark = "not checked";
         for (size_t k = 0; k < sizeof(marks) / sizeof(marks[0]); k++)
             mark = strcmp(marks[k][0], verdict) == 0 ? marks[k][1] : mark;
         text_append(html->out, "<tr><td>%s</td><td><b>", mark);
-        html_append_text(html->out, html_string(expectation, "expectation"));
-        html_append_between(html->out, "</b><br>", html_string(expectation, "summary"),
+        html_append_text(html->out, json_text_at(expectation, "expectation"));
+        html_append_between(html->out, "</b><br>", json_text_at(expectation, "summary"),
                             "</td></tr>\n");
     }
     text_append(html->out, "</table>\n");
-    append_command(html, html_string(html->verdict, "again"));
+    append_command(html, json_text_at(html->verdict, "again"));
 }
 
 static void append_event_log(const struct html_report *html)
@@ -147,7 +146,7 @@ static void append_head(const struct html_report *html, const char *name)
                         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
                         "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
                         "<title>",
-                        html_string(html->verdict, "verdict"), ": ");
+                        json_text_at(html->verdict, "verdict"), ": ");
     html_append_text(out, name);
     text_append(out, "</title>\n<style>\n%s</style></head>\n<body>\n<h1>", html_style);
     html_append_between(out, "", name, "</h1>\n");
@@ -159,7 +158,7 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
     struct html_report html = {.out = out};
     int code = html_read(&html, run, error);
     if (code == 0) {
-        append_head(&html, html_string(json_object_get(run->journal, "experiment"), "name"));
+        append_head(&html, json_text_at(json_object_get(run->journal, "experiment"), "name"));
         append_verdict(&html);
         append_lesson(&html);
         append_expectations(&html);

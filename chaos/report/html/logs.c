@@ -1,10 +1,8 @@
 /* Shows the nodes' logs, with the time of each line if that was recorded. */
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "chaos/report/html/data.h"
-#include "proxy/base/plain.h"
 
 enum { LOG_MAX = 64 * 1024, END_MAX = 16 * 1024 /* of these, always */, STAMP = 11 };
 

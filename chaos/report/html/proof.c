@@ -80,7 +80,7 @@ static void append_explanation(const struct html_report *html, const char *expla
 void html_append_proof(const struct html_report *html)
 {
     const struct html_operation *shown[EXPLAINED_MAX];
-    const char *explanation = html_string(html->journal, "explanation");
+    const char *explanation = json_text_at(html->journal, "explanation");
     bool explained = json_is_true(json_object_get(html->proof, "explained"));
     size_t count = 0, all = 0, most = explained ? EXPLAINED_MAX : ALIKE_MAX;
     for (size_t i = 0; i < html->count; i++) {
@@ -95,7 +95,7 @@ void html_append_proof(const struct html_report *html)
     text_append(html->out, "<section><h2>Counterexample</h2>\n");
     if (count > 0 && !explained) {
         html_append_between(html->out, "<p>These operations violate <b>",
-                            html_string(html->proof, "expectation"), "</b>:</p>\n");
+                            json_text_at(html->proof, "expectation"), "</b>:</p>\n");
     }
     append_explanation(html, explanation, count > 0);
     if (count > 0)

@@ -51,8 +51,8 @@ static void collect_leads(struct past *past)
     past->leads = memory_allocate_zeroed(json_array_size(roles) + 1, sizeof(*past->leads));
     json_array_foreach(roles, i, change)
     {
-        const char *node = html_string(change, "node");
-        bool leads = is_leader(html_string(change, "role"));
+        const char *node = json_text_at(change, "node");
+        bool leads = is_leader(json_text_at(change, "role"));
         if (leads == json_is_true(json_object_get(leaders, node)))
             continue;
         json_object_set_new(leaders, node, json_boolean(leads));
@@ -177,7 +177,7 @@ static void place(const struct scene *scene, size_t i, double *x, double *y)
 
 static const char *colour_of(const json_t *node)
 {
-    const char *side = html_string(node, "side");
+    const char *side = json_text_at(node, "side");
     return !is_alive(node) ? "#888" : strcmp(side, "minority") == 0 ? "#d55e00" : "#0072b2";
 }
 
@@ -188,8 +188,8 @@ static bool is_open(const struct stage *stage, const char *from, const char *to)
     const json_t *cut;
     size_t i;
     if (!stage->cuts)
-        return strcmp(html_string(json_object_get(stage->span->nodes, from), "side"),
-                      html_string(json_object_get(stage->span->nodes, to), "side")) == 0;
+        return strcmp(json_text_at(json_object_get(stage->span->nodes, from), "side"),
+                      json_text_at(json_object_get(stage->span->nodes, to), "side")) == 0;
     snprintf(link, sizeof(link), "%s->%s", from, to);
     json_array_foreach(stage->cuts, i, cut)
     {

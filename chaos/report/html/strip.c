@@ -49,7 +49,7 @@ void html_append_strip(const struct html_report *html)
     size_t i, count = 0, rows = 0;
     json_array_foreach(timeline, i, step)
     {
-        const char *text = html_string(step, "became");
+        const char *text = json_text_at(step, "became");
         size_t length = strlen(text);
         if (length == 0)
             continue; /* it did not come to that */

@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "examples/apkv/core/replica_state.h"
 #include "proxy/base/sorted.h"

@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "examples/common/store/batch.h"
-#include "examples/common/store/store.h"
 #include "proxy/base/crc32c.h"
 #include "proxy/base/text.h"
 

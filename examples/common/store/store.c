@@ -32,6 +32,7 @@
 #include "examples/common/store/directory.h"
 #include "examples/common/store/search.h"
 #include "proxy/base/crc32c.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 
 static const char log_magic[] = "raftkv log 2"; /* The file does not contain the NUL. */
@@ -238,10 +239,8 @@ void store_close(struct store *store)
 {
     if (!store)
         return;
-    if (store->log_fd >= 0)
-        close(store->log_fd);
-    if (store->directory.fd >= 0)
-        close(store->directory.fd); /* and the lock */
+    kernel_close(&store->log_fd);
+    kernel_close(&store->directory.fd); /* and the lock */
     free(store->path);
     text_free(&store->body);
     free(store);

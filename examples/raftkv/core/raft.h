@@ -134,8 +134,6 @@ struct raft_message {
     uint32_t entry_count;
 };
 
-/* A copy of *from in *to, entries included (payloads shared). */
-void raft_message_copy(struct raft_message *to, const struct raft_message *from);
 /* Frees the entries and releases their payloads; *message is zeroed. */
 void raft_message_release(struct raft_message *message);
 

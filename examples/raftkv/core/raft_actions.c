@@ -1,21 +1,8 @@
-/* Manages the reusable arrays of actions, and copies and frees messages. */
+/* Manages the reusable arrays of actions, and frees messages. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "examples/raftkv/core/raft_state.h"
-
-void raft_message_copy(struct raft_message *to, const struct raft_message *from)
-{
-    *to = *from;
-    to->entries = NULL;
-    if (from->entry_count == 0)
-        return;
-    size_t capacity = 0;
-    to->entries = raft_grow(NULL, &capacity, from->entry_count, sizeof(*to->entries));
-    memcpy(to->entries, from->entries, from->entry_count * sizeof(*to->entries));
-    for (uint32_t i = 0; i < to->entry_count; i++)
-        raft_payload_hold(to->entries[i].payload);
-}
 
 void raft_message_release(struct raft_message *message)
 {

@@ -38,7 +38,6 @@
 #include "examples/raftkv/node/client.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
-#include "proxy/base/units.h"
 
 /* Few at first: a simulation starts thousands of nodes. */
 enum { SLOTS_FIRST = 64 };

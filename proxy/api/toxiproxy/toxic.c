@@ -14,6 +14,7 @@
 
 #include "proxy/api/toxiproxy/fields.h"
 #include "proxy/api/toxiproxy/toxiproxy.h"
+#include "proxy/base/json_text.h"
 #include "proxy/wire/codec.h"
 
 enum { ATTRIBUTES_MAX = 3, STREAM_MAX = 32 };
@@ -95,11 +96,6 @@ static void set_type(struct ruleset_fault *toxic, enum ruleset_fault_type type)
         toxic->reset_peer.wait_for_data = true;
     else if (type == RULESET_TIMEOUT)
         toxic->timeout.idle = true;
-}
-
-static const char *text_of(const json_t *json)
-{
-    return json_is_string(json) ? json_string_value(json) : "";
 }
 
 static bool is_there(const struct kind *kind, size_t index)
@@ -264,7 +260,7 @@ int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset
     static const char *const keys[] = {"name", "type", "stream", "toxicity", "attributes", NULL};
     static const char *const shared[] = {"name", "type", "toxicity"};
     const json_t *attributes = toxiproxy_field(json, "attributes");
-    const struct kind *kind = find_kind(text_of(toxiproxy_field(json, "type")));
+    const struct kind *kind = find_kind(json_text(toxiproxy_field(json, "type")));
     toxiproxy_warn_unknown(json, keys, "key", place, warnings);
     if (kind && !has_others(attributes, kind))
         return toxiproxy_decode_toxic(json, proxy, fault, error);

@@ -13,7 +13,6 @@
 
 #include "proxy/api/internal.h"
 #include "proxy/base/text.h"
-#include "proxy/fault/ruleset.h"
 #include "proxy/wire/lab.h"
 
 static const struct api_lab *lab_of(const struct api_call *call)

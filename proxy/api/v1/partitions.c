@@ -1,5 +1,4 @@
 /* Serves /v1/partitions. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "proxy/api/internal.h"

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "proxy/api/internal.h"
 #include "proxy/wire/codec.h"

@@ -9,6 +9,7 @@
 #include "tests/sim/examples/sim.h"
 
 #include "chaos/sim/raft_disk.h"
+#include "proxy/base/text.h"
 
 enum {
     NODES = 3,
@@ -61,6 +62,15 @@ static void send_next_part(struct world *world, size_t from, size_t to)
              size < PART_BYTES ? size : PART_BYTES);
 }
 
+/* Copies a message with its entries. The payloads are shared. */
+static void copy_message(struct raft_message *to, const struct raft_message *from)
+{
+    *to = *from;
+    to->entries = memory_copy(from->entries, from->entry_count, sizeof(*to->entries));
+    for (uint32_t i = 0; i < to->entry_count; i++)
+        raft_payload_hold(to->entries[i].payload);
+}
+
 static void step(struct world *world, size_t node, const struct raft_event *event)
 {
     struct raft_actions *actions = &world->actions;
@@ -73,7 +83,7 @@ static void step(struct world *world, size_t node, const struct raft_event *even
         struct outbox *outbox = &world->outboxes[node][message->to];
         struct queue *queue = message->in_order ? &outbox->ordered : &outbox->quick;
         assert_compare(queue->count, <, QUEUE_MAX);
-        raft_message_copy(&queue->messages[queue->count++], message);
+        copy_message(&queue->messages[queue->count++], message);
         send_next_part(world, node, message->to);
     }
     for (size_t i = 0; i < actions->read_count; i++)

@@ -64,31 +64,12 @@ static void pieces_and_large_sums(void **state)
     assert_int_equal((uint16_t)~internet_checksum_fold(sum), internet_checksum("abcdefghi", 9));
 }
 
-static void an_update_is_as_good_as_a_new_sum(void **state)
-{
-    (void)state;
-    struct random_stream random = {.key = 2};
-    uint16_t words[10];
-    for (int round = 0; round < 10000; round++) {
-        for (int i = 0; i < 10; i++)
-            words[i] = (uint16_t)(random_next(&random) % 3 ? random_next(&random) : 0xffff);
-        words[4] |= 1; /* all zeroes have two representations */
-        uint16_t before = words[3], sum = internet_checksum(words, sizeof(words));
-        words[3] = (uint16_t)random_next(&random);
-        assert_int_equal(internet_checksum_update(sum, before, words[3]),
-                         internet_checksum(words, sizeof(words)));
-    }
-    /* RFC 1624, section 4: not 0xffff. */
-    assert_int_equal(internet_checksum_update(0xdd2f, 0x5555, 0x3285), 0x0000);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(examples_of_rfc_1071),
         cmocka_unit_test(all_lengths_and_alignments),
         cmocka_unit_test(pieces_and_large_sums),
-        cmocka_unit_test(an_update_is_as_good_as_a_new_sum),
     };
     return cmocka_run_group_tests_name("proxy/base/internet_checksum", tests, NULL, NULL);
 }

@@ -62,7 +62,6 @@ static void an_empty_plan_knows_nothing(void **state)
     struct fault_entry entries[FAULT_CHAIN_MAX];
     uint32_t generation = 5;
     assert_int_equal(fault_plan_version(plan), 9);
-    assert_int_equal(fault_plan_seed(plan), 10);
     assert_int_equal(fault_plan_node_slot(plan, "n1"), FAULT_NO_NODE);
     assert_int_equal(fault_plan_route_slot(plan, "r1"), FAULT_NO_ROUTE);
     assert_int_equal(fault_plan_fault_slot(plan, "f1", &generation), UINT16_MAX);

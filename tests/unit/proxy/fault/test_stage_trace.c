@@ -309,13 +309,9 @@ static void a_plan_keeps_its_tables(void **state)
     uint16_t n1 = fault_plan_node_slot(world->plan, "n1");
     uint16_t n2 = fault_plan_node_slot(world->plan, "n2");
     ruleset_remove_table(&world->ruleset, "t");
-    const struct ruleset_table *table = fault_plan_table(world->plan, "t");
-    assert_non_null(table);
-    assert_memory_equal(table->values, values, sizeof(values));
-    assert_null(fault_plan_table(world->plan, "u"));
     assert_int_equal(fault_plan_chain(world->plan, n1, n2, FAULT_NO_ROUTE, RULESET_BOTH, entries),
                      1);
-    assert_ptr_equal(entries[0].table, table);
+    assert_memory_equal(entries[0].table->values, values, sizeof(values));
     assert_int_equal(entries[0].table_edition, 1);
     set_table(world, "t", values, COUNT_OF(values));
     set_table(world, "before", values, 1);
