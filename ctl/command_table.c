@@ -1,4 +1,4 @@
-/* What each command is called, takes, says in its --help, and runs. */
+/* Lists each command with its name, its arguments, its --help text and its function. */
 #include "ctl/command.h"
 #include "ctl/input/fault_words.h"
 

@@ -1,3 +1,4 @@
+/* The program `severctl` controls severd from the command line. */
 #include <string.h>
 
 #include "ctl/clock/survey.h"

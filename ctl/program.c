@@ -1,10 +1,10 @@
-/* Theory of operation: the file is found and read as the kernel does it. A script ("#!") leads to
- * its interpreter, a file that is neither script nor ELF to /bin/sh, as execvp has it. An ELF file
- * without PT_INTERP has no dynamic linker, so nothing looks at LD_PRELOAD; one that changes its
- * user or group, or gains capabilities, runs in the linker's secure mode, which drops LD_PRELOAD;
- * one for another machine can't have the library; and Go asks the kernel for the time, not libc,
- * however it is linked: a note or a section of Go tells. The two ELF classes share their first 20
- * bytes, and the class of another machine is refused before more of it is read. */
+/* Finds and reads a program as the kernel does. A script ("#!") leads to its interpreter, and any
+ * other file that is not ELF to /bin/sh, as with execvp. LD_PRELOAD has no effect on an ELF file
+ * without PT_INTERP, which has no dynamic linker, or on one that changes its user or group or gains
+ * capabilities, which runs in secure mode. A program for another machine cannot load the library.
+ * Go asks the kernel for the time however it is linked, and is recognized by a note or a section.
+ * The two ELF classes share their first 20 bytes, so a foreign class is refused before more of the
+ * file is read. */
 #include "ctl/program.h"
 
 #include <elf.h>

@@ -1,4 +1,4 @@
-/* One run of severctl: the connection to severd, what to print, and what went wrong. */
+/* A session is one run of severctl. It holds the connection, the output options and any error. */
 #ifndef SEVER_CTL_SESSION_H
 #define SEVER_CTL_SESSION_H
 

@@ -2,7 +2,7 @@
 #include "chaos/check/checker.h"
 
 #define ROW(NAME, name) [EXPECT_##NAME] = checker_##name
-static void (*const judges[EXPERIMENT_EXPECTATIONS])(struct checker *checker) = {
+static void (*const checkers[EXPERIMENT_EXPECTATIONS])(struct checker *checker) = {
     EXPERIMENT_EXPECTATION_LIST(ROW)};
 
 void check_expectation(const struct experiment_expectation *expectation,
@@ -12,5 +12,5 @@ void check_expectation(const struct experiment_expectation *expectation,
     *result = (struct check_result){.verdict = CHECK_UNKNOWN};
     struct checker checker = checker_begin(expectation, history, timeline);
     checker.result = result;
-    judges[expectation->kind](&checker);
+    checkers[expectation->kind](&checker);
 }

@@ -1,4 +1,4 @@
-/* The command line of `sever check`. chaos/doc/HISTORIES.md is its reference. */
+/* Reads the command line of `sever check`. chaos/doc/HISTORIES.md is its reference. */
 #include <errno.h>
 #include <string.h>
 

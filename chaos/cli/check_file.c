@@ -1,4 +1,4 @@
-/* `sever check` on one file or directory: reads it, and combines the findings of its parts. */
+/* Reads one file or directory for `sever check`, and combines the findings of its parts. */
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>

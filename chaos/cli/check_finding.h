@@ -1,4 +1,4 @@
-/* The parts of `sever check`: its options, its result for a file, and how it prints that. */
+/* Declares the options of `sever check`, its result for a file, and how it prints that. */
 #ifndef SEVER_CHAOS_CLI_CHECK_FINDING_H
 #define SEVER_CHAOS_CLI_CHECK_FINDING_H
 

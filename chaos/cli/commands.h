@@ -1,5 +1,5 @@
-/* The subcommands of `sever`, and the way in which they read their command lines. A subcommand is a
- * row in main.c and a function, which gets its own name as argv[0] and returns the exit code. */
+/* Declares the subcommands of `sever` and how they read their command lines. A subcommand is a row
+ * in main.c and a function, which gets its own name as argv[0] and returns the exit code. */
 #ifndef SEVER_CHAOS_CLI_COMMANDS_H
 #define SEVER_CHAOS_CLI_COMMANDS_H
 

@@ -1,4 +1,4 @@
-/* Examples that are in the program. */
+/* Declares the examples that are embedded in the program. */
 #ifndef SEVER_CHAOS_CLI_EMBED_H
 #define SEVER_CHAOS_CLI_EMBED_H
 

@@ -1,4 +1,4 @@
-/* The files that `sever init` writes. The examples are embedded from the source tree. */
+/* Declares the files that `sever init` writes. The examples are embedded from the source tree. */
 #ifndef SEVER_CHAOS_CLI_INIT_FILES_H
 #define SEVER_CHAOS_CLI_INIT_FILES_H
 

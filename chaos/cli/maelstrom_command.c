@@ -68,7 +68,7 @@ static void print_progress(void *context, double seconds)
     fprintf(stderr, "still checking the history after %.0f s\n", seconds);
 }
 
-static void *judge(void *argument)
+static void *check_results(void *argument)
 {
     struct attempt *attempt = argument;
     attempt->verdict = maelstrom_check(attempt->test);
@@ -95,7 +95,7 @@ static void save(const struct attempt *attempt, const char *name,
     text_free(&content);
 }
 
-static void tell(const struct attempt *attempt, const struct maelstrom_options *options)
+static void print_results(const struct attempt *attempt, const struct maelstrom_options *options)
 {
     FILE *people = options->json ? stderr : stdout;
     struct text out = {0};
@@ -125,14 +125,14 @@ static void play(struct attempt *attempt, struct maelstrom_live_setup setup)
     signals_catch(true);
     attempt->test = maelstrom_live_run(&setup, &attempt->log_tail);
     signals_catch(false);
-    if (!command_run_bounded(judge, attempt, &never, 0, print_progress, NULL))
-        judge(attempt);
+    if (!command_run_bounded(check_results, attempt, &never, 0, print_progress, NULL))
+        check_results(attempt);
     save(attempt, "results.txt", maelstrom_write_screen);
     save(attempt, "results.json", maelstrom_write_json);
     save(attempt, "operations.jsonl", maelstrom_write_operations);
     save(attempt, "messages.txt", maelstrom_write_messages);
     save(attempt, "history.jsonl", maelstrom_write_history);
-    tell(attempt, setup.options);
+    print_results(attempt, setup.options);
     maelstrom_destroy(attempt->test);
     text_free(&logs);
 }
@@ -145,7 +145,7 @@ static int make_logs_directory(const struct attempt *attempt, struct error *erro
     return safe_path_open_directory(attempt->directory_fd, "node-logs", error);
 }
 
-/* number: from 1; later ones go into folders below --out. */
+/* number: from 1; later ones go into directories below --out. */
 static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup, size_t number)
 {
     const struct maelstrom_options *options = setup->options;

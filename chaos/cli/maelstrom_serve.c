@@ -1,5 +1,5 @@
-/* sever maelstrom serve: the runs of ./sever-results on one page, the newest first. Maelstrom
- * starts a web server for that; a file needs none, and opens no port to other users. */
+/* `sever maelstrom serve` lists the runs of ./sever-results in one HTML file, newest first.
+ * Maelstrom starts a web server for this, but a file opens no port to other users. */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -43,9 +43,9 @@ static int append_run(int above, const struct past_run *run, struct text *page, 
         text_file_read_beneath(above, DIRECTORY_FRESH, beneath, RESULTS_BYTES_MAX, &results, error);
     if (code < 0)
         return code;
-    char *folder = memory_copy_text(beneath);
-    *strchr(folder, '/') = '\0';
-    html_append_text(&name, folder);
+    char *run_name = memory_copy_text(beneath);
+    *strchr(run_name, '/') = '\0';
+    html_append_text(&name, run_name);
     strftime(when, sizeof(when), "%F %T", localtime_r(&run->ended.tv_sec, &local));
     text_append(page, "<h2>%s, %s</h2>\n<p>", text_get(&name), when);
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
@@ -54,7 +54,7 @@ static int append_run(int above, const struct past_run *run, struct text *page, 
     text_append(page, "</p>\n<pre>");
     html_append_text(page, text_get(&results));
     text_append(page, "</pre>\n");
-    free(folder);
+    free(run_name);
     text_free(&name);
     text_free(&results);
     return 0;

@@ -1,4 +1,4 @@
-/* `sever wrap`: runs any cluster in a lab, without an experiment.
+/* `sever wrap` runs any cluster in a lab, without an experiment.
  *
  * Theory of operation. It starts what a run starts: severd, the lab and the nodes' commands. Then
  * it stays in the foreground and supervises them (wrap_watch.h), because they all end with this
@@ -32,7 +32,7 @@ struct wrap {
     char *absolute;
     char *file_directory; /* NULL without a file */
     int abort_fd;
-    struct real_cluster *lab;
+    struct real_cluster *cluster;
     bool
         begun; /* the first node, or what severd says of its own end: the directory has something */
 };
@@ -59,9 +59,9 @@ static void print_nodes(const struct wrap *wrap, const struct wire_lab *made)
     for (size_t i = 0; i < made->node_count; i++) {
         const struct wire_lab_node *node = &made->nodes[i];
         printf("  %-10s %-15s", node->name, node->address_count ? node->addresses[0] : "");
-        for (size_t k = 0; k < cluster_node_count(wrap->lab); k++) {
-            if (strcmp(cluster_node_name(wrap->lab, k), node->name) == 0)
-                printf(" pid %-8d", (int)cluster_node_pid(wrap->lab, k));
+        for (size_t k = 0; k < cluster_node_count(wrap->cluster); k++) {
+            if (strcmp(cluster_node_name(wrap->cluster, k), node->name) == 0)
+                printf(" pid %-8d", (int)cluster_node_pid(wrap->cluster, k));
         }
         print_ports(made, node->name);
         printf("\n");
@@ -92,20 +92,20 @@ static void print_hint(const char *comment, const char *format, ...)
 
 static void print_hints(const struct wrap *wrap)
 {
-    const char *first = cluster_node_name(wrap->lab, 0);
+    const char *first = cluster_node_name(wrap->cluster, 0);
     if (wrap->options.page_port)
         printf("\nOpen the web UI in a browser:\n  http://127.0.0.1:%u/#token=%s\n"
                "To keep the token out of the browser's list of visited pages, leave out the part\n"
                "from # on, and enter the token in the page.\n",
-               wrap->options.page_port, cluster_token(wrap->lab));
+               wrap->options.page_port, cluster_token(wrap->cluster));
     struct text directory = {0};
     report_append_shell_word(&directory, wrap->absolute);
     printf("\nTo inject faults, run these commands in another terminal:\n"
            "  export SEVER_URL=unix:%s/severd.sock\n",
            text_get(&directory));
     text_free(&directory);
-    if (cluster_node_count(wrap->lab) > 1) {
-        const char *second = cluster_node_name(wrap->lab, 1);
+    if (cluster_node_count(wrap->cluster) > 1) {
+        const char *second = cluster_node_name(wrap->cluster, 1);
         print_hint("partition one node from the others", "isolate %s", first);
         print_hint("cut one link in both directions", "cut %s %s", first, second);
         print_hint("cut it in one direction", "cut '%s->%s'", first, second);
@@ -178,8 +178,8 @@ static int print_lab(struct wrap *wrap, struct error *error)
 {
     json_t *response = NULL;
     struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
-    int code =
-        wire_client_request(cluster_client(wrap->lab), "GET", "/v1/lab", NULL, &response, error);
+    int code = wire_client_request(cluster_client(wrap->cluster), "GET", "/v1/lab", NULL, &response,
+                                   error);
     if (code == 0)
         code = wire_decode_lab(response, made, error);
     if (code == 0) {
@@ -264,9 +264,9 @@ static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const cha
                         struct error *error)
 {
     json_t *body = json_pack("{s:s, s:s, s:i}", "listen", listen, "node",
-                             cluster_node_name(wrap->lab, node), "port", (int)port);
-    int code =
-        wire_client_request(cluster_client(wrap->lab), "POST", "/v1/lab/ports", body, NULL, error);
+                             cluster_node_name(wrap->cluster, node), "port", (int)port);
+    int code = wire_client_request(cluster_client(wrap->cluster), "POST", "/v1/lab/ports", body,
+                                   NULL, error);
     json_decref(body);
     return code;
 }
@@ -275,7 +275,8 @@ static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const cha
 static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *error)
 {
     char listen[WIRE_LAB_LISTEN_MAX];
-    if (wrap_listen_address(cluster_node_address(wrap->lab, node), port, listen, sizeof(listen)) &&
+    if (wrap_listen_address(cluster_node_address(wrap->cluster, node), port, listen,
+                            sizeof(listen)) &&
         ask_for_port(wrap, node, port, listen, NULL) == 0)
         return 0;
     return ask_for_port(wrap, node, port, "127.0.0.1:0", error);
@@ -304,7 +305,7 @@ static int bring_up(struct wrap *wrap, struct error *error)
     struct cluster_setup setup = {
         .experiment = &wrap->experiment,
         .directory = wrap->absolute,
-        .folder = wrap->directory_fd,
+        .directory_fd = wrap->directory_fd,
         .seed = wrap->experiment.seed,
         .extra_arguments = wrap->options.file ? wrap->options.command : NULL,
         .extra_count = wrap->options.file ? wrap->options.command_count : 0,
@@ -319,16 +320,16 @@ static int bring_up(struct wrap *wrap, struct error *error)
            wrap->experiment.cluster.node_count, wrap->experiment.cluster.node_count == 1 ? "" : "s",
            wrap->options.clients, wrap->options.clients == 1 ? "" : "s", wrap->directory);
     fflush(stdout);
-    int code = cluster_create(&setup, &wrap->lab, error);
+    int code = cluster_create(&setup, &wrap->cluster, error);
     wrap->begun = code == -ECHILD;
     if (code == 0)
         code = publish_all(wrap, error);
     wrap->begun |= code == 0;
     if (code == 0)
         code = cluster_start_nodes(
-            wrap->lab, monotonic_now_ns() + wrap->experiment.cluster.ready_within_ns, error);
+            wrap->cluster, monotonic_now_ns() + wrap->experiment.cluster.ready_within_ns, error);
     if (code == 0)
-        code = wrap_report_processes(wrap->lab, error);
+        code = wrap_report_processes(wrap->cluster, error);
     return code == 0 ? print_lab(wrap, error) : code;
 }
 
@@ -339,12 +340,12 @@ static enum report_outcome perform(struct wrap *wrap)
     if (bring_up(wrap, &error) < 0)
         command_print_error(&error);
     else
-        outcome = wrap_watch(wrap->lab, wrap->abort_fd);
+        outcome = wrap_watch(wrap->cluster, wrap->abort_fd);
     if (outcome != REPORT_PASS && wrap->begun)
         directory_print_if_closed(wrap->absolute, wrap->experiment.cluster.user);
-    if (wrap->lab) {
-        wrap_stop_nodes(wrap->lab);
-        cluster_destroy(wrap->lab);
+    if (wrap->cluster) {
+        wrap_stop_nodes(wrap->cluster);
+        cluster_destroy(wrap->cluster);
     }
     if (!wrap->begun)
         directory_discard(wrap->directory_fd, wrap->absolute, wrap->kept);

@@ -23,53 +23,53 @@
 #define SEVERD_END_NS (20 * NS_PER_S) /* on a busy machine */
 enum { WATCH_PAUSE_MS = 100, END_PAUSE_MS = 20 };
 
-static size_t count_running(const struct real_cluster *lab)
+static size_t count_running(const struct real_cluster *cluster)
 {
     size_t count = 0;
-    for (size_t i = 0; i < cluster_node_count(lab); i++)
-        count += cluster_node_state(lab, i) != CLUSTER_DOWN;
+    for (size_t i = 0; i < cluster_node_count(cluster); i++)
+        count += cluster_node_state(cluster, i) != CLUSTER_DOWN;
     return count;
 }
 
 /* failure: why a restart failed, or "". */
-static int report_process(struct real_cluster *lab, size_t node, const char *failure,
+static int report_process(struct real_cluster *cluster, size_t node, const char *failure,
                           struct error *error)
 {
-    struct wire_process process = {.pid = cluster_node_pid(lab, node)};
+    struct wire_process process = {.pid = cluster_node_pid(cluster, node)};
     char path[RULESET_NAME_MAX + 32];
-    if (cluster_node_state(lab, node) == CLUSTER_DOWN) {
-        int status = cluster_node_status(lab, node);
+    if (cluster_node_state(cluster, node) == CLUSTER_DOWN) {
+        int status = cluster_node_status(cluster, node);
         process.state = WIRE_PROCESS_EXITED;
         process.signal = WIFSIGNALED(status) ? (unsigned)WTERMSIG(status) : 0;
         process.exit_status = WIFEXITED(status) ? (unsigned)WEXITSTATUS(status) : 0;
     }
     snprintf(process.error, sizeof(process.error), "%s", failure);
-    snprintf(path, sizeof(path), "/v1/lab/nodes/%s/process", cluster_node_name(lab, node));
+    snprintf(path, sizeof(path), "/v1/lab/nodes/%s/process", cluster_node_name(cluster, node));
     json_t *body = wire_encode_process(&process);
-    int code = wire_client_request(cluster_client(lab), "PUT", path, body, NULL, error);
+    int code = wire_client_request(cluster_client(cluster), "PUT", path, body, NULL, error);
     json_decref(body);
     return code;
 }
 
-int wrap_report_processes(struct real_cluster *lab, struct error *error)
+int wrap_report_processes(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;
-    for (size_t i = 0; code == 0 && i < cluster_node_count(lab); i++)
-        code = report_process(lab, i, "", error);
+    for (size_t i = 0; code == 0 && i < cluster_node_count(cluster); i++)
+        code = report_process(cluster, i, "", error);
     return code;
 }
 
 /* Returns how many nodes have exited since the last call. A report fails if the user has removed
  * the node from the lab, which is fine, or if severd has ended, which the caller checks. */
-static size_t report_exits(struct real_cluster *lab)
+static size_t report_exits(struct real_cluster *cluster)
 {
     char what[CLUSTER_EXIT_TEXT_MAX];
     size_t count = 0;
-    for (int node; (node = cluster_poll_exit(lab, what, sizeof(what))) >= 0; count++) {
-        const char *name = cluster_node_name(lab, (size_t)node);
-        bool reported = report_process(lab, (size_t)node, "", NULL) == 0;
+    for (int node; (node = cluster_poll_exit(cluster, what, sizeof(what))) >= 0; count++) {
+        const char *name = cluster_node_name(cluster, (size_t)node);
+        bool reported = report_process(cluster, (size_t)node, "", NULL) == 0;
         printf("%s %s\n", name, what);
-        if (reported && count_running(lab) > 0)
+        if (reported && count_running(cluster) > 0)
             printf("  To start it again, run: severctl lab restart %s\n", name);
     }
     return count;
@@ -90,41 +90,41 @@ static bool is_restart_requested(json_t *nodes, const char *name)
     return false;
 }
 
-static void restart_requested(struct real_cluster *lab)
+static void restart_requested(struct real_cluster *cluster)
 {
     json_t *response = NULL;
-    if (count_running(lab) == cluster_node_count(lab) ||
-        wire_client_request(cluster_client(lab), "GET", "/v1/lab", NULL, &response, NULL) < 0)
+    if (count_running(cluster) == cluster_node_count(cluster) ||
+        wire_client_request(cluster_client(cluster), "GET", "/v1/lab", NULL, &response, NULL) < 0)
         return;
-    for (size_t i = 0; i < cluster_node_count(lab); i++) {
-        const char *name = cluster_node_name(lab, i);
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        const char *name = cluster_node_name(cluster, i);
         struct error failure = {0};
-        if (cluster_node_state(lab, i) != CLUSTER_DOWN ||
+        if (cluster_node_state(cluster, i) != CLUSTER_DOWN ||
             !is_restart_requested(json_object_get(response, "nodes"), name))
             continue;
-        int code = cluster_restart(lab, i, &failure);
+        int code = cluster_restart(cluster, i, &failure);
         if (code == 0)
-            printf("%s was restarted (pid %d)\n", name, (int)cluster_node_pid(lab, i));
+            printf("%s was restarted (pid %d)\n", name, (int)cluster_node_pid(cluster, i));
         else
             command_print_line(stdout, "%s could not be restarted: %s", name, failure.message);
-        report_process(lab, i, code == 0 ? "" : failure.message, NULL);
+        report_process(cluster, i, code == 0 ? "" : failure.message, NULL);
     }
     json_decref(response);
 }
 
 /* A severd that is killed takes the nodes along well before it has ended itself, because its rings
  * are slow to free. So after a node has exited, severd has to prove that it still responds. */
-static int get_partitions(struct real_cluster *lab, bool *partitioned, struct error *error)
+static int get_partitions(struct real_cluster *cluster, bool *partitioned, struct error *error)
 {
     const uint64_t deadline_ns = monotonic_now_ns() + SEVERD_END_NS;
     struct error silent = {0};
     json_t *response = NULL;
-    int code =
-        wire_client_request(cluster_client(lab), "GET", "/v1/partitions", NULL, &response, &silent);
+    int code = wire_client_request(cluster_client(cluster), "GET", "/v1/partitions", NULL,
+                                   &response, &silent);
     *partitioned = json_array_size(json_object_get(response, "partitions")) > 0;
     json_decref(response);
     while (code < 0 && monotonic_now_ns() < deadline_ns) {
-        if (cluster_check_severd(lab, error) < 0)
+        if (cluster_check_severd(cluster, error) < 0)
             return code;
         poll(NULL, 0, END_PAUSE_MS);
     }
@@ -133,10 +133,10 @@ static int get_partitions(struct real_cluster *lab, bool *partitioned, struct er
     return code;
 }
 
-static enum report_outcome outcome_of_exits(const struct real_cluster *lab)
+static enum report_outcome outcome_of_exits(const struct real_cluster *cluster)
 {
-    for (size_t i = 0; i < cluster_node_count(lab); i++) {
-        if (cluster_node_status(lab, i) != 0)
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        if (cluster_node_status(cluster, i) != 0)
             return REPORT_FAIL;
     }
     return REPORT_PASS;
@@ -156,83 +156,83 @@ struct survey {
     uint64_t last_ns, pause_ns;
 };
 
-static void survey_when_due(const struct real_cluster *lab, struct survey *survey)
+static void survey_when_due(const struct real_cluster *cluster, struct survey *survey)
 {
     size_t printed = survey->warnings.length;
     if (monotonic_now_ns() - survey->last_ns < survey->pause_ns)
         return;
-    cluster_warn_of_shared_files(lab, &survey->warnings);
+    cluster_warn_of_shared_files(cluster, &survey->warnings);
     print_warnings(text_get(&survey->warnings) + printed);
     survey->last_ns = monotonic_now_ns();
     survey->pause_ns = 2 * survey->pause_ns < SURVEY_MAX_NS ? 2 * survey->pause_ns : SURVEY_MAX_NS;
 }
 
-static enum report_outcome watch(struct real_cluster *lab, int abort_fd, struct survey *survey)
+static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, struct survey *survey)
 {
     struct error error = {0};
     for (;;) {
         struct pollfd wait = {.fd = abort_fd, .events = POLLIN};
-        bool partitioned = false, exited = report_exits(lab) > 0;
+        bool partitioned = false, exited = report_exits(cluster) > 0;
         fflush(stdout);
-        int code =
-            exited ? get_partitions(lab, &partitioned, &error) : cluster_check_severd(lab, &error);
+        int code = exited ? get_partitions(cluster, &partitioned, &error)
+                          : cluster_check_severd(cluster, &error);
         if (code < 0) {
             command_print_error(&error);
             return REPORT_CANNOT_RUN;
         }
-        if (exited && count_running(lab) == 0) {
+        if (exited && count_running(cluster) == 0) {
             if (!partitioned) {
                 printf("every command has ended\n");
-                return outcome_of_exits(lab);
+                return outcome_of_exits(cluster);
             }
             printf(
                 "All nodes have exited during a partition. The lab stays up: run severctl heal,\n"
                 "and then severctl lab restart NODE for each node.\n");
         }
-        restart_requested(lab);
-        survey_when_due(lab, survey);
+        restart_requested(cluster);
+        survey_when_due(cluster, survey);
         fflush(stdout);
         if (poll(&wait, 1, WATCH_PAUSE_MS) == 1)
             return REPORT_PASS;
     }
 }
 
-enum report_outcome wrap_watch(struct real_cluster *lab, int abort_fd)
+enum report_outcome wrap_watch(struct real_cluster *cluster, int abort_fd)
 {
     uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
     struct survey survey = {.last_ns = monotonic_now_ns(), .pause_ns = NS_PER_S / 2};
-    enum report_outcome outcome = watch(lab, abort_fd, &survey);
+    enum report_outcome outcome = watch(cluster, abort_fd, &survey);
     text_clear(&survey.warnings);
-    cluster_warn_of_long_logs(lab, &survey.warnings, intact_bytes);
+    cluster_warn_of_long_logs(cluster, &survey.warnings, intact_bytes);
     print_warnings(text_get(&survey.warnings));
     text_free(&survey.warnings);
     return outcome;
 }
 
-static void print_waiting(const struct real_cluster *lab)
+static void print_waiting(const struct real_cluster *cluster)
 {
     printf("Waiting for");
-    for (size_t i = 0; i < cluster_node_count(lab); i++) {
-        if (cluster_node_state(lab, i) != CLUSTER_DOWN)
-            printf(" %s", cluster_node_name(lab, i));
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        if (cluster_node_state(cluster, i) != CLUSTER_DOWN)
+            printf(" %s", cluster_node_name(cluster, i));
     }
     printf(" to exit. Press Ctrl-C again to send SIGKILL.\n");
     fflush(stdout);
 }
 
-void wrap_stop_nodes(struct real_cluster *lab)
+void wrap_stop_nodes(struct real_cluster *cluster)
 {
     char what[CLUSTER_EXIT_TEXT_MAX];
     uint64_t began_ns = monotonic_now_ns(), printed_ns = began_ns;
     unsigned signals = signals_count();
-    cluster_ask_to_end(lab);
-    while (count_running(lab) > 0 && signals_count() == signals &&
+    cluster_ask_to_end(cluster);
+    while (count_running(cluster) > 0 && signals_count() == signals &&
            monotonic_now_ns() - began_ns < STOP_TIMEOUT_NS) {
-        while (cluster_poll_exit(lab, what, sizeof(what)) >= 0)
+        while (cluster_poll_exit(cluster, what, sizeof(what)) >= 0)
             ;
         if (monotonic_now_ns() - printed_ns >= PROGRESS_NS) {
             printed_ns = monotonic_now_ns();
-            print_waiting(lab);
+            print_waiting(cluster);
         }
         poll(NULL, 0, END_PAUSE_MS);
     }

@@ -23,134 +23,137 @@ uint16_t cluster_workload_port(const struct experiment *experiment)
     return find_port(&experiment->cluster, experiment->workload.port);
 }
 
-uint16_t cluster_sentinel_port(const struct real_cluster *lab)
+uint16_t cluster_sentinel_port(const struct real_cluster *cluster)
 {
-    return find_port(&lab->experiment->cluster, lab->experiment->workload.sentinel);
+    return find_port(&cluster->experiment->cluster, cluster->experiment->workload.sentinel);
 }
 
-struct programs *cluster_programs(const struct real_cluster *lab)
+struct programs *cluster_programs(const struct real_cluster *cluster)
 {
-    return lab->programs;
+    return cluster->programs;
 }
 
-const char *cluster_own_path(const struct real_cluster *lab, const char *path, char *buffer)
+const char *cluster_own_path(const struct real_cluster *cluster, const char *path, char *buffer)
 {
-    snprintf(buffer, PATH_MAX, "/proc/self/fd/%d%s", lab->folder, path + strlen(lab->directory));
+    snprintf(buffer, PATH_MAX, "/proc/self/fd/%d%s", cluster->directory_fd,
+             path + strlen(cluster->directory));
     return buffer;
 }
 
-void cluster_append_log_tail(const struct real_cluster *lab, const char *path, struct text *message)
+void cluster_append_log_tail(const struct real_cluster *cluster, const char *path,
+                             struct text *message)
 {
     char own[PATH_MAX];
-    process_append_log_tail(cluster_own_path(lab, path, own), message);
+    process_append_log_tail(cluster_own_path(cluster, path, own), message);
 }
 
-int cluster_check_severd(struct real_cluster *lab, struct error *error)
+int cluster_check_severd(struct real_cluster *cluster, struct error *error)
 {
     char status[64];
-    if (process_poll(&lab->severd))
+    if (process_poll(&cluster->severd))
         return 0;
     struct text tail = {0};
-    cluster_append_log_tail(lab, lab->severd_log, &tail);
+    cluster_append_log_tail(cluster, cluster->severd_log, &tail);
     error_set(error, -ECHILD, "severd ended by itself, %s%s",
-              process_describe_status(lab->severd.status, status, sizeof(status)), text_get(&tail));
+              process_describe_status(cluster->severd.status, status, sizeof(status)),
+              text_get(&tail));
     text_free(&tail);
     return -ECHILD;
 }
 
-struct wire_client *cluster_client(struct real_cluster *lab)
+struct wire_client *cluster_client(struct real_cluster *cluster)
 {
-    return lab->client;
+    return cluster->client;
 }
 
-void cluster_describe_network(const struct real_cluster *lab, struct text *out)
+void cluster_describe_network(const struct real_cluster *cluster, struct text *out)
 {
-    lab->network->describe(lab, out);
+    cluster->network->describe(cluster, out);
 }
 
-size_t cluster_node_count(const struct real_cluster *lab)
+size_t cluster_node_count(const struct real_cluster *cluster)
 {
-    return lab->node_count;
+    return cluster->node_count;
 }
 
-const char *cluster_node_name(const struct real_cluster *lab, size_t node)
+const char *cluster_node_name(const struct real_cluster *cluster, size_t node)
 {
-    return lab->experiment->cluster.nodes[node];
+    return cluster->experiment->cluster.nodes[node];
 }
 
-enum cluster_node_state cluster_node_state(const struct real_cluster *lab, size_t node)
+enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, size_t node)
 {
-    return (enum cluster_node_state)atomic_load(&lab->nodes[node].state);
+    return (enum cluster_node_state)atomic_load(&cluster->nodes[node].state);
 }
 
-const struct address *cluster_public_addresses(const struct real_cluster *lab)
+const struct address *cluster_public_addresses(const struct real_cluster *cluster)
 {
-    return lab->public_addresses;
+    return cluster->public_addresses;
 }
 
-const struct address *cluster_private_address(const struct real_cluster *lab, size_t node)
+const struct address *cluster_private_address(const struct real_cluster *cluster, size_t node)
 {
-    const struct cluster_site *site = lab->nodes[node].site;
-    return site ? &site->address : &lab->nodes[node].private_address;
+    const struct cluster_site *site = cluster->nodes[node].site;
+    return site ? &site->address : &cluster->nodes[node].private_address;
 }
 
-const struct address *cluster_client_addresses(const struct real_cluster *lab)
+const struct address *cluster_client_addresses(const struct real_cluster *cluster)
 {
-    return lab->client_addresses;
+    return cluster->client_addresses;
 }
 
-json_t *cluster_severd_status(const struct real_cluster *lab)
+json_t *cluster_severd_status(const struct real_cluster *cluster)
 {
-    return lab->status;
+    return cluster->status;
 }
 
-const char *cluster_node_address(const struct real_cluster *lab, size_t node)
+const char *cluster_node_address(const struct real_cluster *cluster, size_t node)
 {
-    return lab->places[node].own;
+    return cluster->places[node].own;
 }
 
-int64_t cluster_node_log_size(const struct real_cluster *lab, size_t node)
+int64_t cluster_node_log_size(const struct real_cluster *cluster, size_t node)
 {
     char own[PATH_MAX];
     struct stat log;
-    const char *path = lab->nodes[node].log_path;
-    return path && lstat(cluster_own_path(lab, path, own), &log) == 0 ? log.st_size : -1;
+    const char *path = cluster->nodes[node].log_path;
+    return path && lstat(cluster_own_path(cluster, path, own), &log) == 0 ? log.st_size : -1;
 }
 
-pid_t cluster_node_pid(const struct real_cluster *lab, size_t node)
+pid_t cluster_node_pid(const struct real_cluster *cluster, size_t node)
 {
-    return lab->nodes[node].process.pid;
+    return cluster->nodes[node].process.pid;
 }
 
-int cluster_node_status(const struct real_cluster *lab, size_t node)
+int cluster_node_status(const struct real_cluster *cluster, size_t node)
 {
-    return lab->nodes[node].status;
+    return cluster->nodes[node].status;
 }
 
-int cluster_go_to_node(const struct real_cluster *lab, size_t node, struct error *error)
+int cluster_go_to_node(const struct real_cluster *cluster, size_t node, struct error *error)
 {
-    return lab->network->go_to_node(lab, node, error);
+    return cluster->network->go_to_node(cluster, node, error);
 }
 
-int cluster_go_to_client(const struct real_cluster *lab, unsigned client, struct error *error)
+int cluster_go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error)
 {
-    return lab->network->go_to_client(lab, client, error);
+    return cluster->network->go_to_client(cluster, client, error);
 }
 
-void cluster_append_side(const struct real_cluster *lab, size_t node, json_t *group)
+void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t *group)
 {
-    json_array_append_new(group, json_string(cluster_node_name(lab, node)));
-    if (lab->network->append_clients)
-        lab->network->append_clients(lab, node, group);
+    json_array_append_new(group, json_string(cluster_node_name(cluster, node)));
+    if (cluster->network->append_clients)
+        cluster->network->append_clients(cluster, node, group);
 }
 
-int cluster_check_bypass(struct real_cluster *lab, struct error *error)
+int cluster_check_bypass(struct real_cluster *cluster, struct error *error)
 {
-    return lab->network->check_bypass ? lab->network->check_bypass(lab, error) : 0;
+    return cluster->network->check_bypass ? cluster->network->check_bypass(cluster, error) : 0;
 }
 
-const char *cluster_fault_unavailable(const struct real_cluster *lab,
+const char *cluster_fault_unavailable(const struct real_cluster *cluster,
                                       const struct ruleset_fault *fault)
 {
-    return lab->network->unavailable ? lab->network->unavailable(lab, fault) : NULL;
+    return cluster->network->unavailable ? cluster->network->unavailable(cluster, fault) : NULL;
 }

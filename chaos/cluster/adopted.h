@@ -19,20 +19,20 @@ struct adopted {
 };
 
 /* adopted.c. Asks severd anew. */
-int adopted_refresh(struct real_cluster *lab, struct error *error);
+int adopted_refresh(struct real_cluster *cluster, struct error *error);
 /* These return severd's report about a node (borrowed), a string in it ("" if absent) and its
  * PID. */
-json_t *adopted_reported(const struct real_cluster *lab, size_t node);
-const char *adopted_text(const struct real_cluster *lab, size_t node, const char *key);
-pid_t adopted_pid(const struct real_cluster *lab, size_t node);
+json_t *adopted_reported(const struct real_cluster *cluster, size_t node);
+const char *adopted_text(const struct real_cluster *cluster, size_t node, const char *key);
+pid_t adopted_pid(const struct real_cluster *cluster, size_t node);
 /* -ECHILD, for a node that is down and runs. */
-int adopted_blame_restart(const struct real_cluster *lab, size_t node, struct error *error);
+int adopted_blame_restart(const struct real_cluster *cluster, size_t node, struct error *error);
 
 /* site.c. Moves the node to the location that severd reported. The first call needs a
  * single-threaded process, because it may change the user namespace. */
-int site_take(struct real_cluster *lab, size_t node, struct error *error);
+int site_take(struct real_cluster *cluster, size_t node, struct error *error);
 /* Works like cluster_go_to_node. */
-int site_enter(const struct real_cluster *lab, size_t node, struct error *error);
+int site_enter(const struct real_cluster *cluster, size_t node, struct error *error);
 /* Whether its process has; false where none is known. */
 bool site_has_ended(const struct cluster_site *site);
 /* With all those before it. */

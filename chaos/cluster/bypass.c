@@ -26,7 +26,7 @@ struct suspect {
 };
 
 struct bypass {
-    const struct real_cluster *lab;
+    const struct real_cluster *cluster;
     struct error *error;
     int code;
     struct suspect *suspects;
@@ -39,7 +39,8 @@ static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
     return error_set(bypass->error, -EREMOTE,
                      "%s and %s are connected directly and bypass severd, so a partition would not "
                      "separate them: give the nodes only the addresses in {peers}",
-                     cluster_node_name(bypass->lab, from), cluster_node_name(bypass->lab, to));
+                     cluster_node_name(bypass->cluster, from),
+                     cluster_node_name(bypass->cluster, to));
 }
 
 static int accuse_unbound(struct bypass *bypass, size_t to)
@@ -47,7 +48,7 @@ static int accuse_unbound(struct bypass *bypass, size_t to)
     return error_set(bypass->error, -EREMOTE,
                      "a process connected to %s from 127.0.0.1: each node must connect from its "
                      "own {address}, or partitions will not affect it",
-                     cluster_node_name(bypass->lab, to));
+                     cluster_node_name(bypass->cluster, to));
 }
 
 static void suspect(struct bypass *bypass, const struct sock_diag_socket *connection, size_t to,
@@ -61,20 +62,21 @@ static void suspect(struct bypass *bypass, const struct sock_diag_socket *connec
 static bool look_at_connection(void *context, const struct sock_diag_socket *connection)
 {
     struct bypass *bypass = context;
-    const struct real_cluster *lab = bypass->lab;
+    const struct real_cluster *cluster = bypass->cluster;
     size_t from, to;
     uint32_t local, remote;
     if (!address_get_ipv4(&connection->local, (uint8_t *)&local) ||
         !address_get_ipv4(&connection->remote, (uint8_t *)&remote))
         return true;
-    switch (subnet_check(&lab->subnet, lab->node_count, ntohl(local), ntohl(remote), &from, &to)) {
+    switch (subnet_check(&cluster->subnet, cluster->node_count, ntohl(local), ntohl(remote), &from,
+                         &to)) {
     case SUBNET_NO_BYPASS:
         break;
     case SUBNET_DIRECT:
         bypass->code = accuse_direct(bypass, from, to);
         break;
     case SUBNET_UNKNOWN_SOURCE:
-        if (lab->programs)
+        if (cluster->programs)
             suspect(bypass, connection, to, true);
         else
             bypass->code = accuse_unbound(bypass, to);
@@ -110,23 +112,23 @@ static bool is_of_node(const struct cluster_node *node, pid_t reaper)
 
 static void ask_owners(struct bypass *bypass)
 {
-    const struct real_cluster *lab = bypass->lab;
+    const struct real_cluster *cluster = bypass->cluster;
     const pid_t self = getpid();
     struct proc_tree tree;
     proc_read_tree(&self, 1, &tree);
     for (size_t i = 0; bypass->code == 0 && i < tree.count; i++) {
-        for (size_t node = 0; node < lab->node_count; node++) {
+        for (size_t node = 0; node < cluster->node_count; node++) {
             bypass->node = node;
-            if (is_of_node(&lab->nodes[node], tree.items[i].top))
+            if (is_of_node(&cluster->nodes[node], tree.items[i].top))
                 proc_each_socket(tree.items[i].stat.pid, look_at_socket, bypass);
         }
     }
     proc_tree_free(&tree);
 }
 
-int bypass_check(struct real_cluster *lab, struct error *error)
+int bypass_check(struct real_cluster *cluster, struct error *error)
 {
-    struct bypass bypass = {.lab = lab, .error = error};
+    struct bypass bypass = {.cluster = cluster, .error = error};
     int code = sock_diag_list(1u << TCP_ESTABLISHED, look_at_connection, &bypass);
     if (code < 0)
         bypass.code = error_set(error, code, "can't list the connections of this machine: %s",

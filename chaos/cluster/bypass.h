@@ -5,6 +5,6 @@
 #include "chaos/cluster/cluster.h"
 
 /* This implements cluster_check_bypass. */
-int bypass_check(struct real_cluster *lab, struct error *error);
+int bypass_check(struct real_cluster *cluster, struct error *error);
 
 #endif

@@ -36,10 +36,10 @@ static char *join(const char *a, const char *between, const char *b)
 /* ---- words ----------------------------------------------------------------------------------- */
 
 /* Beside the experiment's file, if it is there. */
-static char *find_program(const struct real_cluster *lab, const char *name, struct error *error)
+static char *find_program(const struct real_cluster *cluster, const char *name, struct error *error)
 {
     char *beside =
-        strchr(name, '/') && name[0] != '/' ? join(lab->file_directory, "/", name) : NULL;
+        strchr(name, '/') && name[0] != '/' ? join(cluster->file_directory, "/", name) : NULL;
     bool there = beside && access(beside, F_OK) == 0;
     char *program = process_find_program(there ? beside : name, error);
     free(beside);
@@ -48,16 +48,16 @@ static char *find_program(const struct real_cluster *lab, const char *name, stru
     return program;
 }
 
-static int expand_command(const struct real_cluster *lab, const struct template_place *places,
+static int expand_command(const struct real_cluster *cluster, const struct template_place *places,
                           size_t node, char ***words, struct error *error)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
     int code =
-        template_expand_words(cluster, places, node, lab->nodes[node].directory,
-                              &cluster->client.command, "cluster.client.command", words, error);
+        template_expand_words(section, places, node, cluster->nodes[node].directory,
+                              &section->client.command, "cluster.client.command", words, error);
     if (code < 0)
         return code;
-    char *program = find_program(lab, (*words)[0], error);
+    char *program = find_program(cluster, (*words)[0], error);
     if (!program)
         return -ENOENT;
     free((*words)[0]);
@@ -66,22 +66,23 @@ static int expand_command(const struct real_cluster *lab, const struct template_
 }
 
 /* Uses sever itself as the client program, with the operations in its environment. */
-static int add_answerer(const struct real_cluster *lab, const struct template_place *places,
+static int add_answerer(const struct real_cluster *cluster, const struct template_place *places,
                         size_t node, char ***words, char ***environment, struct error *error)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
     char self[PATH_MAX];
     json_t *variables = NULL;
     ssize_t length = readlink("/proc/self/exe", self, sizeof(self) - 1);
     if (length < 0)
         return error_set(error, -errno, "can't find the path of sever itself: %s", strerror(errno));
     self[length] = '\0';
-    int code = template_encode_variables(cluster, places, node, lab->nodes[node].directory,
+    int code = template_encode_variables(section, places, node, cluster->nodes[node].directory,
                                          &variables, error);
     if (code < 0)
         return code;
-    char *questions = answer_encode(&cluster->client, variables,
-                                    workload_type_of(lab->experiment->workload.kind)->reads_lists);
+    char *questions =
+        answer_encode(&section->client, variables,
+                      workload_type_of(cluster->experiment->workload.kind)->reads_lists);
     template_add_word(words, memory_copy_text(self));
     template_add_word(words, memory_copy_text(ANSWER_COMMAND));
     template_add_word(environment, join(ANSWER_ENVIRONMENT, "=", questions));
@@ -97,110 +98,113 @@ static void add_login(char ***environment)
         template_add_word(environment, join("SEVER_PASSWORD", "=", driver_password()));
 }
 
-static int check_visible(const struct real_cluster *lab, char *const *words, struct error *error)
+static int check_visible(const struct real_cluster *cluster, char *const *words,
+                         struct error *error)
 {
-    const struct experiment_request *requests = lab->experiment->cluster.client.requests;
-    int code = cluster_check_visible(lab, words[0], error);
+    const struct experiment_request *requests = cluster->experiment->cluster.client.requests;
+    int code = cluster_check_visible(cluster, words[0], error);
     for (size_t i = 1; code == 0 && words[i]; i++)
-        code = cluster_check_words_visible(lab, words[i], error);
+        code = cluster_check_words_visible(cluster, words[i], error);
     for (size_t i = 0; code == 0 && i < EXPERIMENT_REQUESTS; i++)
-        code =
-            requests[i].command ? cluster_check_words_visible(lab, requests[i].command, error) : 0;
+        code = requests[i].command
+                   ? cluster_check_words_visible(cluster, requests[i].command, error)
+                   : 0;
     return code;
 }
 
 /* places: where this node is, for who runs there. */
-static int prepare_place(const struct real_cluster *lab, const struct template_place *places,
+static int prepare_place(const struct real_cluster *cluster, const struct template_place *places,
                          size_t node, const char *log_path, struct programs_place *place,
                          struct error *error)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
     char own[PATH_MAX], **words = NULL, **environment = NULL;
-    int code = template_expand_pairs(cluster, places, node, lab->nodes[node].directory,
-                                     cluster->client.environment, cluster->client.environment_count,
+    int code = template_expand_pairs(section, places, node, cluster->nodes[node].directory,
+                                     section->client.environment, section->client.environment_count,
                                      "cluster.client.environment", &environment, error);
     if (code == 0)
-        code = cluster->client.command.count
-                   ? expand_command(lab, places, node, &words, error)
-                   : add_answerer(lab, places, node, &words, &environment, error);
+        code = section->client.command.count
+                   ? expand_command(cluster, places, node, &words, error)
+                   : add_answerer(cluster, places, node, &words, &environment, error);
     if (code == 0)
-        code = check_visible(lab, words, error);
+        code = check_visible(cluster, words, error);
     add_login(&environment);
     environment_inherit(NULL, &environment);
     *place = (struct programs_place){
         .arguments = words,
         .environment = environment,
-        .directory = lab->file_directory,
+        .directory = cluster->file_directory,
         .log_path = memory_copy_text(log_path),
-        .own_log_path = memory_copy_text(cluster_own_path(lab, log_path, own)),
+        .own_log_path = memory_copy_text(cluster_own_path(cluster, log_path, own)),
     };
     return code;
 }
 
 /* ---- all of them ----------------------------------------------------------------------------- */
 
-static int prepare_node(struct real_cluster *lab, size_t i, struct programs_node *node,
+static int prepare_node(struct real_cluster *cluster, size_t i, struct programs_node *node,
                         struct error *error)
 {
     struct template_place *places =
-        memory_copy(lab->places, lab->node_count, sizeof(lab->places[0]));
-    const char *directory = lab->nodes[i].directory;
+        memory_copy(cluster->places, cluster->node_count, sizeof(cluster->places[0]));
+    const char *directory = cluster->nodes[i].directory;
     struct text path = {0};
     text_append(&path, "%.*s/clients.log", (int)(strrchr(directory, '/') - directory), directory);
-    const struct cluster_site *site = lab->nodes[i].site;
+    const struct cluster_site *site = cluster->nodes[i].site;
     node->network = site ? site->network : 0;
-    node->home = lab->nodes[i].home;
-    node->since_ns = &lab->nodes[i].since_ns;
-    int code = prepare_place(lab, places, i, text_get(&path), &node->inside, error);
+    node->home = cluster->nodes[i].home;
+    node->since_ns = &cluster->nodes[i].since_ns;
+    int code = prepare_place(cluster, places, i, text_get(&path), &node->inside, error);
     memcpy(places[i].own, places[i].seen, sizeof(places[i].own));
     if (code == 0)
-        code = prepare_place(lab, places, i, text_get(&path), &node->outside, error);
+        code = prepare_place(cluster, places, i, text_get(&path), &node->outside, error);
     text_free(&path);
     free(places);
     return code;
 }
 
-int cluster_clients_prepare(struct real_cluster *lab, struct error *error)
+int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
     int code = 0;
-    if (cluster->system != EXPERIMENT_CLIENT)
+    if (section->system != EXPERIMENT_CLIENT)
         return 0;
-    lab->clients = memory_allocate_zeroed(1, sizeof(*lab->clients));
-    lab->clients->node_count = lab->node_count;
-    lab->clients->nodes = memory_allocate_zeroed(lab->node_count + lab->experiment->step_count,
-                                                 sizeof(lab->clients->nodes[0]));
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
-        code = prepare_node(lab, i, &lab->clients->nodes[i], error);
+    cluster->clients = memory_allocate_zeroed(1, sizeof(*cluster->clients));
+    cluster->clients->node_count = cluster->node_count;
+    cluster->clients->nodes = memory_allocate_zeroed(
+        cluster->node_count + cluster->experiment->step_count, sizeof(cluster->clients->nodes[0]));
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
+        code = prepare_node(cluster, i, &cluster->clients->nodes[i], error);
     if (code < 0)
         return code;
-    const struct programs_setup setup = {.cluster = cluster,
-                                         .nodes = lab->clients->nodes,
-                                         .client_homes = lab->client_homes,
-                                         .client_home_count = lab->client_node_count};
-    lab->programs = programs_create(&setup);
+    const struct programs_setup setup = {.cluster = section,
+                                         .nodes = cluster->clients->nodes,
+                                         .client_homes = cluster->client_homes,
+                                         .client_home_count = cluster->client_node_count};
+    cluster->programs = programs_create(&setup);
     return 0;
 }
 
-int cluster_clients_move(struct real_cluster *lab, size_t node, int network, struct error *error)
+int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
+                         struct error *error)
 {
-    if (!lab->programs)
+    if (!cluster->programs)
         return 0;
-    struct programs_node *now = &lab->clients->nodes[lab->clients->node_count++];
-    int code = prepare_node(lab, node, now, error);
+    struct programs_node *now = &cluster->clients->nodes[cluster->clients->node_count++];
+    int code = prepare_node(cluster, node, now, error);
     now->network = network;
     if (code == 0)
-        programs_move(lab->programs, node, now);
+        programs_move(cluster->programs, node, now);
     return code;
 }
 
-void cluster_append_client_words(const struct real_cluster *lab, struct text *out)
+void cluster_append_client_words(const struct real_cluster *cluster, struct text *out)
 {
-    for (size_t i = 0; lab->programs && i < lab->node_count; i++) {
+    for (size_t i = 0; cluster->programs && i < cluster->node_count; i++) {
         struct text words = {0};
-        process_append_log_tail(lab->clients->nodes[i].outside.own_log_path, &words);
+        process_append_log_tail(cluster->clients->nodes[i].outside.own_log_path, &words);
         if (words.length)
-            text_append(out, "last line of %s/clients.log%s\n", cluster_node_name(lab, i),
+            text_append(out, "last line of %s/clients.log%s\n", cluster_node_name(cluster, i),
                         text_get(&words));
         text_free(&words);
     }
@@ -214,16 +218,16 @@ static void free_place(struct programs_place *place)
     free(place->own_log_path);
 }
 
-void cluster_clients_free(struct real_cluster *lab)
+void cluster_clients_free(struct real_cluster *cluster)
 {
-    programs_free(lab->programs);
-    lab->programs = NULL;
-    for (size_t i = 0; lab->clients && i < lab->clients->node_count; i++) {
-        free_place(&lab->clients->nodes[i].inside);
-        free_place(&lab->clients->nodes[i].outside);
+    programs_free(cluster->programs);
+    cluster->programs = NULL;
+    for (size_t i = 0; cluster->clients && i < cluster->clients->node_count; i++) {
+        free_place(&cluster->clients->nodes[i].inside);
+        free_place(&cluster->clients->nodes[i].outside);
     }
-    if (lab->clients)
-        free(lab->clients->nodes);
-    free(lab->clients);
-    lab->clients = NULL;
+    if (cluster->clients)
+        free(cluster->clients->nodes);
+    free(cluster->clients);
+    cluster->clients = NULL;
 }

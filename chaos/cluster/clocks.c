@@ -75,10 +75,10 @@ static void note_tree(struct survey *survey, const struct process *process, bool
     proc_tree_free(&tree);
 }
 
-bool cluster_reads_clock(const struct real_cluster *lab, size_t index,
+bool cluster_reads_clock(const struct real_cluster *cluster, size_t index,
                          const struct experiment_programs *except, struct text *evidence)
 {
-    const struct cluster_node *node = &lab->nodes[index];
+    const struct cluster_node *node = &cluster->nodes[index];
     struct survey survey = {.except = except, .deadline_ns = monotonic_now_ns() + EXEC_PATIENCE_NS};
     if (!node->clock.page || !realpath(node->clock.page, survey.page))
         survey.page[0] = '\0';

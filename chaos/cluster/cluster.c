@@ -115,7 +115,7 @@ static int start_severd(struct real_cluster *cluster, unsigned port, struct erro
                                           cluster_own_path(cluster, cluster->severd_log, own_log)};
         code = process_start(&setup, &cluster->severd, error);
     }
-    snprintf(socket, sizeof(socket), "unix:/proc/self/fd/%d/severd.sock", cluster->folder);
+    snprintf(socket, sizeof(socket), "unix:/proc/self/fd/%d/severd.sock", cluster->directory_fd);
     if (code == 0)
         code = wire_client_create(socket, "sever", &cluster->client, error);
     wire_token_forget();
@@ -142,7 +142,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     struct real_cluster *cluster = memory_allocate_zeroed(1, sizeof(*cluster));
     cluster->experiment = setup->experiment;
     cluster->directory = memory_copy_text(setup->directory);
-    cluster->folder = setup->folder;
+    cluster->directory_fd = setup->directory_fd;
     cluster->seed = setup->seed;
     cluster->extra_arguments = setup->extra_arguments;
     cluster->extra_count = setup->extra_count;

@@ -30,8 +30,9 @@ typedef int (*cluster_adoption_fn)(void *context, const struct experiment_adopti
 struct cluster_setup {
     const struct experiment *experiment; /* must outlive the cluster */
     const char *directory;               /* absolute; exists; everything goes below it */
-    int folder; /* a descriptor of it, outliving the cluster: what we write and read ourselves is opened
-                 * beneath, so that nobody leads us elsewhere by renaming what is above */
+    /* This descriptor of the directory must outlive the cluster. Sever opens its own files
+     * through it, so that renaming a parent directory cannot redirect them. */
+    int directory_fd;
     const char *file_directory; /* the experiment's: `files` are found from there */
     uint64_t seed;
     char *const *extra_arguments; /* appended to every node's command */

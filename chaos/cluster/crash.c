@@ -100,17 +100,17 @@ void crash_watch_free(struct crash_watch *watch)
 
 /* ---- of a lab -------------------------------------------------------------------------------- */
 
-static void look_through(struct real_cluster *lab)
+static void look_through(struct real_cluster *cluster)
 {
     size_t roots_max = 0, count = 0;
-    for (size_t i = 0; i < lab->node_count; i++)
-        roots_max += 2 + lab->nodes[i].also_count;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        roots_max += 2 + cluster->nodes[i].also_count;
     pid_t *roots = memory_allocate_zeroed(roots_max, sizeof(*roots));
     size_t *owners = memory_allocate_zeroed(roots_max, sizeof(*owners));
-    for (size_t i = 0; i < lab->node_count; i++) {
-        const struct cluster_node *node = &lab->nodes[i];
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct cluster_node *node = &cluster->nodes[i];
         const struct cluster_site *site = node->site;
-        if (cluster_node_state(lab, i) == CLUSTER_DOWN)
+        if (cluster_node_state(cluster, i) == CLUSTER_DOWN)
             continue;
         owners[count] = i;
         roots[count++] = site ? site->pid : node->process.reaper;
@@ -123,7 +123,7 @@ static void look_through(struct real_cluster *lab)
     }
     struct proc_tree tree;
     proc_read_tree(roots, count, &tree);
-    crash_watch_look(&lab->crashes, &tree, owners);
+    crash_watch_look(&cluster->crashes, &tree, owners);
     proc_tree_free(&tree);
     free(owners);
     free(roots);
@@ -139,33 +139,34 @@ static bool is_command(const struct cluster_node *node, pid_t pid)
 }
 
 /* Then what becomes of the rest of it is our doing. */
-static bool was_killed(const struct real_cluster *lab, size_t node)
+static bool was_killed(const struct real_cluster *cluster, size_t node)
 {
-    int status = lab->nodes[node].status;
-    return cluster_node_state(lab, node) == CLUSTER_DOWN && WIFSIGNALED(status) &&
+    int status = cluster->nodes[node].status;
+    return cluster_node_state(cluster, node) == CLUSTER_DOWN && WIFSIGNALED(status) &&
            WTERMSIG(status) == SIGKILL;
 }
 
-int cluster_poll_crash(struct real_cluster *lab, char *what, size_t size)
+int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size)
 {
     struct crash_process found;
     int status;
     uint64_t now_ns = monotonic_now_ns();
-    while (crash_watch_poll(&lab->crashes, &found, &status)) {
+    while (crash_watch_poll(&cluster->crashes, &found, &status)) {
         char described[64];
         struct text tail = {0};
-        if (is_command(&lab->nodes[found.owner], found.stat.pid) || was_killed(lab, found.owner))
+        if (is_command(&cluster->nodes[found.owner], found.stat.pid) ||
+            was_killed(cluster, found.owner))
             continue;
-        cluster_append_log_tail(lab, lab->nodes[found.owner].log_path, &tail);
+        cluster_append_log_tail(cluster, cluster->nodes[found.owner].log_path, &tail);
         snprintf(what, size, "had a process crash: %s (pid %d) was %s%s", found.stat.name,
                  (int)found.stat.pid, process_describe_status(status, described, sizeof(described)),
                  text_get(&tail));
         text_free(&tail);
         return (int)found.owner;
     }
-    if (now_ns >= lab->crashes.next_look_ns) {
-        lab->crashes.next_look_ns = now_ns + LOOK_INTERVAL_NS;
-        look_through(lab);
+    if (now_ns >= cluster->crashes.next_look_ns) {
+        cluster->crashes.next_look_ns = now_ns + LOOK_INTERVAL_NS;
+        look_through(cluster);
     }
     return -1;
 }

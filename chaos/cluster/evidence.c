@@ -37,19 +37,19 @@ static bool look_for_listener(void *context, uint32_t inode)
 }
 
 /* Finds the listeners on the node's address, on a wildcard address, and on any IPv6 address. */
-static struct listeners find_listeners(const struct real_cluster *lab, size_t node)
+static struct listeners find_listeners(const struct real_cluster *cluster, size_t node)
 {
-    struct listeners listeners = {.address = cluster_private_address(lab, node),
-                                  .port = cluster_workload_port(lab->experiment)};
+    struct listeners listeners = {.address = cluster_private_address(cluster, node),
+                                  .port = cluster_workload_port(cluster->experiment)};
     sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
     return listeners;
 }
 
-bool cluster_has_closed_port(struct real_cluster *lab, size_t index)
+bool cluster_has_closed_port(struct real_cluster *cluster, size_t index)
 {
-    struct cluster_node *node = &lab->nodes[index];
-    cluster_go_to_node(lab, index, NULL);
-    struct listeners now = find_listeners(lab, index);
+    struct cluster_node *node = &cluster->nodes[index];
+    cluster_go_to_node(cluster, index, NULL);
+    struct listeners now = find_listeners(cluster, index);
     for (size_t i = 0; i < node->listener_count; i++)
         look_for_listener(&now, node->listeners[i]);
     bool closed = node->listener_count > 0 && !now.held;
@@ -59,28 +59,28 @@ bool cluster_has_closed_port(struct real_cluster *lab, size_t index)
     return closed;
 }
 
-bool cluster_ports_are_open(struct real_cluster *lab, size_t node, uint64_t timeout_ns)
+bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
     uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
-    bool open = cluster_go_to_node(lab, node, NULL) == 0;
-    for (size_t i = 0; open && i < cluster->port_count; i++) {
-        struct address target = *cluster_private_address(lab, node);
+    bool open = cluster_go_to_node(cluster, node, NULL) == 0;
+    for (size_t i = 0; open && i < section->port_count; i++) {
+        struct address target = *cluster_private_address(cluster, node);
         struct resp_connection connection;
         resp_init(&connection);
-        address_set_port(&target, cluster->ports[i].port);
-        open = resp_connect(&connection, &target, NULL, deadline_ns, lab->abort_fd, NULL) == 0;
+        address_set_port(&target, section->ports[i].port);
+        open = resp_connect(&connection, &target, NULL, deadline_ns, cluster->abort_fd, NULL) == 0;
         resp_close(&connection);
     }
     return open;
 }
 
-bool cluster_has_server(struct real_cluster *lab, size_t node, struct text *evidence)
+bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence)
 {
-    cluster_go_to_node(lab, node, NULL);
-    struct listeners listeners = find_listeners(lab, node);
+    cluster_go_to_node(cluster, node, NULL);
+    struct listeners listeners = find_listeners(cluster, node);
     struct proc_tree tree;
-    process_read_tree(&lab->nodes[node].process, &tree);
+    process_read_tree(&cluster->nodes[node].process, &tree);
     for (size_t i = 0; !listeners.held && i < tree.count; i++)
         proc_each_socket(tree.items[i].stat.pid, look_for_listener, &listeners);
     if (!listeners.held)

@@ -46,8 +46,8 @@ int cluster_check_step(const struct real_cluster *cluster, const struct experime
     return 0;
 }
 
-/* Where a program answers, ports tell, but only of what is dead: for a process that stands still
- * the kernel goes on taking connections. */
+/* With a client program, the ports show only whether a node is dead, because the kernel keeps
+ * accepting connections for a stopped process. */
 static bool still_serves(struct real_cluster *cluster, size_t i)
 {
     const struct experiment_cluster *described = &cluster->experiment->cluster;

@@ -1,4 +1,4 @@
-/* What the files of this folder share. */
+/* Declares what the files of this directory share. */
 #ifndef SEVER_CHAOS_CLUSTER_INTERNAL_H
 #define SEVER_CHAOS_CLUSTER_INTERNAL_H
 
@@ -71,7 +71,7 @@ struct cluster_node {
 struct real_cluster {
     const struct experiment *experiment;
     char *directory;
-    int folder; /* the same, open */
+    int directory_fd; /* the same, open */
     uint64_t seed;
     char *const *extra_arguments;
     size_t extra_count;
@@ -107,25 +107,25 @@ struct real_cluster {
 };
 
 /* Sets its directory and log_path. */
-int cluster_make_directories(struct real_cluster *lab, size_t node, struct error *error);
+int cluster_make_directories(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_set_state(struct cluster_node *node, enum cluster_node_state state);
 void cluster_end_probe(struct cluster_node *node);
-void cluster_free_nodes(struct real_cluster *lab);
+void cluster_free_nodes(struct real_cluster *cluster);
 /* Its command, and what runs beside that. */
-int cluster_start_node(struct real_cluster *lab, size_t node, struct error *error);
-/* What is at a path below the lab's directory, as this process opens it: by the open folder.
- * Returns buffer, which is of PATH_MAX bytes. */
-const char *cluster_own_path(const struct real_cluster *lab, const char *path, char *buffer);
+int cluster_start_node(struct real_cluster *cluster, size_t node, struct error *error);
+/* Writes a path below the cluster's directory, by way of its open descriptor, into `buffer`
+ * (PATH_MAX bytes), and returns it. */
+const char *cluster_own_path(const struct real_cluster *cluster, const char *path, char *buffer);
 /* Appends the last line of a log that is not empty, if there is one, to a message. */
-void cluster_append_log_tail(const struct real_cluster *lab, const char *path,
+void cluster_append_log_tail(const struct real_cluster *cluster, const char *path,
                              struct text *message);
 /* Before all are ready: -ECHILD when a node or severd is gone. */
-int cluster_check_alive(struct real_cluster *lab, struct error *error);
+int cluster_check_alive(struct real_cluster *cluster, struct error *error);
 /* Whether all ports of a node take connections, asked there. */
-bool cluster_ports_are_open(struct real_cluster *lab, size_t node, uint64_t timeout_ns);
+bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* Whether the sockets that listened on the workload's port there at the last call are all closed,
  * also if others listen now. No connection is made. */
-bool cluster_has_closed_port(struct real_cluster *lab, size_t node);
+bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
 /* The port number that the workload uses. */
 uint16_t cluster_workload_port(const struct experiment *experiment);
 
@@ -133,33 +133,35 @@ uint16_t cluster_workload_port(const struct experiment *experiment);
 int cluster_make_room(const struct experiment *experiment, struct error *error);
 
 /* private.c: whether the experiment's directory must be made visible below a private one. */
-bool cluster_shows_file_directory(const struct real_cluster *lab);
+bool cluster_shows_file_directory(const struct real_cluster *cluster);
 /* Refuses a file that `private` hides. A relative name is in the experiment's directory. */
-int cluster_check_visible(const struct real_cluster *lab, const char *name, struct error *error);
+int cluster_check_visible(const struct real_cluster *cluster, const char *name,
+                          struct error *error);
 /* Checks each word of a client's command that names a program or a file beside the experiment. */
-int cluster_check_words_visible(const struct real_cluster *lab, const char *text,
+int cluster_check_words_visible(const struct real_cluster *cluster, const char *text,
                                 struct error *error);
 
 /* clients.c: the programs of system: client. Nothing without one. */
-int cluster_clients_prepare(struct real_cluster *lab, struct error *error);
+int cluster_clients_prepare(struct real_cluster *cluster, struct error *error);
 /* The node has another place, in this network namespace. Nothing before they are prepared. */
-int cluster_clients_move(struct real_cluster *lab, size_t node, int network, struct error *error);
-void cluster_clients_free(struct real_cluster *lab);
+int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
+                         struct error *error);
+void cluster_clients_free(struct real_cluster *cluster);
 
 /* launch.c: what is written and run before a node's processes start, and what runs beside its
  * command. All of it is worked out by cluster_launch_prepare, which starts nothing. */
-int cluster_launch_find_user(struct real_cluster *lab, struct error *error);
-int cluster_launch_prepare(struct real_cluster *lab, size_t node, struct error *error);
+int cluster_launch_find_user(struct real_cluster *cluster, struct error *error);
+int cluster_launch_prepare(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_launch_free(struct cluster_node *node);
-int cluster_launch_prepare_program(struct real_cluster *lab, size_t i,
+int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    const struct experiment_words *words, const char *what,
                                    const char *log_name, char ***arguments, char **log,
                                    struct error *error);
 /* visits: when it ends, what runs in the node goes on, also what has lost its parent. */
-int cluster_launch_beside(const struct real_cluster *lab, const struct cluster_node *node,
+int cluster_launch_beside(const struct real_cluster *cluster, const struct cluster_node *node,
                           char *const *arguments, const char *log_path, bool visits,
                           struct process *process, struct error *error);
-int cluster_launch_also(struct real_cluster *lab, size_t node, struct error *error);
+int cluster_launch_also(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_launch_kill_also(struct cluster_node *node);
 /* The first of them that has ended; NULL when all run. */
 struct cluster_also *cluster_launch_poll_also(struct cluster_node *node);
@@ -170,10 +172,10 @@ struct cluster_wait {
     const char *what;
     uint64_t began_ns, reported_ns; /* 0: at the first look */
 };
-/* Call it again and again: every two seconds it tells for how long. */
-void cluster_report_wait(const struct real_cluster *lab, struct cluster_wait *wait);
+/* Call this repeatedly. Every two seconds it reports how long the wait has lasted. */
+void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait *wait);
 /* A request to severd that is such a wait, and can be interrupted. */
-int cluster_ask_patiently(struct real_cluster *lab, const char *what, const char *method,
+int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
                           const char *path, json_t *body, json_t **answer, struct error *error);
 
 #endif

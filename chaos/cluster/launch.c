@@ -18,9 +18,9 @@
 
 enum { FILE_MAX_BYTES = 1024 * 1024 };
 
-int cluster_launch_find_user(struct real_cluster *lab, struct error *error)
+int cluster_launch_find_user(struct real_cluster *cluster, struct error *error)
 {
-    const char *name = lab->experiment->cluster.user;
+    const char *name = cluster->experiment->cluster.user;
     struct passwd entry, *found = NULL;
     char buffer[4096];
     if (!*name || geteuid() != 0)
@@ -29,8 +29,8 @@ int cluster_launch_find_user(struct real_cluster *lab, struct error *error)
     if (!found)
         return error_set_at(error, code ? -code : -ENOENT, "cluster.user",
                             "there is no user %s on this machine", name);
-    lab->user = found->pw_uid;
-    lab->group = found->pw_gid;
+    cluster->user = found->pw_uid;
+    cluster->group = found->pw_gid;
     return 0;
 }
 
@@ -45,38 +45,39 @@ static int read_template(const char *path, struct text *content, struct error *e
     return code;
 }
 
-static int write_all(const struct real_cluster *lab, const char *path, const char *text,
+static int write_all(const struct real_cluster *cluster, const char *path, const char *text,
                      struct error *error)
 {
     char own[PATH_MAX];
-    int fd = open(cluster_own_path(lab, path, own), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    int fd =
+        open(cluster_own_path(cluster, path, own), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     size_t length = strlen(text);
     int code = fd < 0 || write(fd, text, length) != (ssize_t)length ? -errno : 0;
-    if (code == 0 && lab->user && fchown(fd, lab->user, lab->group) < 0)
+    if (code == 0 && cluster->user && fchown(fd, cluster->user, cluster->group) < 0)
         code = -errno;
     if (fd >= 0)
         close(fd);
     return code < 0 ? error_set_at(error, code, path, "can't be written: %s", strerror(-code)) : 0;
 }
 
-static int make_file(struct real_cluster *lab, size_t i, const char *name, struct error *error)
+static int make_file(struct real_cluster *cluster, size_t i, const char *name, struct error *error)
 {
-    const struct cluster_node *node = &lab->nodes[i];
+    const struct cluster_node *node = &cluster->nodes[i];
     const char *slash = strrchr(name, '/');
     struct text from = {0}, to = {0}, content = {0};
     char *expanded = NULL;
-    text_append(&from, "%s%s%s", name[0] == '/' ? "" : lab->file_directory,
+    text_append(&from, "%s%s%s", name[0] == '/' ? "" : cluster->file_directory,
                 name[0] == '/' ? "" : "/", name);
     text_append(&to, "%s/%s", node->directory, slash ? slash + 1 : name);
     int code = read_template(text_get(&from), &content, error);
     if (code == 0) {
-        code = template_expand_file(&lab->experiment->cluster, lab->places, i, node->directory,
-                                    name, text_get(&content), &expanded, error);
+        code = template_expand_file(&cluster->experiment->cluster, cluster->places, i,
+                                    node->directory, name, text_get(&content), &expanded, error);
         if (code < 0)
             error_prefix_place(error, text_get(&from));
     }
     if (code == 0)
-        code = write_all(lab, text_get(&to), expanded, error);
+        code = write_all(cluster, text_get(&to), expanded, error);
     free(expanded);
     text_free(&content);
     text_free(&from);
@@ -87,14 +88,14 @@ static int make_file(struct real_cluster *lab, size_t i, const char *name, struc
 /* ---- preparing ------------------------------------------------------------------------------- */
 
 /* The words of a program, found; *log: where it writes, beside the node's log. */
-int cluster_launch_prepare_program(struct real_cluster *lab, size_t i,
+int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    const struct experiment_words *words, const char *what,
                                    const char *log_name, char ***arguments, char **log,
                                    struct error *error)
 {
-    const struct cluster_node *node = &lab->nodes[i];
-    int code = template_expand_words(&lab->experiment->cluster, lab->places, i, node->directory,
-                                     words, what, arguments, error);
+    const struct cluster_node *node = &cluster->nodes[i];
+    int code = template_expand_words(&cluster->experiment->cluster, cluster->places, i,
+                                     node->directory, words, what, arguments, error);
     if (code < 0)
         return code;
     char *program = process_find_program((*arguments)[0], error);
@@ -109,31 +110,31 @@ int cluster_launch_prepare_program(struct real_cluster *lab, size_t i,
                 node->directory, log_name);
     *log = memory_copy_text(text_get(&path));
     text_free(&path);
-    return cluster_check_visible(lab, program, error);
+    return cluster_check_visible(cluster, program, error);
 }
 
-int cluster_launch_prepare(struct real_cluster *lab, size_t i, struct error *error)
+int cluster_launch_prepare(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    const struct experiment_launch *launch = &lab->experiment->cluster.launches[i];
-    struct cluster_node *node = &lab->nodes[i];
+    const struct experiment_launch *launch = &cluster->experiment->cluster.launches[i];
+    struct cluster_node *node = &cluster->nodes[i];
     char own[PATH_MAX];
-    int code = cluster_check_visible(lab, node->arguments[0], error);
-    if (code == 0 && lab->user &&
-        lchown(cluster_own_path(lab, node->directory, own), lab->user, lab->group) < 0)
+    int code = cluster_check_visible(cluster, node->arguments[0], error);
+    if (code == 0 && cluster->user &&
+        lchown(cluster_own_path(cluster, node->directory, own), cluster->user, cluster->group) < 0)
         code = error_set_at(error, -errno, node->directory, "its owner can't be changed: %s",
                             strerror(errno));
     for (size_t k = 0; code == 0 && k < launch->files.count; k++)
-        code = make_file(lab, i, launch->files.items[k], error);
+        code = make_file(cluster, i, launch->files.items[k], error);
     if (code == 0 && launch->init.count)
-        code = cluster_launch_prepare_program(lab, i, &launch->init, "cluster.init", "init",
+        code = cluster_launch_prepare_program(cluster, i, &launch->init, "cluster.init", "init",
                                               &node->init, &node->init_log, error);
     node->also = memory_allocate_zeroed(launch->also_count + 1, sizeof(*node->also));
     for (; code == 0 && node->also_count < launch->also_count; node->also_count++) {
         struct cluster_also *also = &node->also[node->also_count];
         const struct experiment_process *process = &launch->also[node->also_count];
         code =
-            cluster_launch_prepare_program(lab, i, &process->command, "cluster.also", process->name,
-                                           &also->arguments, &also->log_path, error);
+            cluster_launch_prepare_program(cluster, i, &process->command, "cluster.also",
+                                           process->name, &also->arguments, &also->log_path, error);
     }
     return code;
 }
@@ -152,7 +153,7 @@ void cluster_launch_free(struct cluster_node *node)
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-int cluster_launch_beside(const struct real_cluster *lab, const struct cluster_node *node,
+int cluster_launch_beside(const struct real_cluster *cluster, const struct cluster_node *node,
                           char *const *arguments, const char *log_path, bool visits,
                           struct process *process, struct error *error)
 {
@@ -161,22 +162,22 @@ int cluster_launch_beside(const struct real_cluster *lab, const struct cluster_n
                                   .environment = node->environment,
                                   .directory = node->directory,
                                   .log_path = log_path,
-                                  .own_log_path = cluster_own_path(lab, log_path, own),
-                                  .user = lab->user,
-                                  .group = lab->group,
+                                  .own_log_path = cluster_own_path(cluster, log_path, own),
+                                  .user = cluster->user,
+                                  .group = cluster->group,
                                   .home = node->home,
                                   .clock = node->clock,
                                   .visits = visits,
-                                  .privileged = lab->experiment->cluster.privileged};
+                                  .privileged = cluster->experiment->cluster.privileged};
     return process_start(&setup, process, error);
 }
 
-int cluster_launch_also(struct real_cluster *lab, size_t i, struct error *error)
+int cluster_launch_also(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    struct cluster_node *node = &lab->nodes[i];
+    struct cluster_node *node = &cluster->nodes[i];
     int code = 0;
     for (size_t k = 0; code == 0 && k < node->also_count; k++)
-        code = cluster_launch_beside(lab, node, node->also[k].arguments, node->also[k].log_path,
+        code = cluster_launch_beside(cluster, node, node->also[k].arguments, node->also[k].log_path,
                                      false, &node->also[k].process, error);
     return code;
 }

@@ -6,9 +6,10 @@
 #include "proxy/base/safe_path.h"
 
 /* name: relative to the run's directory. Returns whether the log has lost its middle. */
-static bool warn_if_long(const struct real_cluster *lab, const char *name, struct text *warnings)
+static bool warn_if_long(const struct real_cluster *cluster, const char *name,
+                         struct text *warnings)
 {
-    int fd = safe_path_open_beneath(lab->folder, lab->directory, name, NULL);
+    int fd = safe_path_open_beneath(cluster->directory_fd, cluster->directory, name, NULL);
     if (fd < 0)
         return false;
     bool lost = log_file_describe_loss(fd, name, warnings);
@@ -17,28 +18,28 @@ static bool warn_if_long(const struct real_cluster *lab, const char *name, struc
     return lost;
 }
 
-static bool warn_of_node(const struct real_cluster *lab, size_t node, const char *name,
+static bool warn_of_node(const struct real_cluster *cluster, size_t node, const char *name,
                          const char *suffix, struct text *warnings)
 {
     struct text path = {0};
-    text_append(&path, "%s/%s%s", cluster_node_name(lab, node), name, suffix);
-    bool lost = warn_if_long(lab, text_get(&path), warnings);
+    text_append(&path, "%s/%s%s", cluster_node_name(cluster, node), name, suffix);
+    bool lost = warn_if_long(cluster, text_get(&path), warnings);
     text_free(&path);
     return lost;
 }
 
-void cluster_warn_of_long_logs(const struct real_cluster *lab, struct text *warnings,
+void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *warnings,
                                uint64_t *intact_bytes)
 {
     static const char *const others[] = {"clients", "init", "once"};
-    for (size_t i = 0; i < lab->node_count; i++) {
-        if (warn_of_node(lab, i, "log", "", warnings))
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (warn_of_node(cluster, i, "log", "", warnings))
             intact_bytes[i] = LOG_FILE_KEPT_BYTES;
         for (size_t k = 0; k < sizeof(others) / sizeof(others[0]); k++)
-            warn_of_node(lab, i, others[k], ".log", warnings);
-        for (size_t k = 0; k < lab->nodes[i].also_count; k++)
-            warn_of_node(lab, i, lab->experiment->cluster.launches[i].also[k].name, ".log",
+            warn_of_node(cluster, i, others[k], ".log", warnings);
+        for (size_t k = 0; k < cluster->nodes[i].also_count; k++)
+            warn_of_node(cluster, i, cluster->experiment->cluster.launches[i].also[k].name, ".log",
                          warnings);
     }
-    warn_if_long(lab, "severd.log", warnings);
+    warn_if_long(cluster, "severd.log", warnings);
 }

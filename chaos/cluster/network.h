@@ -19,26 +19,27 @@
 struct network {
     const struct nodes *nodes;
     /* Before severd is started. */
-    int (*take)(struct real_cluster *lab, struct error *error);
+    int (*take)(struct real_cluster *cluster, struct error *error);
     /* Configures the nodes, the clients and their network, after severd has started and before the
      * nodes do. It fills in all their places, homes and addresses. */
-    int (*build)(struct real_cluster *lab, struct error *error);
+    int (*build)(struct real_cluster *cluster, struct error *error);
     /* After everything has ended, or after take or build failed. */
-    void (*give_back)(struct real_cluster *lab);
+    void (*give_back)(struct real_cluster *cluster);
     /* "127.20.7.0/24" */
-    void (*describe)(const struct real_cluster *lab, struct text *out);
+    void (*describe)(const struct real_cluster *cluster, struct text *out);
     /* These implement cluster_go_to_node and cluster_go_to_client. */
-    int (*go_to_node)(const struct real_cluster *lab, size_t node, struct error *error);
-    int (*go_to_client)(const struct real_cluster *lab, unsigned client, struct error *error);
+    int (*go_to_node)(const struct real_cluster *cluster, size_t node, struct error *error);
+    int (*go_to_client)(const struct real_cluster *cluster, unsigned client, struct error *error);
     /* Adds the names of the clients of this node to a group of a partition. NULL: they have
      * none. */
-    void (*append_clients)(const struct real_cluster *lab, size_t node, json_t *group);
+    void (*append_clients)(const struct real_cluster *cluster, size_t node, json_t *group);
     /* Implements cluster_check_bypass, and may be NULL. */
-    int (*check_bypass)(struct real_cluster *lab, struct error *error);
+    int (*check_bypass)(struct real_cluster *cluster, struct error *error);
     /* These implement cluster_fault_useless and cluster_fault_unavailable. The second may be
      * NULL. */
     const char *(*useless)(const struct ruleset_fault *fault);
-    const char *(*unavailable)(const struct real_cluster *lab, const struct ruleset_fault *fault);
+    const char *(*unavailable)(const struct real_cluster *cluster,
+                               const struct ruleset_fault *fault);
 };
 
 extern const struct network network_routes, network_lab, network_adopt;

@@ -18,45 +18,46 @@
 #include "chaos/cluster/network.h"
 #include "proxy/base/text_file.h"
 
-static int require_adopted(const struct real_cluster *lab, size_t node, struct error *error)
+static int require_adopted(const struct real_cluster *cluster, size_t node, struct error *error)
 {
-    const char *state = adopted_text(lab, node, "state"),
-               *problem = adopted_text(lab, node, "problem");
+    const char *state = adopted_text(cluster, node, "state"),
+               *problem = adopted_text(cluster, node, "problem");
     if (strcmp(state, "adopted") == 0)
         return 0;
-    return error_set(
-        error, -EREMOTE, "severd is not intercepting the packets of %s, whose state is '%s'%s%s",
-        cluster_node_name(lab, node), *state ? state : "released", *problem ? ": " : "", problem);
+    return error_set(error, -EREMOTE,
+                     "severd is not intercepting the packets of %s, whose state is '%s'%s%s",
+                     cluster_node_name(cluster, node), *state ? state : "released",
+                     *problem ? ": " : "", problem);
 }
 
 /* ---- building -------------------------------------------------------------------------------- */
 
-static int take(struct real_cluster *lab, struct error *error)
+static int take(struct real_cluster *cluster, struct error *error)
 {
-    lab->adopted = memory_allocate_zeroed(1, sizeof(*lab->adopted));
-    lab->adopted->cleanup_process = cleanup_process_start(error);
-    return lab->adopted->cleanup_process < 0 ? lab->adopted->cleanup_process : 0;
+    cluster->adopted = memory_allocate_zeroed(1, sizeof(*cluster->adopted));
+    cluster->adopted->cleanup_process = cleanup_process_start(error);
+    return cluster->adopted->cleanup_process < 0 ? cluster->adopted->cleanup_process : 0;
 }
 
-static void give_back(struct real_cluster *lab)
+static void give_back(struct real_cluster *cluster)
 {
-    if (lab->adopted && lab->adopted->cleanup_process >= 0)
-        cleanup_process_end(lab->adopted->cleanup_process, NULL);
-    for (size_t i = 0; i < lab->node_count; i++)
-        site_free(lab->nodes[i].site);
-    if (lab->adopted)
-        json_decref(lab->adopted->status);
-    free(lab->adopted);
+    if (cluster->adopted && cluster->adopted->cleanup_process >= 0)
+        cleanup_process_end(cluster->adopted->cleanup_process, NULL);
+    for (size_t i = 0; i < cluster->node_count; i++)
+        site_free(cluster->nodes[i].site);
+    if (cluster->adopted)
+        json_decref(cluster->adopted->status);
+    free(cluster->adopted);
 }
 
-static int ask_to_adopt(struct real_cluster *lab, struct error *error)
+static int ask_to_adopt(struct real_cluster *cluster, struct error *error)
 {
-    const struct experiment_words *targets = &lab->experiment->cluster.targets;
+    const struct experiment_words *targets = &cluster->experiment->cluster.targets;
     json_t *list = json_array(), *body = json_pack("{s:o}", "targets", list);
     for (size_t i = 0; i < targets->count; i++)
         json_array_append_new(list, json_string(targets->items[i]));
-    int code = cluster_ask_patiently(lab, "adopting", "POST", "/v1/adopted", body,
-                                     &lab->adopted->status, error);
+    int code = cluster_ask_patiently(cluster, "adopting", "POST", "/v1/adopted", body,
+                                     &cluster->adopted->status, error);
     if (code < 0 && code != -ECANCELED)
         text_file_name(error, "cluster.adopt");
     json_decref(body);
@@ -64,9 +65,9 @@ static int ask_to_adopt(struct real_cluster *lab, struct error *error)
 }
 
 /* The prefix is not by the seed: a run that is repeated must not find its own keys. */
-static int name_nodes(struct real_cluster *lab, struct error *error)
+static int name_nodes(struct real_cluster *cluster, struct error *error)
 {
-    json_t *nodes = json_object_get(lab->adopted->status, "nodes");
+    json_t *nodes = json_object_get(cluster->adopted->status, "nodes");
     struct experiment_adoption adoption = {.node_count = json_array_size(nodes)};
     uint64_t bits;
     if (adoption.node_count == 0 || adoption.node_count > EXPERIMENT_NODES_MAX)
@@ -80,84 +81,85 @@ static int name_nodes(struct real_cluster *lab, struct error *error)
     for (size_t i = 0; i < adoption.node_count; i++)
         snprintf(adoption.nodes[i], RULESET_NAME_MAX, "%s",
                  json_string_value(json_object_get(json_array_get(nodes, i), "name")));
-    int code = lab->on_adoption(lab->context, &adoption, error);
-    lab->node_count = lab->experiment->cluster.node_count;
+    int code = cluster->on_adoption(cluster->context, &adoption, error);
+    cluster->node_count = cluster->experiment->cluster.node_count;
     return code;
 }
 
-static int build(struct real_cluster *lab, struct error *error)
+static int build(struct real_cluster *cluster, struct error *error)
 {
-    int code = ask_to_adopt(lab, error);
+    int code = ask_to_adopt(cluster, error);
     if (code == 0)
-        code = name_nodes(lab, error);
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
-        code = require_adopted(lab, i, error);
+        code = name_nodes(cluster, error);
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
+        code = require_adopted(cluster, i, error);
         if (code == 0)
-            code = site_take(lab, i, error);
+            code = site_take(cluster, i, error);
     }
     return code;
 }
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-static void describe(const struct real_cluster *lab, struct text *out)
+static void describe(const struct real_cluster *cluster, struct text *out)
 {
     text_append(out, "their own network (");
-    for (size_t i = 0; i < lab->node_count; i++)
-        text_append(out, "%s%s %s", i ? ", " : "", cluster_node_name(lab, i),
-                    cluster_node_address(lab, i));
-    json_t *notes = json_object_get(lab->adopted->status, "notes");
+    for (size_t i = 0; i < cluster->node_count; i++)
+        text_append(out, "%s%s %s", i ? ", " : "", cluster_node_name(cluster, i),
+                    cluster_node_address(cluster, i));
+    json_t *notes = json_object_get(cluster->adopted->status, "notes");
     for (size_t i = 0; i < json_array_size(notes); i++)
         text_append(out, "; %s", json_string_value(json_array_get(notes, i)));
     text_append(out, ")");
 }
 
-static int go_to_client(const struct real_cluster *lab, unsigned client, struct error *error)
+static int go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error)
 {
-    return site_enter(lab, client % lab->node_count, error);
+    return site_enter(cluster, client % cluster->node_count, error);
 }
 
 /* Not its addresses: a cluster may hand one from node to node. */
-static int check_devices(const struct real_cluster *lab, size_t node, struct error *error)
+static int check_devices(const struct real_cluster *cluster, size_t node, struct error *error)
 {
-    size_t *most = &lab->adopted->nodes[node].devices;
-    size_t count = json_array_size(json_object_get(adopted_reported(lab, node), "devices"));
+    size_t *most = &cluster->adopted->nodes[node].devices;
+    size_t count = json_array_size(json_object_get(adopted_reported(cluster, node), "devices"));
     if (count < *most)
         return error_set(error, -EREMOTE,
                          "%s was disconnected from a network, but not by a step of the timeline",
-                         cluster_node_name(lab, node));
+                         cluster_node_name(cluster, node));
     *most = count;
     return 0;
 }
 
-static int check_node(const struct real_cluster *lab, size_t node, bool faulty, struct error *error)
+static int check_node(const struct real_cluster *cluster, size_t node, bool faulty,
+                      struct error *error)
 {
-    const struct cluster_site *site = lab->nodes[node].site;
-    const char *state = adopted_text(lab, node, "state");
-    pid_t pid = adopted_pid(lab, node);
-    bool down = cluster_node_state(lab, node) == CLUSTER_DOWN;
+    const struct cluster_site *site = cluster->nodes[node].site;
+    const char *state = adopted_text(cluster, node, "state");
+    pid_t pid = adopted_pid(cluster, node);
+    bool down = cluster_node_state(cluster, node) == CLUSTER_DOWN;
     if (down && pid && pid != site->pid)
-        return adopted_blame_restart(lab, node, error);
+        return adopted_blame_restart(cluster, node, error);
     if (down || site_has_ended(site) || (!faulty && strcmp(state, "joining") == 0))
         return 0;
-    int code = require_adopted(lab, node, error);
-    return code < 0 ? code : check_devices(lab, node, error);
+    int code = require_adopted(cluster, node, error);
+    return code < 0 ? code : check_devices(cluster, node, error);
 }
 
-int cluster_check_hold(struct real_cluster *lab, bool faulty, struct error *error)
+int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *error)
 {
-    if (!lab->adopted)
+    if (!cluster->adopted)
         return 0;
-    int code = adopted_refresh(lab, error);
-    json_int_t lapses = json_integer_value(json_object_get(lab->adopted->status, "lapses"));
-    if (code == 0 && faulty && lapses > lab->adopted->lapses)
+    int code = adopted_refresh(cluster, error);
+    json_int_t lapses = json_integer_value(json_object_get(cluster->adopted->status, "lapses"));
+    if (code == 0 && faulty && lapses > cluster->adopted->lapses)
         return error_set(error, -EREMOTE,
                          "packets may have bypassed an active fault, which happens when severd "
                          "stalls on a busy machine (its log: %s): run the experiment again",
-                         lab->severd_log);
-    lab->adopted->lapses = lapses;
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
-        code = check_node(lab, i, faulty, error);
+                         cluster->severd_log);
+    cluster->adopted->lapses = lapses;
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
+        code = check_node(cluster, i, faulty, error);
     return code;
 }
 
@@ -172,16 +174,16 @@ static bool publishes(json_t *node, unsigned long port)
 
 /* A masqueraded connection appears to come from the host, and a relayed one goes to a published
  * port. severd itself cuts the published ports at addresses that it knows as the host's. */
-static int check_connection(const struct real_cluster *lab, size_t node, json_t *connection,
+static int check_connection(const struct real_cluster *cluster, size_t node, json_t *connection,
                             struct error *error)
 {
-    const char *owner, *remote, *to, *bypass = adopted_text(lab, node, "bypass");
-    json_t *entry = adopted_reported(lab, node);
+    const char *owner, *remote, *to, *bypass = adopted_text(cluster, node, "bypass");
+    json_t *entry = adopted_reported(cluster, node);
     if (!*bypass ||
         json_unpack(connection, "{s:s, s:s, s:s}", "node", &owner, "remote", &remote, "to", &to))
         return 0;
     const char *colon = strrchr(remote, ':');
-    bool own = strcmp(owner, cluster_node_name(lab, node)) == 0;
+    bool own = strcmp(owner, cluster_node_name(cluster, node)) == 0;
     bool suspect =
         own ? json_is_false(json_object_get(entry, "conntrack")) && strcmp(to, "host") == 0
             : (strcmp(to, "world") == 0 || strcmp(to, "peers") == 0) && colon &&
@@ -191,22 +193,23 @@ static int check_connection(const struct real_cluster *lab, size_t node, json_t 
     return error_set(error, -EREMOTE,
                      "the connection between %s and %s may bypass a partition of %s (%s): let the "
                      "nodes connect to each other's own addresses",
-                     owner, remote, cluster_node_name(lab, node), bypass);
+                     owner, remote, cluster_node_name(cluster, node), bypass);
 }
 
-static int check_bypass(struct real_cluster *lab, struct error *error)
+static int check_bypass(struct real_cluster *cluster, struct error *error)
 {
     json_t *answer = NULL;
     bool possible = false;
-    for (size_t node = 0; node < lab->node_count; node++)
-        possible |= adopted_text(lab, node, "bypass")[0] != '\0';
+    for (size_t node = 0; node < cluster->node_count; node++)
+        possible |= adopted_text(cluster, node, "bypass")[0] != '\0';
     if (!possible)
         return 0;
-    int code = wire_client_request(lab->client, "GET", "/v1/lab/connections", NULL, &answer, error);
+    int code =
+        wire_client_request(cluster->client, "GET", "/v1/lab/connections", NULL, &answer, error);
     json_t *connections = json_object_get(answer, "connections");
     for (size_t i = 0; code == 0 && i < json_array_size(connections); i++)
-        for (size_t node = 0; code == 0 && node < lab->node_count; node++)
-            code = check_connection(lab, node, json_array_get(connections, i), error);
+        for (size_t node = 0; code == 0 && node < cluster->node_count; node++)
+            code = check_connection(cluster, node, json_array_get(connections, i), error);
     json_decref(answer);
     return code;
 }

@@ -19,29 +19,30 @@
 
 enum { CLIENT_NODES_MAX = 64 }; /* not below EXPERIMENT_NODES_MAX */
 
-static int take_nothing(struct real_cluster *lab, struct error *error)
+static int take_nothing(struct real_cluster *cluster, struct error *error)
 {
-    (void)lab, (void)error;
+    (void)cluster, (void)error;
     return 0;
 }
 
-static void give_back(struct real_cluster *lab)
+static void give_back(struct real_cluster *cluster)
 {
-    free(lab->client_homes);
+    free(cluster->client_homes);
 }
 
-static void describe(const struct real_cluster *lab, struct text *out)
+static void describe(const struct real_cluster *cluster, struct text *out)
 {
-    text_append(out, "%s, each in its own network namespace", lab->cluster_subnet);
+    text_append(out, "%s, each in its own network namespace", cluster->cluster_subnet);
 }
 
 /* ---- building -------------------------------------------------------------------------------- */
 
 /* Client k is client node k modulo their number, and talks to member k modulo theirs. */
-static size_t count_client_nodes(const struct real_cluster *lab)
+static size_t count_client_nodes(const struct real_cluster *cluster)
 {
-    size_t most = CLIENT_NODES_MAX - CLIENT_NODES_MAX % lab->node_count;
-    return lab->experiment->workload.clients < most ? lab->experiment->workload.clients : most;
+    size_t most = CLIENT_NODES_MAX - CLIENT_NODES_MAX % cluster->node_count;
+    return cluster->experiment->workload.clients < most ? cluster->experiment->workload.clients
+                                                        : most;
 }
 
 static void format_client(size_t client, char name[RULESET_NAME_MAX])
@@ -62,17 +63,17 @@ static void set_subnets(const char *text, struct wire_lab_wanted *wanted)
 }
 
 /* The lists have one path per line. The experiment's and the run's directory stay visible. */
-static int add_directories(const struct real_cluster *lab, struct wire_lab_wanted *wanted,
+static int add_directories(const struct real_cluster *cluster, struct wire_lab_wanted *wanted,
                            struct error *error)
 {
-    const struct experiment_words *directories = &lab->experiment->cluster.private_directories;
+    const struct experiment_words *directories = &cluster->experiment->cluster.private_directories;
     struct text list = {0}, shared = {0};
     for (size_t i = 0; i < directories->count; i++)
         text_append(&list, "%s%s", i ? "\n" : "", directories->items[i]);
-    if (cluster_shows_file_directory(lab))
-        text_append(&shared, "%s\n", lab->file_directory);
+    if (cluster_shows_file_directory(cluster))
+        text_append(&shared, "%s\n", cluster->file_directory);
     if (directories->count)
-        text_append(&shared, "%s", lab->directory);
+        text_append(&shared, "%s", cluster->directory);
     int code = list.length < sizeof(wanted->private_directories) &&
                        shared.length < sizeof(wanted->shared_directories)
                    ? 0
@@ -86,21 +87,21 @@ static int add_directories(const struct real_cluster *lab, struct wire_lab_wante
     return code;
 }
 
-static json_t *encode_wanted(const struct real_cluster *lab, struct error *error)
+static json_t *encode_wanted(const struct real_cluster *cluster, struct error *error)
 {
     struct wire_lab_wanted *wanted = memory_allocate_zeroed(1, sizeof(*wanted));
     wire_lab_wanted_init(wanted);
-    for (size_t i = 0; i < lab->node_count; i++)
+    for (size_t i = 0; i < cluster->node_count; i++)
         snprintf(wanted->nodes[wanted->node_count++].name, RULESET_NAME_MAX, "%s",
-                 cluster_node_name(lab, i));
-    for (size_t i = 0; i < lab->client_node_count; i++) {
+                 cluster_node_name(cluster, i));
+    for (size_t i = 0; i < cluster->client_node_count; i++) {
         struct wire_lab_member *member = &wanted->nodes[wanted->node_count++];
         member->kind = RULESET_NODE_CLIENT;
         format_client(i, member->name);
     }
-    if (lab->wanted_subnet[0])
-        set_subnets(lab->wanted_subnet, wanted);
-    json_t *body = add_directories(lab, wanted, error) ? NULL : wire_encode_lab_wanted(wanted);
+    if (cluster->wanted_subnet[0])
+        set_subnets(cluster->wanted_subnet, wanted);
+    json_t *body = add_directories(cluster, wanted, error) ? NULL : wire_encode_lab_wanted(wanted);
     free(wanted);
     return body;
 }
@@ -115,51 +116,52 @@ static const struct wire_lab_node *find(const struct wire_lab *made, const char 
     return NULL;
 }
 
-static int take_over(struct real_cluster *lab, const struct wire_lab *made, struct error *error)
+static int take_over(struct real_cluster *cluster, const struct wire_lab *made, struct error *error)
 {
-    snprintf(lab->cluster_subnet, sizeof(lab->cluster_subnet), "%s", made->subnet);
-    for (size_t i = 0; i < lab->node_count; i++) {
-        const struct wire_lab_node *node = find(made, cluster_node_name(lab, i), error);
+    snprintf(cluster->cluster_subnet, sizeof(cluster->cluster_subnet), "%s", made->subnet);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct wire_lab_node *node = find(made, cluster_node_name(cluster, i), error);
         if (!node)
             return -EPROTO;
-        lab->nodes[i].home = node->pid;
-        snprintf(lab->places[i].own, sizeof(lab->places[i].own), "%s", node->addresses[0]);
-        snprintf(lab->places[i].seen, sizeof(lab->places[i].seen), "%s", node->addresses[0]);
+        cluster->nodes[i].home = node->pid;
+        snprintf(cluster->places[i].own, sizeof(cluster->places[i].own), "%s", node->addresses[0]);
+        snprintf(cluster->places[i].seen, sizeof(cluster->places[i].seen), "%s",
+                 node->addresses[0]);
     }
-    for (size_t i = 0; i < lab->client_node_count; i++) {
+    for (size_t i = 0; i < cluster->client_node_count; i++) {
         char name[RULESET_NAME_MAX];
         format_client(i, name);
         const struct wire_lab_node *node = find(made, name, error);
         if (!node)
             return -EPROTO;
-        lab->client_homes[i] = node->pid;
+        cluster->client_homes[i] = node->pid;
     }
-    return lab_entry_join(lab->nodes[0].home, error);
+    return lab_entry_join(cluster->nodes[0].home, error);
 }
 
 /* Some milliseconds for each node, on a machine that has time. */
-static int ask_for_lab(struct real_cluster *lab, json_t **answer, struct error *error)
+static int ask_for_lab(struct real_cluster *cluster, json_t **answer, struct error *error)
 {
-    json_t *body = encode_wanted(lab, error);
+    json_t *body = encode_wanted(cluster, error);
     if (!body)
         return -EINVAL;
     int code =
-        cluster_ask_patiently(lab, "creating the lab", "PUT", "/v1/lab", body, answer, error);
+        cluster_ask_patiently(cluster, "creating the lab", "PUT", "/v1/lab", body, answer, error);
     json_decref(body);
     return code;
 }
 
-static int build(struct real_cluster *lab, struct error *error)
+static int build(struct real_cluster *cluster, struct error *error)
 {
     json_t *answer = NULL;
-    lab->client_node_count = count_client_nodes(lab);
-    lab->client_homes = memory_allocate_zeroed(lab->client_node_count + 1, sizeof(pid_t));
-    int code = ask_for_lab(lab, &answer, error);
+    cluster->client_node_count = count_client_nodes(cluster);
+    cluster->client_homes = memory_allocate_zeroed(cluster->client_node_count + 1, sizeof(pid_t));
+    int code = ask_for_lab(cluster, &answer, error);
     struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
     if (code == 0)
         code = wire_decode_lab(answer, made, error);
     if (code == 0)
-        code = take_over(lab, made, error);
+        code = take_over(cluster, made, error);
     free(made);
     json_decref(answer);
     return code;
@@ -167,19 +169,19 @@ static int build(struct real_cluster *lab, struct error *error)
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-static int go_to_node(const struct real_cluster *lab, size_t node, struct error *error)
+static int go_to_node(const struct real_cluster *cluster, size_t node, struct error *error)
 {
-    return lab_entry_use_network(lab->nodes[node].home, error);
+    return lab_entry_use_network(cluster->nodes[node].home, error);
 }
 
-static int go_to_client(const struct real_cluster *lab, unsigned client, struct error *error)
+static int go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error)
 {
-    return lab_entry_use_network(lab->client_homes[client % lab->client_node_count], error);
+    return lab_entry_use_network(cluster->client_homes[client % cluster->client_node_count], error);
 }
 
-static void append_clients(const struct real_cluster *lab, size_t node, json_t *group)
+static void append_clients(const struct real_cluster *cluster, size_t node, json_t *group)
 {
-    for (size_t i = node; i < lab->client_node_count; i += lab->node_count) {
+    for (size_t i = node; i < cluster->client_node_count; i += cluster->node_count) {
         char name[RULESET_NAME_MAX];
         format_client(i, name);
         json_array_append_new(group, json_string(name));

@@ -10,101 +10,103 @@
 #include "chaos/cluster/network.h"
 #include "proxy/wire/codec.h"
 
-static int take(struct real_cluster *lab, struct error *error)
+static int take(struct real_cluster *cluster, struct error *error)
 {
-    if (lab->experiment->cluster.private_directories.count)
+    if (cluster->experiment->cluster.private_directories.count)
         return error_set_at(error, -EINVAL, "cluster.private",
                             "private directories need a lab: write network: lab");
-    if (lab->experiment->cluster.subnet[0])
+    if (cluster->experiment->cluster.subnet[0])
         return error_set_at(error, -EINVAL, "cluster.subnet",
                             "a subnet needs a lab: write network: lab");
-    return subnet_take((uint64_t)getpid(), &lab->subnet, error);
+    return subnet_take((uint64_t)getpid(), &cluster->subnet, error);
 }
 
-static void give_back(struct real_cluster *lab)
+static void give_back(struct real_cluster *cluster)
 {
-    subnet_release(&lab->subnet);
+    subnet_release(&cluster->subnet);
 }
 
-static void describe(const struct real_cluster *lab, struct text *out)
+static void describe(const struct real_cluster *cluster, struct text *out)
 {
-    text_append(out, "127.%u.%u.0/24", lab->subnet.a, lab->subnet.b);
+    text_append(out, "127.%u.%u.0/24", cluster->subnet.a, cluster->subnet.b);
 }
 
 /* ---- building -------------------------------------------------------------------------------- */
 
-static void set_places(struct real_cluster *lab)
+static void set_places(struct real_cluster *cluster)
 {
     char text[SUBNET_ADDRESS_MAX];
-    unsigned clients = lab->experiment->workload.clients;
-    for (size_t i = 0; i < lab->node_count; i++) {
-        subnet_private(&lab->subnet, i, lab->places[i].own);
-        subnet_public(&lab->subnet, i, lab->places[i].seen);
+    unsigned clients = cluster->experiment->workload.clients;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        subnet_private(&cluster->subnet, i, cluster->places[i].own);
+        subnet_public(&cluster->subnet, i, cluster->places[i].seen);
     }
-    lab->client_addresses = memory_allocate_zeroed(clients, sizeof(struct address));
+    cluster->client_addresses = memory_allocate_zeroed(clients, sizeof(struct address));
     for (unsigned i = 0; i < clients; i++)
-        address_parse_host(subnet_client(&lab->subnet, i, text), &lab->client_addresses[i], NULL);
+        address_parse_host(subnet_client(&cluster->subnet, i, text), &cluster->client_addresses[i],
+                           NULL);
 }
 
-static int add_routes(const struct real_cluster *lab, size_t node, struct ruleset *ruleset,
+static int add_routes(const struct real_cluster *cluster, size_t node, struct ruleset *ruleset,
                       struct error *error)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
-    for (size_t i = 0; i < cluster->port_count; i++) {
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    for (size_t i = 0; i < section->port_count; i++) {
         struct ruleset_route route = {.protocol = RULESET_TCP, .enabled = true};
-        const struct experiment_port *port = &cluster->ports[i];
+        const struct experiment_port *port = &section->ports[i];
         int length =
-            snprintf(route.name, sizeof(route.name), "%s.%s", cluster->nodes[node], port->name);
+            snprintf(route.name, sizeof(route.name), "%s.%s", section->nodes[node], port->name);
         if (length >= (int)sizeof(route.name))
             return error_set(error, -EINVAL,
                              "the node name %s and the port name %s are too long: together they "
                              "may have at most %d bytes",
-                             cluster->nodes[node], port->name, RULESET_NAME_MAX - 2);
-        snprintf(route.listen, sizeof(route.listen), "%s:%u", lab->places[node].seen, port->port);
-        snprintf(route.upstream, sizeof(route.upstream), "%s:%u", lab->places[node].own,
+                             section->nodes[node], port->name, RULESET_NAME_MAX - 2);
+        snprintf(route.listen, sizeof(route.listen), "%s:%u", cluster->places[node].seen,
                  port->port);
-        snprintf(route.to, sizeof(route.to), "%s", cluster->nodes[node]);
+        snprintf(route.upstream, sizeof(route.upstream), "%s:%u", cluster->places[node].own,
+                 port->port);
+        snprintf(route.to, sizeof(route.to), "%s", section->nodes[node]);
         ruleset_add_route(ruleset, &route);
     }
     return 0;
 }
 
-static int fill_ruleset(const struct real_cluster *lab, struct ruleset *ruleset,
+static int fill_ruleset(const struct real_cluster *cluster, struct ruleset *ruleset,
                         struct error *error)
 {
-    const struct experiment *experiment = lab->experiment;
+    const struct experiment *experiment = cluster->experiment;
     char host[SUBNET_ADDRESS_MAX];
     int code = 0;
-    ruleset->seed = lab->seed;
-    for (size_t i = 0; i < lab->node_count; i++) {
+    ruleset->seed = cluster->seed;
+    for (size_t i = 0; i < cluster->node_count; i++) {
         struct ruleset_node node = {.kind = RULESET_NODE_MEMBER, .address_count = 1};
         snprintf(node.name, sizeof(node.name), "%s", experiment->cluster.nodes[i]);
-        snprintf(node.addresses[0], sizeof(node.addresses[0]), "%s", lab->places[i].own);
+        snprintf(node.addresses[0], sizeof(node.addresses[0]), "%s", cluster->places[i].own);
         ruleset_add_node(ruleset, &node);
     }
     for (size_t i = 0; i < experiment->workload.clients && i < SUBNET_CLIENT_ADDRESSES; i++) {
         struct ruleset_node node = {.kind = RULESET_NODE_CLIENT, .address_count = 1};
         snprintf(node.name, sizeof(node.name), "client-%zu", i + 1);
         snprintf(node.addresses[0], sizeof(node.addresses[0]), "%s",
-                 subnet_client(&lab->subnet, i, host));
+                 subnet_client(&cluster->subnet, i, host));
         ruleset_add_node(ruleset, &node);
     }
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++)
-        code = add_routes(lab, i, ruleset, error);
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
+        code = add_routes(cluster, i, ruleset, error);
     if (code == 0)
         code = ruleset_check(ruleset, error);
     return code;
 }
 
-static int build(struct real_cluster *lab, struct error *error)
+static int build(struct real_cluster *cluster, struct error *error)
 {
     struct ruleset ruleset = {0};
-    set_places(lab);
-    int code = fill_ruleset(lab, &ruleset, error);
+    set_places(cluster);
+    int code = fill_ruleset(cluster, &ruleset, error);
     if (code == 0) {
         json_t *body = wire_encode_ruleset(&ruleset);
         json_object_del(body, "version");
-        code = wire_client_request(lab->client, "PUT", "/v1/ruleset", body, NULL, error);
+        code = wire_client_request(cluster->client, "PUT", "/v1/ruleset", body, NULL, error);
         json_decref(body);
     }
     ruleset_free(&ruleset);
@@ -113,21 +115,22 @@ static int build(struct real_cluster *lab, struct error *error)
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-static int stay_with_node(const struct real_cluster *lab, size_t node, struct error *error)
+static int stay_with_node(const struct real_cluster *cluster, size_t node, struct error *error)
 {
-    (void)lab, (void)node, (void)error;
+    (void)cluster, (void)node, (void)error;
     return 0;
 }
 
-static int stay_with_client(const struct real_cluster *lab, unsigned client, struct error *error)
+static int stay_with_client(const struct real_cluster *cluster, unsigned client,
+                            struct error *error)
 {
-    (void)lab, (void)client, (void)error;
+    (void)cluster, (void)client, (void)error;
     return 0;
 }
 
-static void append_no_clients(const struct real_cluster *lab, size_t node, json_t *group)
+static void append_no_clients(const struct real_cluster *cluster, size_t node, json_t *group)
 {
-    (void)lab, (void)node, (void)group;
+    (void)cluster, (void)node, (void)group;
 }
 
 static const char *useless(const struct ruleset_fault *fault)
@@ -139,9 +142,10 @@ static const char *useless(const struct ruleset_fault *fault)
                : NULL;
 }
 
-static const char *unavailable(const struct real_cluster *lab, const struct ruleset_fault *fault)
+static const char *unavailable(const struct real_cluster *cluster,
+                               const struct ruleset_fault *fault)
 {
-    json_t *loss = json_object_get(json_object_get(lab->status, "mechanisms"), "loss");
+    json_t *loss = json_object_get(json_object_get(cluster->status, "mechanisms"), "loss");
     if (fault->type != RULESET_LOSS || json_is_true(json_object_get(loss, "tcp")))
         return NULL;
     return "routes carry TCP streams, and severd is not permitted to filter its sockets (see "

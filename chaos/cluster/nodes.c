@@ -92,14 +92,14 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
 int cluster_make_directories(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
-    struct text folder = {0};
+    struct text node_directory = {0};
     char own[PATH_MAX];
-    text_append(&folder, "%s/%s", cluster->directory, cluster_node_name(cluster, i));
-    node->directory = join(text_get(&folder), "/data");
-    node->log_path = join(text_get(&folder), "/log");
-    bool made = mkdir(cluster_own_path(cluster, text_get(&folder), own), 0755) == 0 &&
+    text_append(&node_directory, "%s/%s", cluster->directory, cluster_node_name(cluster, i));
+    node->directory = join(text_get(&node_directory), "/data");
+    node->log_path = join(text_get(&node_directory), "/log");
+    bool made = mkdir(cluster_own_path(cluster, text_get(&node_directory), own), 0755) == 0 &&
                 mkdir(cluster_own_path(cluster, node->directory, own), 0755) == 0;
-    text_free(&folder);
+    text_free(&node_directory);
     if (!made)
         return error_set_at(error, -errno, node->directory, "can't be created: %s",
                             strerror(errno));
@@ -163,7 +163,7 @@ void cluster_free_nodes(struct real_cluster *cluster)
     }
 }
 
-/* What was asked before that tells nothing of the node any more. */
+/* Responses to earlier requests no longer describe the node. */
 void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
 {
     atomic_store(&node->since_ns, monotonic_now_ns());
@@ -237,7 +237,7 @@ int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t
     void *client = open_client(cluster, node);
     if (!client)
         return -ESRCH;
-    int code = driver->tell(client, monotonic_now_ns() + timeout_ns, info);
+    int code = driver->read_status(client, monotonic_now_ns() + timeout_ns, info);
     driver->close(client);
     return code;
 }

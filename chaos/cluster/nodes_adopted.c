@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "chaos/cluster/adopted.h"
 #include "chaos/cluster/cleanup_process.h"

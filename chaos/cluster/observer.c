@@ -26,7 +26,7 @@ struct watched {
 };
 
 struct observer {
-    const struct real_cluster *lab;
+    const struct real_cluster *cluster;
     const struct driver *driver;
     observer_fn fn;
     void *context;
@@ -49,7 +49,7 @@ static void digest(struct watched *self, const struct text *info)
     struct observer *observer = self->observer;
     struct observer_change change = {.node = self->node, .before = self->state};
     observer_parse(text_get(info), info->length, &change.now);
-    if (cluster_programs(observer->lab) && !change.now.role[0])
+    if (cluster_programs(observer->cluster) && !change.now.role[0])
         return; /* one that fails to say who leads has not said that nobody does */
     self->state = change.now;
     if (!change.now.role[0] || (strcmp(change.before.role, change.now.role) == 0 &&
@@ -66,8 +66,8 @@ static void look(struct watched *self, void *client)
     struct observer *observer = self->observer;
     struct text info = {0};
     int code = -ENOTCONN;
-    if (cluster_node_state(observer->lab, self->node) != CLUSTER_DOWN)
-        code = observer->driver->tell(client, monotonic_now_ns() + SILENCE_NS, &info);
+    if (cluster_node_state(observer->cluster, self->node) != CLUSTER_DOWN)
+        code = observer->driver->read_status(client, monotonic_now_ns() + SILENCE_NS, &info);
     if (code == 0)
         digest(self, &info);
     else if (code !=
@@ -90,18 +90,18 @@ static bool watch_here(struct watched *self)
 {
     struct observer *observer = self->observer;
     struct driver_place place = {
-        .target = cluster_private_address(observer->lab, self->node),
+        .target = cluster_private_address(observer->cluster, self->node),
         .abort_fd = observer->stop_fd,
-        .node_count = cluster_node_count(observer->lab),
-        .sentinel_port = cluster_sentinel_port(observer->lab),
-        .programs = cluster_programs(observer->lab),
+        .node_count = cluster_node_count(observer->cluster),
+        .sentinel_port = cluster_sentinel_port(observer->cluster),
+        .programs = cluster_programs(observer->cluster),
         .node = self->node,
     };
     bool goes_on = true;
-    if (cluster_go_to_node(observer->lab, self->node, NULL) < 0)
+    if (cluster_go_to_node(observer->cluster, self->node, NULL) < 0)
         return false; /* severd is gone, which others notice */
     void *client = observer->driver->open(&place);
-    while (goes_on && place.target == cluster_private_address(observer->lab, self->node)) {
+    while (goes_on && place.target == cluster_private_address(observer->cluster, self->node)) {
         uint64_t round_ns = monotonic_now_ns();
         look(self, client);
         goes_on = wait_until(observer, round_ns + ROUND_NS);
@@ -123,7 +123,7 @@ static int start_threads(struct observer *self)
     int code = 0;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    while (code == 0 && self->started < cluster_node_count(self->lab)) {
+    while (code == 0 && self->started < cluster_node_count(self->cluster)) {
         struct watched *node = &self->nodes[self->started];
         *node = (struct watched){.observer = self, .node = self->started};
         code = -pthread_create(&node->thread, &attributes, watch, node);
@@ -133,13 +133,13 @@ static int start_threads(struct observer *self)
     return code;
 }
 
-int observer_start(const struct real_cluster *lab, enum experiment_system system, observer_fn fn,
-                   void *context, struct observer **out, struct error *error)
+int observer_start(const struct real_cluster *cluster, enum experiment_system system,
+                   observer_fn fn, void *context, struct observer **out, struct error *error)
 {
     struct observer *self = memory_allocate_zeroed(1, sizeof(*self));
-    *self =
-        (struct observer){.lab = lab, .driver = driver_of(system), .fn = fn, .context = context};
-    self->nodes = memory_allocate_zeroed(cluster_node_count(lab), sizeof(*self->nodes));
+    *self = (struct observer){
+        .cluster = cluster, .driver = driver_of(system), .fn = fn, .context = context};
+    self->nodes = memory_allocate_zeroed(cluster_node_count(cluster), sizeof(*self->nodes));
     pthread_mutex_init(&self->lock, NULL);
     self->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int code = self->stop_fd < 0 ? -errno : start_threads(self);

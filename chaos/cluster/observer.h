@@ -27,8 +27,8 @@ void observer_parse(const char *info, size_t length, struct observer_state *stat
 
 struct observer;
 /* The lab must outlive it. */
-int observer_start(const struct real_cluster *lab, enum experiment_system system, observer_fn fn,
-                   void *context, struct observer **observer, struct error *error);
+int observer_start(const struct real_cluster *cluster, enum experiment_system system,
+                   observer_fn fn, void *context, struct observer **observer, struct error *error);
 void observer_stop(struct observer *observer);
 
 #endif

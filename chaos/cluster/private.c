@@ -17,9 +17,9 @@ static bool is_below(const char *path, const char *directory)
 }
 
 /* Returns the entry of `private` that lies above the path, or NULL. */
-static const char *find_cover(const struct real_cluster *lab, const char *path)
+static const char *find_cover(const struct real_cluster *cluster, const char *path)
 {
-    const struct experiment_words *directories = &lab->experiment->cluster.private_directories;
+    const struct experiment_words *directories = &cluster->experiment->cluster.private_directories;
     char real[PATH_MAX];
     for (size_t i = 0; i < directories->count; i++)
         if (realpath(directories->items[i], real) && is_below(path, real))
@@ -27,28 +27,28 @@ static const char *find_cover(const struct real_cluster *lab, const char *path)
     return NULL;
 }
 
-bool cluster_shows_file_directory(const struct real_cluster *lab)
+bool cluster_shows_file_directory(const struct real_cluster *cluster)
 {
-    const struct experiment_words *directories = &lab->experiment->cluster.private_directories;
+    const struct experiment_words *directories = &cluster->experiment->cluster.private_directories;
     char real[PATH_MAX];
     for (size_t i = 0; i < directories->count; i++)
-        if (realpath(directories->items[i], real) && strcmp(real, lab->file_directory) == 0)
+        if (realpath(directories->items[i], real) && strcmp(real, cluster->file_directory) == 0)
             return false;
-    return find_cover(lab, lab->file_directory) != NULL;
+    return find_cover(cluster, cluster->file_directory) != NULL;
 }
 
-int cluster_check_visible(const struct real_cluster *lab, const char *name, struct error *error)
+int cluster_check_visible(const struct real_cluster *cluster, const char *name, struct error *error)
 {
     struct text path = {0};
     struct stat file;
     char real[PATH_MAX];
-    text_append(&path, "%s/%s", name[0] == '/' ? "" : lab->file_directory, name);
+    text_append(&path, "%s/%s", name[0] == '/' ? "" : cluster->file_directory, name);
     bool exists =
         realpath(text_get(&path), real) && stat(real, &file) == 0 && S_ISREG(file.st_mode);
     text_free(&path);
-    const char *cover = exists ? find_cover(lab, real) : NULL;
-    if (!cover || is_below(real, lab->directory) ||
-        (cluster_shows_file_directory(lab) && is_below(real, lab->file_directory)))
+    const char *cover = exists ? find_cover(cluster, real) : NULL;
+    if (!cover || is_below(real, cluster->directory) ||
+        (cluster_shows_file_directory(cluster) && is_below(real, cluster->file_directory)))
         return 0;
     return error_set_at(error, -ENOENT, "cluster.private",
                         "%s hides %s from the nodes and their clients: move the file out of %s, or "
@@ -56,7 +56,7 @@ int cluster_check_visible(const struct real_cluster *lab, const char *name, stru
                         cover, real, cover);
 }
 
-int cluster_check_words_visible(const struct real_cluster *lab, const char *text,
+int cluster_check_words_visible(const struct real_cluster *cluster, const char *text,
                                 struct error *error)
 {
     static const char separators[] = " \t\n;&|()<>'\"`";
@@ -65,7 +65,7 @@ int cluster_check_words_visible(const struct real_cluster *lab, const char *text
         char *word = memory_must(strndup(at, strcspn(at, separators)));
         struct stat file;
         if (word[0] != '/' || (stat(word, &file) == 0 && (file.st_mode & S_IXUSR)))
-            code = cluster_check_visible(lab, word, error);
+            code = cluster_check_visible(cluster, word, error);
         at += strlen(word);
         free(word);
     }

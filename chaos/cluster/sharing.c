@@ -146,7 +146,7 @@ static int compare_uses(const void *left, const void *right)
 }
 
 /* uses: all those of one file, sorted by node. Returns whether the file is shared. */
-static bool warn_if_shared(const struct real_cluster *lab, const struct use *uses, size_t count,
+static bool warn_if_shared(const struct real_cluster *cluster, const struct use *uses, size_t count,
                            struct text *warnings)
 {
     struct text path = {0};
@@ -162,20 +162,21 @@ static bool warn_if_shared(const struct real_cluster *lab, const struct use *use
         return true;
     for (size_t i = 0; i < count; i++)
         if (i == 0 || uses[i].node != uses[i - 1].node)
-            text_append(warnings, "%s%s", i ? ", " : "", cluster_node_name(lab, uses[i].node));
+            text_append(warnings, "%s%s", i ? ", " : "", cluster_node_name(cluster, uses[i].node));
     text_append(warnings,
                 " share the %s %s through the host's file system, which no partition affects: "
                 "move it to {dir}, or list its directory under private:%s\n",
                 uses->is_socket ? "Unix socket" : "file", uses->path,
-                lab->nodes[0].home > 0 ? "" : " (this needs network: lab)");
+                cluster->nodes[0].home > 0 ? "" : " (this needs network: lab)");
     return true;
 }
 
-void cluster_warn_of_shared_files(const struct real_cluster *lab, struct text *warnings)
+void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct text *warnings)
 {
     struct survey survey = {0};
-    for (; !lab->adopted && lab->node_count > 1 && survey.node < lab->node_count; survey.node++) {
-        const struct cluster_node *node = &lab->nodes[survey.node];
+    for (; !cluster->adopted && cluster->node_count > 1 && survey.node < cluster->node_count;
+         survey.node++) {
+        const struct cluster_node *node = &cluster->nodes[survey.node];
         add_process_tree(&survey, &node->process);
         for (size_t k = 0; k < node->also_count; k++)
             add_process_tree(&survey, &node->also[k].process);
@@ -186,7 +187,7 @@ void cluster_warn_of_shared_files(const struct real_cluster *lab, struct text *w
     for (size_t first = 0, end = 0; first < survey.count && shared < WARNINGS_MAX; first = end) {
         while (end < survey.count && compare_files(&survey.uses[first], &survey.uses[end]) == 0)
             end++;
-        shared += warn_if_shared(lab, &survey.uses[first], end - first, warnings);
+        shared += warn_if_shared(cluster, &survey.uses[first], end - first, warnings);
     }
     for (size_t i = 0; i < survey.count; i++)
         free(survey.uses[i].path);

@@ -33,9 +33,9 @@ static void join_owner(int network)
 }
 
 /* Goes there. Returns its descriptor. */
-static int open_network(const struct real_cluster *lab, size_t node, struct error *error)
+static int open_network(const struct real_cluster *cluster, size_t node, struct error *error)
 {
-    const char *path = adopted_text(lab, node, "namespace");
+    const char *path = adopted_text(cluster, node, "namespace");
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd >= 0 && setns(fd, CLONE_NEWNET) < 0)
         join_owner(fd);
@@ -44,43 +44,43 @@ static int open_network(const struct real_cluster *lab, size_t node, struct erro
     int code = error_set_at(error, -errno, path,
                             "clients can't enter the network of %s: %s; this needs root, unless "
                             "all nodes are in one user namespace that you own",
-                            cluster_node_name(lab, node), strerror(errno));
+                            cluster_node_name(cluster, node), strerror(errno));
     kernel_close(&fd);
     return code;
 }
 
-static bool takes_connections(const struct real_cluster *lab, const struct address *address)
+static bool takes_connections(const struct real_cluster *cluster, const struct address *address)
 {
     struct resp_connection connection;
     resp_init(&connection);
     int code = resp_connect(&connection, address, NULL, monotonic_now_ns() + CONNECT_TIMEOUT_NS,
-                            lab->abort_fd, NULL);
+                            cluster->abort_fd, NULL);
     resp_close(&connection);
     return code == 0;
 }
 
 /* Best is where the server listens. After a restart it doesn't yet: then what is most like the
  * address of before. */
-static size_t rate_address(const struct real_cluster *lab, size_t node, const char *host,
+static size_t rate_address(const struct real_cluster *cluster, size_t node, const char *host,
                            const struct address *address)
 {
-    const char *before = lab->places[node].own;
+    const char *before = cluster->places[node].own;
     size_t same = 0;
     if (!*before)
         return (address->storage.ss_family == AF_INET ? 2u : 1u) +
-               (takes_connections(lab, address) ? 2u : 0u);
+               (takes_connections(cluster, address) ? 2u : 0u);
     while (host[same] && host[same] == before[same])
         same++;
     return 1 + same;
 }
 
 /* Its length is 0 when the node has none. */
-static struct address choose_address(const struct real_cluster *lab, size_t node)
+static struct address choose_address(const struct real_cluster *cluster, size_t node)
 {
     struct address chosen = {0}, address;
     json_t *device, *text;
     size_t i, k, best = 0;
-    json_array_foreach(json_object_get(adopted_reported(lab, node), "devices"), i, device)
+    json_array_foreach(json_object_get(adopted_reported(cluster, node), "devices"), i, device)
     {
         json_array_foreach(json_object_get(device, "addresses"), k, text)
         {
@@ -88,8 +88,8 @@ static struct address choose_address(const struct real_cluster *lab, size_t node
             if (!host || strncmp(host, "fe80:", 5) == 0 ||
                 address_parse_host(host, &address, NULL) < 0)
                 continue;
-            address_set_port(&address, cluster_workload_port(lab->experiment));
-            size_t rating = rate_address(lab, node, host, &address);
+            address_set_port(&address, cluster_workload_port(cluster->experiment));
+            size_t rating = rate_address(cluster, node, host, &address);
             if (rating > best) {
                 best = rating;
                 chosen = address;
@@ -99,36 +99,37 @@ static struct address choose_address(const struct real_cluster *lab, size_t node
     return chosen;
 }
 
-int site_take(struct real_cluster *lab, size_t node, struct error *error)
+int site_take(struct real_cluster *cluster, size_t node, struct error *error)
 {
-    struct cluster_site site = {.network = open_network(lab, node, error),
-                                .pid = adopted_pid(lab, node),
-                                .before = lab->nodes[node].site};
+    struct cluster_site site = {.network = open_network(cluster, node, error),
+                                .pid = adopted_pid(cluster, node),
+                                .before = cluster->nodes[node].site};
     if (site.network < 0)
         return site.network;
-    site.address = choose_address(lab, node);
+    site.address = choose_address(cluster, node);
     if (!site.address.length) {
         close(site.network);
         return error_set(error, -EADDRNOTAVAIL,
                          "%s has no address for clients: connect it to a network",
-                         cluster_node_name(lab, node));
+                         cluster_node_name(cluster, node));
     }
     site.process = site.pid ? kernel_open_process(site.pid) : -1;
-    address_format_host(&site.address, lab->places[node].own);
-    address_format_host(&site.address, lab->places[node].seen);
+    address_format_host(&site.address, cluster->places[node].own);
+    address_format_host(&site.address, cluster->places[node].seen);
     struct cluster_site *taken = memory_copy(&site, 1, sizeof(site));
-    int code = cluster_clients_move(lab, node, site.network, error); /* before clients hear of it */
-    lab->nodes[node].site = taken;
+    int code =
+        cluster_clients_move(cluster, node, site.network, error); /* before clients hear of it */
+    cluster->nodes[node].site = taken;
     return code;
 }
 
-int site_enter(const struct real_cluster *lab, size_t node, struct error *error)
+int site_enter(const struct real_cluster *cluster, size_t node, struct error *error)
 {
-    const struct cluster_site *site = lab->nodes[node].site;
+    const struct cluster_site *site = cluster->nodes[node].site;
     if (setns(site->network, CLONE_NEWNET) == 0)
         return 0;
     return error_set(error, -errno, "can't enter the network of %s: %s",
-                     cluster_node_name(lab, node), strerror(errno));
+                     cluster_node_name(cluster, node), strerror(errno));
 }
 
 bool site_has_ended(const struct cluster_site *site)

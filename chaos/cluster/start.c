@@ -18,12 +18,12 @@
 #define ASK_TIMEOUT_NS (500 * NS_PER_MS)
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
-static int await_end(struct real_cluster *lab, struct process *process,
+static int await_end(struct real_cluster *cluster, struct process *process,
                      struct cluster_wait *progress, uint64_t deadline_ns, struct error *error)
 {
     while (process_poll(process)) {
-        cluster_report_wait(lab, progress);
-        struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+        cluster_report_wait(cluster, progress);
+        struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
         if (poll(&wait, 1, INIT_PAUSE_MS) == 1)
             return error_set(error, -ECANCELED, "interrupted");
         if (monotonic_now_ns() >= deadline_ns)
@@ -32,24 +32,26 @@ static int await_end(struct real_cluster *lab, struct process *process,
     return 0;
 }
 
-static int run_init(struct real_cluster *lab, size_t i, uint64_t deadline_ns, struct error *error)
+static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns,
+                    struct error *error)
 {
-    struct cluster_node *node = &lab->nodes[i];
+    struct cluster_node *node = &cluster->nodes[i];
     struct process process = {0};
     char status[64];
     if (!node->init)
         return 0;
-    int code = cluster_launch_beside(lab, node, node->init, node->init_log, false, &process, error);
+    int code =
+        cluster_launch_beside(cluster, node, node->init, node->init_log, false, &process, error);
     if (code < 0)
         return code;
     struct cluster_wait progress = {.what = "'init'"};
-    code = await_end(lab, &process, &progress, deadline_ns, error);
+    code = await_end(cluster, &process, &progress, deadline_ns, error);
     process_kill(&process);
     if (code == 0 && process.status != 0) {
         struct text tail = {0};
-        cluster_append_log_tail(lab, node->init_log, &tail);
+        cluster_append_log_tail(cluster, node->init_log, &tail);
         code = error_set(error, -ECHILD, "init of %s failed, %s (its log: %s)%s",
-                         cluster_node_name(lab, i),
+                         cluster_node_name(cluster, i),
                          process_describe_status(process.status, status, sizeof(status)),
                          node->init_log, text_get(&tail));
         text_free(&tail);
@@ -57,40 +59,40 @@ static int run_init(struct real_cluster *lab, size_t i, uint64_t deadline_ns, st
         error_set(error, code,
                   "init of %s did not finish in time: allow more time, for example with ready: "
                   "{within: 60s} (its log: %s)",
-                  cluster_node_name(lab, i), node->init_log);
+                  cluster_node_name(cluster, i), node->init_log);
     }
     return code;
 }
 
 /* Again when it fails: what it asks for may take until the nodes know each other. */
-static int run_once(struct real_cluster *lab, char *const *arguments, const char *log,
+static int run_once(struct real_cluster *cluster, char *const *arguments, const char *log,
                     uint64_t deadline_ns, struct error *error)
 {
     char status[64] = "it is still running"; /* or how the last try ended that did */
     struct cluster_wait progress = {.what = "'once'"};
     for (;;) {
         struct process process = {0};
-        int code =
-            cluster_launch_beside(lab, &lab->nodes[0], arguments, log, true, &process, error);
+        int code = cluster_launch_beside(cluster, &cluster->nodes[0], arguments, log, true,
+                                         &process, error);
         if (code < 0)
             return code;
-        code = await_end(lab, &process, &progress, deadline_ns, error);
+        code = await_end(cluster, &process, &progress, deadline_ns, error);
         process_kill(&process);
         if (code == -ECANCELED || (code == 0 && process.status == 0))
             return code;
         if (code == 0)
             process_describe_status(process.status, status, sizeof(status));
-        int alive = cluster_check_alive(lab, error);
+        int alive = cluster_check_alive(cluster, error);
         if (alive < 0)
             return alive;
-        struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+        struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
         if (code == 0 && monotonic_now_ns() < deadline_ns) {
             if (poll(&wait, 1, ONCE_PAUSE_MS) == 1)
                 return error_set(error, -ECANCELED, "interrupted");
             continue;
         }
         struct text tail = {0};
-        cluster_append_log_tail(lab, log, &tail);
+        cluster_append_log_tail(cluster, log, &tail);
         error_set(error, -ETIMEDOUT, "'once' did not succeed in time: %s (its log: %s)%s", status,
                   log, text_get(&tail));
         text_free(&tail);
@@ -98,101 +100,102 @@ static int run_once(struct real_cluster *lab, char *const *arguments, const char
     }
 }
 
-static int launch_once(struct real_cluster *lab, uint64_t deadline_ns, struct error *error)
+static int launch_once(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
-    const struct experiment_words *words = &lab->experiment->cluster.once;
+    const struct experiment_words *words = &cluster->experiment->cluster.once;
     char **arguments = NULL, *log = NULL;
     if (!words->count)
         return 0;
-    int code = cluster_launch_prepare_program(lab, 0, words, "cluster.once", "once", &arguments,
+    int code = cluster_launch_prepare_program(cluster, 0, words, "cluster.once", "once", &arguments,
                                               &log, error);
     if (code == 0)
-        code = run_once(lab, arguments, log, deadline_ns, error);
+        code = run_once(cluster, arguments, log, deadline_ns, error);
     template_free_words(arguments);
     free(log);
     return code;
 }
 
-static bool says(struct real_cluster *lab, size_t node, const char *line)
+static bool says(struct real_cluster *cluster, size_t node, const char *line)
 {
     struct text info = {0};
-    bool result = cluster_query_info(lab, node, ASK_TIMEOUT_NS, &info) == 0 &&
+    bool result = cluster_query_info(cluster, node, ASK_TIMEOUT_NS, &info) == 0 &&
                   resp_info_has_line(text_get(&info), info.length, line);
     text_free(&info);
     return result;
 }
 
-static bool reports_ready(const struct real_cluster *lab)
+static bool reports_ready(const struct real_cluster *cluster)
 {
-    return system_type_of(lab->experiment->cluster.system)->reports_ready;
+    return system_type_of(cluster->experiment->cluster.system)->reports_ready;
 }
 
-static bool is_ready(struct real_cluster *lab, size_t node)
+static bool is_ready(struct real_cluster *cluster, size_t node)
 {
-    return reports_ready(lab) ? says(lab, node, "ready:1")
-                              : cluster_node_answers(lab, node, ASK_TIMEOUT_NS);
+    return reports_ready(cluster) ? says(cluster, node, "ready:1")
+                                  : cluster_node_answers(cluster, node, ASK_TIMEOUT_NS);
 }
 
 /* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
-static bool is_client_blind(const struct real_cluster *lab)
+static bool is_client_blind(const struct real_cluster *cluster)
 {
-    const bool *answers = lab->programs ? programs_client(lab->programs)->answers : NULL;
+    const bool *answers = cluster->programs ? programs_client(cluster->programs)->answers : NULL;
     return answers && !answers[EXPERIMENT_REQUEST_READY] && !answers[EXPERIMENT_REQUEST_READ] &&
            !answers[EXPERIMENT_REQUEST_FINAL];
 }
 
-static bool somebody_leads(struct real_cluster *lab)
+static bool somebody_leads(struct real_cluster *cluster)
 {
-    for (size_t i = 0; i < lab->node_count; i++) {
-        if (says(lab, i, lab->experiment->cluster.leader_line))
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (says(cluster, i, cluster->experiment->cluster.leader_line))
             return true;
     }
     return false;
 }
 
-int cluster_check_alive(struct real_cluster *lab, struct error *error)
+int cluster_check_alive(struct real_cluster *cluster, struct error *error)
 {
     char what[CLUSTER_EXIT_TEXT_MAX];
-    int node = cluster_poll_exit(lab, what, sizeof(what));
+    int node = cluster_poll_exit(cluster, what, sizeof(what));
     if (node < 0)
-        return cluster_check_severd(lab, error);
+        return cluster_check_severd(cluster, error);
     return error_set(error, -ECHILD, "before it was ready, %s %s",
-                     cluster_node_name(lab, (size_t)node), what);
+                     cluster_node_name(cluster, (size_t)node), what);
 }
 
 /* 0, or -ECANCELED. */
-static int pause_between(const struct real_cluster *lab, struct error *error)
+static int pause_between(const struct real_cluster *cluster, struct error *error)
 {
-    struct pollfd wait = {.fd = lab->abort_fd, .events = POLLIN};
+    struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
     return poll(&wait, 1, READY_PAUSE_MS) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
 /* Reports what node `i` is still waiting for, if that is known, and its log tail. */
-static int blame_node(struct real_cluster *lab, size_t i, struct error *error)
+static int blame_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     char waiting[ERROR_MESSAGE_MAX / 2] = "";
     struct text info = {0}, why = {0};
-    int code = cluster_query_info(lab, i, ASK_TIMEOUT_NS, &info);
+    int code = cluster_query_info(cluster, i, ASK_TIMEOUT_NS, &info);
     if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
         text_append(&why, "is not ready: it answers %s", waiting);
-    else if (!reports_ready(lab))
+    else if (!reports_ready(cluster))
         text_append(&why, "does not answer PING");
     else if (code < 0)
         text_append(&why, "is not ready: it does not answer");
     else if (resp_info_field(text_get(&info), info.length, "waiting", waiting, sizeof(waiting)))
-        text_append(&why, "is not ready: %s%s", lab->programs ? "" : "it is waiting for ", waiting);
+        text_append(&why, "is not ready: %s%s", cluster->programs ? "" : "it is waiting for ",
+                    waiting);
     else
         text_append(&why, "is not ready");
-    if (lab->adopted)
+    if (cluster->adopted)
         text_append(&why,
                     "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
                     "of 'adopt')",
-                    cluster_node_address(lab, i));
+                    cluster_node_address(cluster, i));
     else
-        text_append(&why, " (its log: %s%s)", lab->nodes[i].log_path,
-                    lab->programs ? "; see also clients.log in the same directory" : "");
-    cluster_append_log_tail(lab, lab->nodes[i].log_path, &why);
-    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(lab, i), text_get(&why));
+        text_append(&why, " (its log: %s%s)", cluster->nodes[i].log_path,
+                    cluster->programs ? "; see also clients.log in the same directory" : "");
+    cluster_append_log_tail(cluster, cluster->nodes[i].log_path, &why);
+    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, i), text_get(&why));
     text_free(&info);
     text_free(&why);
     return -ETIMEDOUT;
@@ -200,120 +203,121 @@ static int blame_node(struct real_cluster *lab, size_t i, struct error *error)
 
 /* Returns whether its ports show that a node is ready for others to join. A client's check of the
  * whole cluster cannot pass yet, and most servers open their port once they work. */
-static bool starts_by_port(const struct real_cluster *lab)
+static bool starts_by_port(const struct real_cluster *cluster)
 {
-    const struct experiment_cluster *cluster = &lab->experiment->cluster;
-    return cluster->port_count > 0 &&
-           (!cluster->speaks || system_type_of(cluster->system)->answers_by_program);
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    return section->port_count > 0 &&
+           (!section->speaks || system_type_of(section->system)->answers_by_program);
 }
 
-static bool has_started(struct real_cluster *lab, size_t node)
+static bool has_started(struct real_cluster *cluster, size_t node)
 {
-    return starts_by_port(lab) ? cluster_ports_are_open(lab, node, ASK_TIMEOUT_NS)
-                               : cluster_node_answers(lab, node, ASK_TIMEOUT_NS);
+    return starts_by_port(cluster) ? cluster_ports_are_open(cluster, node, ASK_TIMEOUT_NS)
+                                   : cluster_node_answers(cluster, node, ASK_TIMEOUT_NS);
 }
 
-static int blame_ports(const struct real_cluster *lab, size_t node, struct error *error)
+static int blame_ports(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     struct text tail = {0};
-    cluster_append_log_tail(lab, lab->nodes[node].log_path, &tail);
+    cluster_append_log_tail(cluster, cluster->nodes[node].log_path, &tail);
     error_set(error, -ETIMEDOUT, "%s has not opened all of its ports (its log: %s)%s",
-              cluster_node_name(lab, node), lab->nodes[node].log_path, text_get(&tail));
+              cluster_node_name(cluster, node), cluster->nodes[node].log_path, text_get(&tail));
     text_free(&tail);
     return -ETIMEDOUT;
 }
 
-static int await_start(struct real_cluster *lab, size_t node, uint64_t deadline_ns,
+static int await_start(struct real_cluster *cluster, size_t node, uint64_t deadline_ns,
                        struct error *error)
 {
     char what[RULESET_NAME_MAX + 16];
     struct cluster_wait wait = {.what = what};
-    snprintf(what, sizeof(what), "starting %s", cluster_node_name(lab, node));
+    snprintf(what, sizeof(what), "starting %s", cluster_node_name(cluster, node));
     for (;;) {
-        cluster_report_wait(lab, &wait);
-        int code = cluster_check_alive(lab, error);
-        if (code < 0 || has_started(lab, node))
+        cluster_report_wait(cluster, &wait);
+        int code = cluster_check_alive(cluster, error);
+        if (code < 0 || has_started(cluster, node))
             return code;
         if (monotonic_now_ns() >= deadline_ns)
-            return starts_by_port(lab) ? blame_ports(lab, node, error)
-                                       : blame_node(lab, node, error);
-        code = pause_between(lab, error);
+            return starts_by_port(cluster) ? blame_ports(cluster, node, error)
+                                           : blame_node(cluster, node, error);
+        code = pause_between(cluster, error);
         if (code < 0)
             return code;
     }
 }
 
-static int begin(struct real_cluster *lab, size_t i, uint64_t deadline_ns, struct error *error)
+static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, struct error *error)
 {
-    int code = run_init(lab, i, deadline_ns, error);
-    return code < 0 ? code : cluster_start_node(lab, i, error);
+    int code = run_init(cluster, i, deadline_ns, error);
+    return code < 0 ? code : cluster_start_node(cluster, i, error);
 }
 
-int cluster_start_nodes(struct real_cluster *lab, uint64_t deadline_ns, struct error *error)
+int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
-    const char *first = lab->experiment->cluster.first;
-    bool one_by_one = lab->experiment->cluster.one_by_one;
+    const char *first = cluster->experiment->cluster.first;
+    bool one_by_one = cluster->experiment->cluster.one_by_one;
     int code = 0;
-    if (lab->adopted)
+    if (cluster->adopted)
         return 0;
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
-        if (strcmp(cluster_node_name(lab, i), first) != 0)
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
+        if (strcmp(cluster_node_name(cluster, i), first) != 0)
             continue;
-        code = begin(lab, i, deadline_ns, error);
+        code = begin(cluster, i, deadline_ns, error);
         if (code == 0)
-            code = await_start(lab, i, deadline_ns, error);
+            code = await_start(cluster, i, deadline_ns, error);
     }
-    for (size_t i = 0; code == 0 && i < lab->node_count; i++) {
-        if (strcmp(cluster_node_name(lab, i), first) == 0)
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
+        if (strcmp(cluster_node_name(cluster, i), first) == 0)
             continue;
-        code = begin(lab, i, deadline_ns, error);
+        code = begin(cluster, i, deadline_ns, error);
         if (code == 0 && one_by_one)
-            code = await_start(lab, i, deadline_ns, error);
+            code = await_start(cluster, i, deadline_ns, error);
     }
-    return code < 0 ? code : launch_once(lab, deadline_ns, error);
+    return code < 0 ? code : launch_once(cluster, deadline_ns, error);
 }
 
 /* What each node says instead, as far as it says anything. */
-static int blame_all(struct real_cluster *lab, struct error *error)
+static int blame_all(struct real_cluster *cluster, struct error *error)
 {
     struct text said = {0};
-    for (size_t i = 0; i < lab->node_count; i++) {
+    for (size_t i = 0; i < cluster->node_count; i++) {
         struct text info = {0};
         char role[100] = "";
-        cluster_query_info(lab, i, ASK_TIMEOUT_NS, &info);
+        cluster_query_info(cluster, i, ASK_TIMEOUT_NS, &info);
         if (resp_info_field(text_get(&info), info.length, "role", role, sizeof(role)) ||
             resp_info_field(text_get(&info), info.length, "no_role", role, sizeof(role)))
-            text_append(&said, "%s%s: %s", said.length ? "; " : "", cluster_node_name(lab, i),
+            text_append(&said, "%s%s: %s", said.length ? "; " : "", cluster_node_name(cluster, i),
                         role);
         text_free(&info);
     }
     error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s%s%s%s",
-              lab->experiment->cluster.leader_line, said.length ? " (" : "", text_get(&said),
+              cluster->experiment->cluster.leader_line, said.length ? " (" : "", text_get(&said),
               said.length ? ")" : "");
     text_free(&said);
     return -ETIMEDOUT;
 }
 
-int cluster_wait_ready(struct real_cluster *lab, bool led, uint64_t deadline_ns,
+int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline_ns,
                        struct error *error)
 {
-    led = led && lab->experiment->cluster.leader_line;
+    led = led && cluster->experiment->cluster.leader_line;
     size_t ready = 0; /* nodes before this one are ready */
     /* The wait for open ports is bounded by itself, because a port may be for UDP or never open. */
-    uint64_t ports_until_ns = is_client_blind(lab) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
+    uint64_t ports_until_ns = is_client_blind(cluster) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
     for (;;) {
-        int code = cluster_check_alive(lab, error);
+        int code = cluster_check_alive(cluster, error);
         if (code < 0)
             return code;
         bool by_port = monotonic_now_ns() < ports_until_ns && monotonic_now_ns() < deadline_ns;
-        while (ready < lab->node_count && is_ready(lab, ready) &&
-               (!by_port || cluster_ports_are_open(lab, ready, ASK_TIMEOUT_NS)))
+        while (ready < cluster->node_count && is_ready(cluster, ready) &&
+               (!by_port || cluster_ports_are_open(cluster, ready, ASK_TIMEOUT_NS)))
             ready++;
-        if (ready == lab->node_count && (!led || somebody_leads(lab)))
+        if (ready == cluster->node_count && (!led || somebody_leads(cluster)))
             return 0;
         if (!by_port && monotonic_now_ns() >= deadline_ns)
-            return ready < lab->node_count ? blame_node(lab, ready, error) : blame_all(lab, error);
-        code = pause_between(lab, error);
+            return ready < cluster->node_count ? blame_node(cluster, ready, error)
+                                               : blame_all(cluster, error);
+        code = pause_between(cluster, error);
         if (code < 0)
             return code;
     }

@@ -6,39 +6,40 @@
 
 #define MAKING_TIMEOUT_NS (120 * NS_PER_S)
 
-void cluster_report_wait(const struct real_cluster *lab, struct cluster_wait *wait)
+void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait *wait)
 {
     uint64_t now_ns = monotonic_now_ns();
     if (!wait->began_ns)
         wait->began_ns = wait->reported_ns = now_ns;
-    if (!lab->progress || now_ns - wait->reported_ns < 2 * NS_PER_S)
+    if (!cluster->progress || now_ns - wait->reported_ns < 2 * NS_PER_S)
         return;
     wait->reported_ns = now_ns;
-    lab->progress(lab->context, wait->what, (double)(now_ns - wait->began_ns) / (double)NS_PER_S);
+    cluster->progress(cluster->context, wait->what,
+                      (double)(now_ns - wait->began_ns) / (double)NS_PER_S);
 }
 
 struct making {
-    const struct real_cluster *lab;
+    const struct real_cluster *cluster;
     struct cluster_wait wait;
 };
 
 static bool wait_on(void *context)
 {
     struct making *making = context;
-    const struct real_cluster *lab = making->lab;
-    struct pollfd abort = {.fd = lab->abort_fd, .events = POLLIN};
-    cluster_report_wait(lab, &making->wait);
+    const struct real_cluster *cluster = making->cluster;
+    struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
+    cluster_report_wait(cluster, &making->wait);
     return poll(&abort, 1, 0) != 1;
 }
 
-int cluster_ask_patiently(struct real_cluster *lab, const char *what, const char *method,
+int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
                           const char *path, json_t *body, json_t **answer, struct error *error)
 {
-    struct making making = {.lab = lab, .wait = {.what = what}};
-    wire_client_set_timeout(lab->client, MAKING_TIMEOUT_NS);
-    wire_client_set_wait(lab->client, wait_on, &making);
-    int code = wire_client_request(lab->client, method, path, body, answer, error);
-    wire_client_set_wait(lab->client, NULL, NULL);
-    wire_client_set_timeout(lab->client, CONTROL_TIMEOUT_NS);
+    struct making making = {.cluster = cluster, .wait = {.what = what}};
+    wire_client_set_timeout(cluster->client, MAKING_TIMEOUT_NS);
+    wire_client_set_wait(cluster->client, wait_on, &making);
+    int code = wire_client_request(cluster->client, method, path, body, answer, error);
+    wire_client_set_wait(cluster->client, NULL, NULL);
+    wire_client_set_timeout(cluster->client, CONTROL_TIMEOUT_NS);
     return code;
 }

@@ -17,7 +17,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
 
 /* ---- the node -------------------------------------------------------------------------------- */
 
-static int tell(void *client, uint64_t deadline_ns, struct text *out)
+static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO"};
     const struct resp_client *self = client;
@@ -58,7 +58,7 @@ const struct driver driver_apkv = {
     .close = resp_client_close,
     .operate = operate,
     .transact = transact,
-    .tell = tell,
+    .read_status = read_status,
     .ping = resp_client_ping,
     .prepare = prepare,
     .read_set = read_set,

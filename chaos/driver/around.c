@@ -81,10 +81,10 @@ static void note(struct error *said, const struct error *now, uint64_t deadline_
 static void report_when_due(const struct workload_setup *setup, const struct error *said,
                             uint64_t *reported_ns)
 {
-    if (!setup->tell || monotonic_now_ns() - *reported_ns < REPORT_NS)
+    if (!setup->on_waiting || monotonic_now_ns() - *reported_ns < REPORT_NS)
         return;
     *reported_ns = monotonic_now_ns();
-    setup->tell(setup->teller, said);
+    setup->on_waiting(setup->waiting_context, said);
 }
 
 /* ---- before ---------------------------------------------------------------------------------- */
@@ -129,7 +129,7 @@ int workload_prepare(const struct workload_setup *setup, uint64_t deadline_ns, i
 
 static void ask_role(struct visit *visit, void *client)
 {
-    visit->code = visit->driver->tell(client, visit->deadline_ns, &visit->status);
+    visit->code = visit->driver->read_status(client, visit->deadline_ns, &visit->status);
 }
 
 static void ask_elements(struct visit *visit, void *client)

@@ -107,7 +107,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     return code;
 }
 
-static int tell(void *client, uint64_t deadline_ns, struct text *out)
+static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     const struct client *self = client;
     return programs_report(self->place.programs, self->place.node, self->place.since_ns,
@@ -117,7 +117,7 @@ static int tell(void *client, uint64_t deadline_ns, struct text *out)
 static bool ping(void *client, uint64_t deadline_ns)
 {
     struct text status = {0};
-    bool ready = tell(client, deadline_ns, &status) == 0 &&
+    bool ready = read_status(client, deadline_ns, &status) == 0 &&
                  resp_info_has_line(text_get(&status), status.length, "ready:1");
     text_free(&status);
     return ready;
@@ -353,7 +353,7 @@ const struct driver driver_client = {
     .operate = operate,
     .transact = transact,
     .list = list,
-    .tell = tell,
+    .read_status = read_status,
     .ping = ping,
     .prepare = prepare,
     .read_set = read_set,

@@ -34,7 +34,7 @@ struct driver_place {
     size_t node;                                /* whose place it is */
     const struct experiment_workload *workload; /* for `prepare`; elsewhere NULL */
     unsigned client;    /* of the workload, from 1; 0: who asks the node itself */
-    uint64_t since_ns;  /* `tell`: what a node said of itself before then is over. 0: it is not */
+    uint64_t since_ns;  /* read_status ignores what a node reported before this time. */
     const char *prefix; /* of the cluster (experiment.h), borrowed; NULL: none */
 };
 
@@ -60,7 +60,7 @@ struct driver {
      * and leader: ready:1 when it is at work (not raftkv, of which an answer is enough), or ready:0
      * and waiting:FOR WHAT, sentinel_master:HOST:PORT. 0 or negative errno: -ETIMEDOUT, -ECANCELED,
      * -ECONNREFUSED, ...; when it was answered with an error, that is the line refused:ERROR. */
-    int (*tell)(void *client, uint64_t deadline_ns, struct text *out);
+    int (*read_status)(void *client, uint64_t deadline_ns, struct text *out);
     /* Whether it answers at all. */
     bool (*ping)(void *client, uint64_t deadline_ns);
     /* Makes what the workload needs, and finds it empty. keys: 0 for what isn't registers. 1: done;

@@ -300,7 +300,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     return code;
 }
 
-static int tell(void *client, uint64_t deadline_ns, struct text *out)
+static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     struct etcd_client *self = client;
     long status;
@@ -367,7 +367,7 @@ const struct driver driver_etcd = {
     .close = close_client,
     .operate = operate,
     .transact = transact,
-    .tell = tell,
+    .read_status = read_status,
     .ping = ping,
     .prepare = prepare,
 };

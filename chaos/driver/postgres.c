@@ -441,7 +441,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     return code == -EAGAIN || code == -ERANGE ? 0 : code;
 }
 
-static int tell(void *client, uint64_t deadline_ns, struct text *out)
+static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char statement[] =
         "SELECT pg_is_in_recovery(), (SELECT count(*) FROM pg_stat_wal_receiver WHERE status = "
@@ -593,7 +593,7 @@ const struct driver driver_postgres = {
     .close = close_client,
     .operate = operate,
     .transact = transact,
-    .tell = tell,
+    .read_status = read_status,
     .ping = ping,
     .prepare = prepare,
     .read_set = read_set,

@@ -11,7 +11,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     return resp_client_operate(client, EXPERIMENT_RAFTKV, operation, deadline_ns);
 }
 
-static int tell(void *client, uint64_t deadline_ns, struct text *out)
+static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO"};
     return resp_client_ask(client, words, 1, deadline_ns, out);
@@ -66,7 +66,7 @@ const struct driver driver_raftkv = {
     .close = resp_client_close,
     .operate = operate,
     .transact = resp_client_transact,
-    .tell = tell,
+    .read_status = read_status,
     .ping = resp_client_ping,
     .prepare = prepare,
     .read_set = read_set,

@@ -97,7 +97,7 @@ static void ask_sentinel(struct resp_client *self, uint64_t deadline_ns, struct 
         text_append_bytes(out, reply.text, reply.length);
 }
 
-static int tell(void *client, uint64_t deadline_ns, struct text *out)
+static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO", "replication"};
     struct resp_client *self = client;
@@ -150,7 +150,7 @@ const struct driver driver_redis = {
     .close = resp_client_close,
     .operate = operate,
     .transact = resp_client_transact,
-    .tell = tell,
+    .read_status = read_status,
     .ping = resp_client_ping,
     .prepare = prepare,
     .read_set = read_set,

@@ -42,8 +42,8 @@ struct workload_setup {
     const struct address *(*locate)(const void *context, size_t node);
     const void *context;
     /* Every two seconds while workload_prepare or workload_read_final waits: what for. Or NULL. */
-    void (*tell)(void *teller, const struct error *waiting);
-    void *teller;
+    void (*on_waiting)(void *waiting_context, const struct error *waiting);
+    void *waiting_context;
     int abort_fd; /* readable: workload_start gives up. -1: none */
     uint64_t start_within_ns;
 };

@@ -497,9 +497,10 @@ static int check_cluster(const struct sentence *sentence, const struct expectati
 static int check_workload(const struct sentence *sentence, const struct expectation_type *type)
 {
     enum experiment_workload_kind kind = sentence->reader->experiment->workload.kind;
-    return suits(sentence, type) ? 0
-                                 : reader_refuse(sentence->reader, sentence->node, "%s: write '%s'",
-                                                 type->only, workload_type_of(kind)->judgement);
+    return suits(sentence, type)
+               ? 0
+               : reader_refuse(sentence->reader, sentence->node, "%s: write '%s'", type->only,
+                               workload_type_of(kind)->main_expectation);
 }
 
 static bool take_beginning(struct sentence *sentence, const struct expectation_type *type)

@@ -61,7 +61,7 @@ struct experiment_process {
 /* What runs on a node. */
 struct experiment_launch {
     struct experiment_words command, init; /* init: count 0 when there is none */
-    struct experiment_words files;         /* paths from the experiment's folder, no templates */
+    struct experiment_words files;         /* paths from the experiment's directory, no templates */
     struct experiment_process *also;
     size_t also_count;
 };

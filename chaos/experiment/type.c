@@ -89,7 +89,7 @@ static const struct workload_type workload_register = {
     .name = "register",
     .keys = {"mix", "keys"},
     .mix = {{"read", 50}, {"write", 30}, {"cas", 20}},
-    .judgement = "linearizable",
+    .main_expectation = "linearizable",
 };
 
 static const struct workload_type workload_set = {
@@ -98,7 +98,7 @@ static const struct workload_type workload_set = {
     .mix = {{"add", 100}, {"read", 0}, {"remove", 0}},
     .reads_lists = true,
     .reads_final = true,
-    .judgement = "no acknowledged write lost",
+    .main_expectation = "no acknowledged write lost",
 };
 
 static const struct workload_type workload_list_append = {
@@ -106,7 +106,7 @@ static const struct workload_type workload_list_append = {
     .keys = {"keys", "sentinel"},
     .mix = {{"txn", 100}},
     .transactions = true,
-    .judgement = "transactions fit serializable",
+    .main_expectation = "transactions fit serializable",
 };
 
 static const struct workload_type workload_rw_register = {
@@ -114,7 +114,7 @@ static const struct workload_type workload_rw_register = {
     .keys = {"keys", "sentinel"},
     .mix = {{"txn", 100}},
     .transactions = true,
-    .judgement = "transactions fit serializable",
+    .main_expectation = "transactions fit serializable",
 };
 
 static const struct workload_type workload_bank = {
@@ -124,14 +124,14 @@ static const struct workload_type workload_bank = {
     .mix = {{"transfer", 50}, {"read", 50}},
     .transactions = true,
     .reads_lists = true,
-    .judgement = "balances add up",
+    .main_expectation = "balances add up",
 };
 
 static const struct workload_type workload_counter = {
     .name = "counter",
     .keys = {"mix"},
     .mix = {{"add", 50}, {"read", 50}},
-    .judgement = "counter adds up",
+    .main_expectation = "counter adds up",
 };
 
 static const struct workload_type workload_queue = {
@@ -139,33 +139,33 @@ static const struct workload_type workload_queue = {
     .keys = {"mix"},
     .mix = {{"enqueue", 50}, {"dequeue", 50}},
     .reads_final = true,
-    .judgement = "no acknowledged write lost",
+    .main_expectation = "no acknowledged write lost",
 };
 
 static const struct workload_type workload_log = {
     .name = "log",
     .keys = {"mix", "keys"},
     .mix = {{"send", 50}, {"poll", 50}},
-    .judgement = "offsets agree",
+    .main_expectation = "offsets agree",
 };
 
 static const struct workload_type workload_unique_ids = {
     .name = "unique-ids",
     .mix = {{"generate", 100}},
-    .judgement = "ids are unique",
+    .main_expectation = "ids are unique",
 };
 
 static const struct workload_type workload_echo = {
     .name = "echo",
     .mix = {{"echo", 100}},
-    .judgement = "echoes match",
+    .main_expectation = "echoes match",
 };
 
 static const struct workload_type workload_kv = {
     .name = "kv",
     .keys = {"mix", "keys", "sentinel"},
     .mix = {{"read", 45}, {"write", 5}, {"append", 50}},
-    .judgement = "linearizable",
+    .main_expectation = "linearizable",
 };
 
 static const struct workload_type workload_long_fork = {
@@ -174,7 +174,7 @@ static const struct workload_type workload_long_fork = {
     .keys_least = 2, /* of which a reader sees one alone */
     .mix = {{"txn", 100}},
     .transactions = true,
-    .judgement = "transactions fit snapshot-isolation",
+    .main_expectation = "transactions fit snapshot-isolation",
 };
 
 #define ROW(NAME, name) [EXPERIMENT_##NAME] = &name

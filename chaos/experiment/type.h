@@ -39,11 +39,11 @@ struct workload_type {
     const char *name;
     const char *keys[WORKLOAD_KEYS_MAX]; /* of the file, beside those of every workload */
     struct workload_mix mix[EXPERIMENT_MIX_MAX];
-    unsigned keys_least;   /* 0: one will do */
-    bool transactions;     /* all that clients do is a transaction */
-    bool reads_lists;      /* a read has all that is there */
-    bool reads_final;      /* all that is there is read at the end */
-    const char *judgement; /* the expectation that it is made for */
+    unsigned keys_least;          /* 0: one will do */
+    bool transactions;            /* all that clients do is a transaction */
+    bool reads_lists;             /* a read has all that is there */
+    bool reads_final;             /* all that is there is read at the end */
+    const char *main_expectation; /* the expectation that it is made for */
 };
 
 /* Never NULL. */

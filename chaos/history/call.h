@@ -1,4 +1,4 @@
-/* The second step in reading a Jepsen history: from events to calls, whatever their function is.
+/* Pairs events into calls of any function. This is the second step in reading a Jepsen history.
  *
  * A call is a client's invocation together with its completion. Every event either becomes a part
  * of a call, or is counted as the nemesis's, or causes the file to be refused. */

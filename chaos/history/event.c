@@ -1,4 +1,4 @@
-/* Events that are written as EDN maps or JSON objects, one after the other or all in one list. */
+/* Reads events that are EDN maps or JSON objects, either one after the other or in one list. */
 #include "chaos/history/event.h"
 
 #include <string.h>

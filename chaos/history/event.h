@@ -1,4 +1,4 @@
-/* The first step in reading a Jepsen history: from text to events, whatever the notation is.
+/* Reads events from text in any notation. This is the first step in reading a Jepsen history.
  *
  * An event is the invocation or the completion of an operation. It is an EDN map, a JSON object,
  * or a line of history.txt or jepsen.log. */

@@ -1,4 +1,4 @@
-/* The one way from the text of a history file to the input of the checkers. This module is pure.
+/* Converts the text of any history file into the input of the checkers. This module is pure.
  *
  * The format and the kind of history are determined by parsing the text. Every operation is handed
  * to a checker or is counted as excluded for a reason; otherwise the file is refused with the line

@@ -2,33 +2,31 @@
  * result and the times of its invocation and completion. The module is pure: histories are read
  * from and written to text in memory.
  *
- * File format: one JSON object a line, an "invoke" for each operation and, unless the run ended
- * first, one of "ok", "fail" (did not happen), "info" (nobody knows; it may still happen):
+ * A file has one JSON object per line. Each operation has an "invoke" and, unless the run ended
+ * first, an "ok", a "fail" (it did not happen) or an "info" (it may have happened, or still may):
  *   {"time_ns":12,"process":3,"type":"invoke","f":"cas","key":"k1","value":[4,7],"node":"n2"}
  *   {"time_ns":99,"process":3,"type":"ok","f":"cas","key":"k1","value":[4,7],"node":"n2"}
- * A read carries its value on the ok line; null is a register never written. An ok cas swapped; a
- * failed cas line says that the value was not the expected one and has "value" as called, unless
- * it has an "error": then it was refused and did not happen. "client" stands on the invoke line
- * where it differs from "process"; "error" where the server gave a reason, or an ok read found what
- * no client writes. Members of other names set `annotated` and
- * are ignored, blank lines skipped.
+ * A read has its value on the ok line, and null means never written. An ok cas swapped. A failed
+ * cas repeats its "value" and found another one, unless it has an "error", in which case it was
+ * refused. The invoke line has "client" if that differs from "process". An "error" holds the
+ * server's reason, or what an ok read found that no client writes. Other members set `annotated`
+ * and are ignored, and blank lines are skipped.
  *
- * A transaction has "f":"txn" and what it did as value, as txn.h tells, and no key.
+ * A transaction has "f":"txn", no key, and its operations as the value (txn.h).
  *
- * A set has "f":"add" with the element as value; an ok "read" of it has the list of all elements,
- * or a "difference" from an earlier read (reads.h). A
- * "remove" fails without an "error" where the element wasn't there.
- * Where they were read once all was over, one last line says what they were, and where:
+ * A set has "add" with the element as its value. An ok "read" lists all elements, or has a
+ * "difference" from an earlier read (reads.h). A "remove" fails without an "error" if the element
+ * was absent. If the elements were read after the run, a last line gives them and the node:
  *   {"time_ns":999,"type":"final","key":"set","value":[4,7,9],"node":"n2"}
- * So has a queue, beside "enqueue" with a message and "dequeue", whose ok line has one, or null.
+ * A queue has that line too. "enqueue" has a message, and an ok "dequeue" has a message or null.
  *
- * Of a log, "send" has a message, and on its ok line [OFFSET,MESSAGE]; "poll" has the offset from
- * which it asks, and on its ok line the list [[OFFSET,MESSAGE],...]. "generate" has an identifier
- * on its ok line, as a number (of a text its hash; the text is then in "error"). An "echo" fails
- * without an "error" when something else came back.
+ * In a log, "send" has a message, and [OFFSET,MESSAGE] on its ok line. "poll" has the first offset
+ * wanted, and [[OFFSET,MESSAGE],...] on its ok line. An ok "generate" has a numeric identifier; a
+ * textual one is hashed, and kept in "error". An "echo" fails without an "error" if something else
+ * came back.
  *
- * Of a store of strings, "put" and "append" have a string; "get" has one on its ok line, "" where
- * nothing is. history_read_run (file.h) reads such lines, and those of transactions. */
+ * In a store of strings, "put" and "append" have a string. An ok "get" has one, which is "" for a
+ * missing key. history_read_run (file.h) reads such lines, and those of transactions. */
 #ifndef SEVER_CHAOS_HISTORY_H
 #define SEVER_CHAOS_HISTORY_H
 

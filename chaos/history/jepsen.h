@@ -1,5 +1,5 @@
-/* The last steps in reading a Jepsen history: what the calls mean, and their conversion into the
- * input of the checkers. Only file.c uses this header. */
+/* Interprets the calls of a Jepsen history, and converts them into the input of the checkers. These
+ * are the last steps in reading it. Only file.c uses this header. */
 #ifndef SEVER_CHAOS_HISTORY_JEPSEN_H
 #define SEVER_CHAOS_HISTORY_JEPSEN_H
 

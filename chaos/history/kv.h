@@ -1,5 +1,5 @@
-/* A history of a store of strings. Each key starts as "", a put sets it, an append adds to its end,
- * and a get reads all of it. The module is pure. */
+/* Holds a history of a store of strings. Each key starts as "", a put sets it, an append adds to
+ * its end, and a get reads all of it. The module is pure. */
 #ifndef SEVER_CHAOS_HISTORY_KV_H
 #define SEVER_CHAOS_HISTORY_KV_H
 

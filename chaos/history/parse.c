@@ -1,11 +1,10 @@
-/* Theory of operation. A history is read line by line; an invoke appends an operation of unknown
- * outcome that never settles, and the line that ends it fills in the rest. `flight` knows what each
- * process has in flight, so that a return without a call, a second call and a call of a retired
- * process are refused on their line.
+/* The history is read line by line. An invocation appends an operation with an unknown outcome, and
+ * its completion fills in the rest. `flight` holds each process's pending operation, so that a
+ * completion without an invocation, a second invocation, or one by a retired process is refused.
  *
- * Most lines are just as history_write leaves them, and taken by scan_line, if nothing about them
- * is to be refused. All others go the way by JSON, and every message comes from there. Both must
- * say the same of a line: test_scan.c and the fuzzer compare them. */
+ * Most lines are exactly as history_write wrote them, and scan_line reads those that are valid. All
+ * other lines go through the JSON parser, which produces every error message. The two paths must
+ * agree on every line, so test_scan.c and the fuzzer compare them. */
 #include <errno.h>
 #include <jansson.h>
 #include <stdbool.h>
@@ -293,10 +292,11 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
     struct history_operation *operation = &parser->history->operations[*flight];
     bool ok = strcmp(type, "ok") == 0, known = strcmp(type, "info") != 0;
     const json_t *reason = json_object_get(line, "error");
-    bool told = ok && (operation->function == HISTORY_SEND || operation->function == HISTORY_POLL);
+    bool has_offsets =
+        ok && (operation->function == HISTORY_SEND || operation->function == HISTORY_POLL);
     const json_t *value = json_object_get(line, "value");
     bool has_value = known || (value && !json_is_null(value)); /* An "info" may omit it. */
-    int result = check_same(parser, line, operation, has_value && !told);
+    int result = check_same(parser, line, operation, has_value && !has_offsets);
     if (!result && ok)
         result = json_object_get(line, "difference") ? read_difference(parser, line, operation)
                                                      : read_response(parser, value, operation);

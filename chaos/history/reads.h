@@ -1,4 +1,4 @@
-/* The answers to reads of a set. Each read returns the whole set, so a history that kept them all
+/* Stores the answers to reads of a set. Each returns the whole set, so a history that kept them all
  * would grow with the square of its length. A large answer is therefore stored as its difference
  * from the previous answered read of the same client, node and key. A difference keeps repeated
  * elements, but not the order of the answer.

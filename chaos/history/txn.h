@@ -1,7 +1,7 @@
-/* A history of transactions, as the clients observed it. Each transaction has operations on several
- * keys, the times of its invocation and completion, and an outcome. The keys are lists that are
- * appended to, registers that are written, or bank accounts that are added to. The module is pure:
- * histories are read from text in memory. */
+/* Holds a history of transactions, as the clients observed it. Each transaction has operations on
+ * several keys, the times of its invocation and completion, and an outcome. The keys are lists that
+ * are appended to, registers that are written, or bank accounts that are added to. The module is
+ * pure: histories are read from text in memory. */
 #ifndef SEVER_CHAOS_HISTORY_TXN_H
 #define SEVER_CHAOS_HISTORY_TXN_H
 

@@ -1,4 +1,4 @@
-/* Texts of registers without times: what each session did, one transaction after the other. */
+/* Reads register histories without times, which list the transactions of each session in order. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -32,26 +32,26 @@ static bool is_empty(const char *path)
     return empty;
 }
 
-/* The folder as this process alone names it: the same one, whoever renames what is above it. */
-static const char *own_path(int folder, char buffer[64])
+/* The directory as this process alone names it: the same one, whoever renames what is above it. */
+static const char *own_path(int fd, char buffer[64])
 {
-    snprintf(buffer, 64, "/proc/self/fd/%d/.", folder);
+    snprintf(buffer, 64, "/proc/self/fd/%d/.", fd);
     return buffer;
 }
 
-static int make_given(const char *wanted, char **told, struct error *error)
+static int make_given(const char *wanted, char **shown, struct error *error)
 {
     bool made;
     char own[64];
-    *told = memory_copy_text(wanted);
-    int folder = safe_path_make_directory(wanted, &made, error);
-    if (folder != -ENOTDIR && (folder < 0 || is_empty(own_path(folder, own))))
-        return folder;
-    kernel_close(&folder);
+    *shown = memory_copy_text(wanted);
+    int fd = safe_path_make_directory(wanted, &made, error);
+    if (fd != -ENOTDIR && (fd < 0 || is_empty(own_path(fd, own))))
+        return fd;
+    kernel_close(&fd);
     return error_set_at(error, -EEXIST, wanted, "already exists: choose a new or empty directory");
 }
 
-/* ./sever-results, which must be ours: in a shared folder anybody can have made it. */
+/* ./sever-results, which must be ours: in a shared directory anybody can have made it. */
 static int open_above(struct error *error)
 {
     struct error cause = {0};
@@ -62,7 +62,7 @@ static int open_above(struct error *error)
                      : above;
 }
 
-static int make_fresh(const char *name, char **told, struct error *error)
+static int make_fresh(const char *name, char **shown, struct error *error)
 {
     int above = open_above(error);
     int code = above < 0 ? above : -EEXIST;
@@ -75,7 +75,7 @@ static int make_fresh(const char *name, char **told, struct error *error)
         const char *own = text_get(&path) + skipped;
         code = mkdirat(above, own, 0755) < 0 ? -errno : safe_path_open_directory(above, own, error);
         if (code >= 0)
-            *told = memory_copy_text(text_get(&path));
+            *shown = memory_copy_text(text_get(&path));
         else if (code != -EEXIST)
             error_set_at(error, code, text_get(&path), "%s" ELSEWHERE, strerror(-code));
         text_free(&path);
@@ -87,18 +87,18 @@ static int make_fresh(const char *name, char **told, struct error *error)
                : code;
 }
 
-int directory_make(const char *wanted, const char *name, char **told, char **absolute,
+int directory_make(const char *wanted, const char *name, char **shown, char **absolute,
                    struct error *error)
 {
     char own[64];
-    int folder = wanted ? make_given(wanted, told, error) : make_fresh(name, told, error);
-    if (folder < 0)
-        return folder;
-    *absolute = realpath(own_path(folder, own), NULL);
+    int fd = wanted ? make_given(wanted, shown, error) : make_fresh(name, shown, error);
+    if (fd < 0)
+        return fd;
+    *absolute = realpath(own_path(fd, own), NULL);
     if (*absolute)
-        return folder;
-    close(folder);
-    return error_set_at(error, -errno, *told, "%s", strerror(errno));
+        return fd;
+    close(fd);
+    return error_set_at(error, -errno, *shown, "%s", strerror(errno));
 }
 
 /* Works on descriptors, because a directory of the nodes' user could become a link meanwhile. */
@@ -117,12 +117,12 @@ static void remove_contents(int parent, const char *name, int depth)
         closedir(directory);
 }
 
-/* Above a fresh folder is ./sever-results, which goes with the last one in it. */
-void directory_discard(int folder, const char *absolute, bool keep)
+/* Above a fresh directory is ./sever-results, which goes with the last one in it. */
+void directory_discard(int fd, const char *absolute, bool keep)
 {
     const char *slash = strrchr(absolute, '/');
     struct text above = {0};
-    remove_contents(folder, ".", 0);
+    remove_contents(fd, ".", 0);
     if (keep || rmdir(absolute) < 0)
         return;
     text_append(&above, "%.*s", (int)(slash - absolute), absolute);
@@ -134,10 +134,10 @@ void directory_discard(int folder, const char *absolute, bool keep)
 
 static bool is_closed_to(const char *path, const struct passwd *user)
 {
-    struct stat folder;
-    return stat(path, &folder) == 0 &&
-           !(folder.st_mode & (folder.st_uid == user->pw_uid   ? S_IXUSR
-                               : folder.st_gid == user->pw_gid ? S_IXGRP
+    struct stat status;
+    return stat(path, &status) == 0 &&
+           !(status.st_mode & (status.st_uid == user->pw_uid   ? S_IXUSR
+                               : status.st_gid == user->pw_gid ? S_IXGRP
                                                                : S_IXOTH));
 }
 
@@ -163,14 +163,14 @@ void directory_print_if_closed(const char *absolute, const char *user)
     }
 }
 
-int directory_of_file(const char *file, char **folder, struct error *error)
+int directory_of_file(const char *file, char **directory, struct error *error)
 {
     char *path = realpath(file, NULL);
     if (!path)
         return error_set_at(error, -errno, file, "%s", strerror(errno));
     char *slash = strrchr(path, '/');
     slash[slash == path] = '\0';
-    *folder = path;
+    *directory = path;
     return 0;
 }
 

@@ -12,99 +12,102 @@
 #define SIDES_INTERVAL_NS NS_PER_S
 #define ALL_INTERVAL_NS (5 * NS_PER_S) /* while nothing is partitioned */
 
-static const char *node_name(const struct teller *teller, size_t node)
+static const char *node_name(const struct event_printer *printer, size_t node)
 {
-    return teller->experiment->cluster.nodes[node];
+    return printer->experiment->cluster.nodes[node];
 }
 
-void print_load(struct teller *teller, uint64_t start_ns)
+void print_load(struct event_printer *printer, uint64_t start_ns)
 {
-    const struct experiment *experiment = teller->experiment;
+    const struct experiment *experiment = printer->experiment;
     char duration[UNITS_TEXT_MAX];
-    teller->counts_ns = start_ns;
-    event_log_set_origin(teller->event_log, start_ns);
-    event_log_say(teller->event_log, start_ns, EVENT_LOG_PLAIN,
+    printer->counts_ns = start_ns;
+    event_log_set_origin(printer->event_log, start_ns);
+    event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN,
                   "%u client%s, %u operations per second in total, for %s",
                   experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s",
                   experiment->workload.rate_per_s,
                   units_format_duration(experiment->duration_ns, duration));
     event_log_say(
-        teller->event_log, start_ns, EVENT_LOG_PLAIN,
+        printer->event_log, start_ns, EVENT_LOG_PLAIN,
         "counts are operations since the last count (refused: not applied; unknown: possibly "
         "applied)");
 }
 
-void print_role(const struct teller *teller, const char *before,
+void print_role(const struct event_printer *printer, const char *before,
                 const struct report_role_change *now)
 {
-    const struct experiment_cluster *cluster = &teller->experiment->cluster;
-    const char *name = node_name(teller, now->node), *in_term = now->term[0] ? " in term " : "";
+    const struct experiment_cluster *cluster = &printer->experiment->cluster;
+    const char *name = node_name(printer, now->node), *in_term = now->term[0] ? " in term " : "";
     if (verdict_is_leader(cluster, now->role))
-        event_log_say(teller->event_log, now->at_ns, EVENT_LOG_ROLE, "%s is the leader%s%s", name,
+        event_log_say(printer->event_log, now->at_ns, EVENT_LOG_ROLE, "%s is the leader%s%s", name,
                       in_term, now->term);
     else if (verdict_is_leader(cluster, before))
-        event_log_say(teller->event_log, now->at_ns, EVENT_LOG_ROLE,
+        event_log_say(printer->event_log, now->at_ns, EVENT_LOG_ROLE,
                       "%s stepped down: its role is %s%s%s", name, now->role, in_term, now->term);
 }
 
-void print_step(const struct teller *teller, const struct nemesis_record *record,
+void print_step(const struct event_printer *printer, const struct nemesis_record *record,
                 const char *evidence)
 {
     bool ends = step_ends_fault(record->step);
     bool named = record->step->name[0] && !ends;
-    event_log_say(teller->event_log, record->done_ns, ends ? EVENT_LOG_HEAL : EVENT_LOG_FAULT,
+    event_log_say(printer->event_log, record->done_ns, ends ? EVENT_LOG_HEAL : EVENT_LOG_FAULT,
                   "%s%s%s%s%s%s", record->became, named ? " (" : "",
                   named ? record->step->name : "", named ? ")" : "", evidence ? ": " : "",
                   evidence ? evidence : "");
     if (record->postponed_ns)
         event_log_say(
-            teller->event_log, record->done_ns, EVENT_LOG_PLAIN,
+            printer->event_log, record->done_ns, EVENT_LOG_PLAIN,
             "this step ended %.2f s late, so the rest of the timeline is postponed by as much",
             (double)record->postponed_ns / (double)NS_PER_S);
 }
 
-void print_proof(const struct teller *teller, uint64_t at_ns, const struct nemesis_record *record)
+void print_proof(const struct event_printer *printer, uint64_t at_ns,
+                 const struct nemesis_record *record)
 {
     bool proved = record->proof == NEMESIS_PROVED;
-    event_log_say(teller->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD, "%s: %s: %s",
+    event_log_say(printer->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD, "%s: %s: %s",
                   record->became, nemesis_proof_word(record), record->evidence);
 }
 
-void print_exit(const struct teller *teller, const struct nemesis_exit *exit)
+void print_exit(const struct event_printer *printer, const struct nemesis_exit *exit)
 {
-    event_log_say(teller->event_log, exit->at_ns, EVENT_LOG_BAD, "%s %s",
-                  node_name(teller, exit->node), exit->what);
+    event_log_say(printer->event_log, exit->at_ns, EVENT_LOG_BAD, "%s %s",
+                  node_name(printer, exit->node), exit->what);
 }
 
 /* Prints the outcomes on each side since the previous count, and starts a new count. */
-static void print_counts(struct teller *teller, uint64_t now_ns, const struct workload_counts *now)
+static void print_counts(struct event_printer *printer, uint64_t now_ns,
+                         const struct workload_counts *now)
 {
     struct text line = {0};
-    size_t count = teller->experiment->cluster.node_count;
-    report_append_sides((const char(*)[RULESET_NAME_MAX])teller->experiment->cluster.nodes, count,
-                        teller->side, teller->counts, now, &line);
+    size_t count = printer->experiment->cluster.node_count;
+    report_append_sides((const char(*)[RULESET_NAME_MAX])printer->experiment->cluster.nodes, count,
+                        printer->side, printer->counts, now, &line);
     if (line.length)
-        event_log_say(teller->event_log, now_ns, EVENT_LOG_PLAIN, "%s", text_get(&line));
+        event_log_say(printer->event_log, now_ns, EVENT_LOG_PLAIN, "%s", text_get(&line));
     text_free(&line);
-    memcpy(teller->counts, now, sizeof(*now) * count);
-    teller->counts_ns = now_ns;
+    memcpy(printer->counts, now, sizeof(*now) * count);
+    printer->counts_ns = now_ns;
 }
 
-void print_sides(struct teller *teller, uint64_t now_ns, const uint8_t *side,
+void print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
                  const struct workload_counts *now)
 {
     static const uint8_t none[EXPERIMENT_NODES_MAX];
-    bool partitioned = memcmp(teller->side, none, sizeof(none)) != 0;
-    bool changed = memcmp(side, teller->side, sizeof(teller->side)) != 0;
+    bool partitioned = memcmp(printer->side, none, sizeof(none)) != 0;
+    bool changed = memcmp(side, printer->side, sizeof(printer->side)) != 0;
     uint64_t interval_ns = partitioned ? SIDES_INTERVAL_NS : ALL_INTERVAL_NS;
-    if (changed || now_ns - teller->counts_ns >= interval_ns)
-        print_counts(teller, now_ns, now);
-    memcpy(teller->side, side, sizeof(teller->side));
+    if (changed || now_ns - printer->counts_ns >= interval_ns)
+        print_counts(printer, now_ns, now);
+    memcpy(printer->side, side, sizeof(printer->side));
 }
 
-void print_final(const struct teller *teller, const struct history_final *final, uint64_t began_ns)
+void print_final(const struct event_printer *printer, const struct history_final *final,
+                 uint64_t began_ns)
 {
-    event_log_say(teller->event_log, final->at_ns, EVENT_LOG_PLAIN,
+    event_log_say(printer->event_log, final->at_ns, EVENT_LOG_PLAIN,
                   "final read: %zu elements read on %s in %.2f s", final->count, final->node,
                   (double)(final->at_ns - began_ns) / (double)NS_PER_S);
 }

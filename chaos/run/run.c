@@ -1,4 +1,4 @@
-/* The command `sever run`.
+/* Implements `sever run`.
  *
  * A run reads and checks the file, creates the output directory, starts the cluster, and waits
  * until it is ready and empty. The clients and the nemesis then begin at the same moment. At the
@@ -33,7 +33,7 @@
 
 struct run {
     struct account account;
-    struct teller teller;
+    struct event_printer printer;
     struct history history;
     char *file_directory; /* absolute; where the experiment's file is */
     int abort_fd;
@@ -49,7 +49,7 @@ struct run {
     pthread_mutex_t roles_lock;
 };
 
-/* ---- the story ------------------------------------------------------------------------------- */
+/* ---- the event log --------------------------------------------------------------------------- */
 
 /* On the observer's thread. */
 static void on_role(void *context, const struct observer_change *change)
@@ -63,25 +63,25 @@ static void on_role(void *context, const struct observer_change *change)
     pthread_mutex_lock(&run->roles_lock);
     ARRAY_APPEND(report->roles, report->role_count, entry);
     pthread_mutex_unlock(&run->roles_lock);
-    print_role(&run->teller, change->before.role, &entry);
+    print_role(&run->printer, change->before.role, &entry);
 }
 
 static void on_step(void *context, const struct nemesis_record *record)
 {
     const struct run *run = context;
-    print_step(&run->teller, record, record->evidence);
+    print_step(&run->printer, record, record->evidence);
 }
 
 static void on_proof(void *context, const struct nemesis_record *record)
 {
     const struct run *run = context;
-    print_proof(&run->teller, monotonic_now_ns(), record);
+    print_proof(&run->printer, monotonic_now_ns(), record);
 }
 
 static void on_exit_by_itself(void *context, const struct nemesis_exit *exit)
 {
     const struct run *run = context;
-    print_exit(&run->teller, exit);
+    print_exit(&run->printer, exit);
 }
 
 static void on_stall(void *context, uint64_t now_ns, uint64_t stalled_ns)
@@ -97,7 +97,7 @@ static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
     struct run *run = context;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
     workload_read_counts(run->workload, now);
-    print_sides(&run->teller, now_ns, side, now);
+    print_sides(&run->printer, now_ns, side, now);
 }
 
 /* ---- the run --------------------------------------------------------------------------------- */
@@ -182,8 +182,8 @@ static void fill_workload_setup(struct run *run)
         .prefix = experiment->cluster.prefix,
         .context = run->cluster,
         .programs = cluster_programs(run->cluster),
-        .tell = print_waiting,
-        .teller = run,
+        .on_waiting = print_waiting,
+        .waiting_context = run,
         .abort_fd = run->abort_fd,
         .start_within_ns = experiment->cluster.ready_within_ns,
     };
@@ -215,7 +215,7 @@ static int bring_up(struct run *run, struct error *error)
     struct cluster_setup setup = {
         .experiment = experiment,
         .directory = run->account.absolute,
-        .folder = run->account.folder,
+        .directory_fd = run->account.folder,
         .file_directory = run->file_directory,
         .seed = experiment->seed,
         .extra_arguments = run->account.options.extra,
@@ -282,7 +282,7 @@ static int read_final(struct run *run, struct error *error)
         event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_BAD, "%s",
                       cause.message);
     else
-        print_final(&run->teller, &run->history.final, began_ns);
+        print_final(&run->printer, &run->history.final, began_ns);
     return 0;
 }
 
@@ -311,7 +311,7 @@ static int play(struct run *run, struct error *error)
     int code = workload_start(&run->workload_setup, &run->workload, &report->start_ns, error);
     if (code < 0)
         return code;
-    print_load(&run->teller, report->start_ns);
+    print_load(&run->printer, report->start_ns);
     struct nemesis_setup setup = {
         .experiment = experiment,
         .cluster = cluster_control_open(&run->control, run->cluster),
@@ -396,8 +396,8 @@ enum report_outcome run_experiment(const struct run_options *options)
     struct account *account = &run.account;
     struct error error = {0};
     account_open(account, options);
-    run.teller =
-        (struct teller){.event_log = &account->event_log, .experiment = &account->experiment};
+    run.printer = (struct event_printer){.event_log = &account->event_log,
+                                         .experiment = &account->experiment};
     pthread_mutex_init(&run.roles_lock, NULL);
     int code = run.abort_fd = signals_open(&error);
     if (code >= 0)

@@ -9,8 +9,8 @@
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
 
-struct tale {
-    struct teller *teller;
+struct replay {
+    struct event_printer *printer;
     const struct sim_result *result;
     struct workload_counts counts[EXPERIMENT_NODES_MAX];
     const char *roles[EXPERIMENT_NODES_MAX]; /* that the nodes had; NULL: none yet */
@@ -19,7 +19,7 @@ struct tale {
 
 struct moment {
     uint64_t at_ns;
-    void (*tell)(struct tale *tale, const struct moment *moment);
+    void (*handle)(struct replay *replay, const struct moment *moment);
     size_t order; /* in which it was noted, for what happens at the same time */
     size_t index; /* of what happened */
 };
@@ -30,10 +30,10 @@ struct moments {
 };
 
 static void add(struct moments *moments, uint64_t at_ns,
-                void (*tell)(struct tale *tale, const struct moment *moment), size_t index)
+                void (*handle)(struct replay *replay, const struct moment *moment), size_t index)
 {
     ARRAY_RESERVE(moments->items, moments->capacity, moments->count + 1);
-    moments->items[moments->count] = (struct moment){at_ns, tell, moments->count, index};
+    moments->items[moments->count] = (struct moment){at_ns, handle, moments->count, index};
     moments->count++;
 }
 
@@ -45,26 +45,26 @@ static int compare(const void *left, const void *right)
 
 /* ---- what each tells ------------------------------------------------------------------------- */
 
-static void begin_load(struct tale *tale, const struct moment *moment)
+static void begin_load(struct replay *replay, const struct moment *moment)
 {
-    print_load(tale->teller, moment->at_ns);
+    print_load(replay->printer, moment->at_ns);
 }
 
-static void count_response(struct tale *tale, const struct moment *moment)
+static void count_response(struct replay *replay, const struct moment *moment)
 {
-    const struct history_operation *operation = &tale->result->history.operations[moment->index];
-    const struct experiment_cluster *cluster = &tale->teller->experiment->cluster;
+    const struct history_operation *operation = &replay->result->history.operations[moment->index];
+    const struct experiment_cluster *cluster = &replay->printer->experiment->cluster;
     for (size_t i = 0; i < cluster->node_count; i++)
         if (strcmp(cluster->nodes[i], operation->node) == 0)
-            workload_count(&tale->counts[i], operation);
+            workload_count(&replay->counts[i], operation);
 }
 
-static void print_change(struct tale *tale, const struct moment *moment)
+static void print_change(struct replay *replay, const struct moment *moment)
 {
-    const struct report_role_change *now = &tale->result->roles[moment->index];
-    const char *before = tale->roles[now->node];
-    print_role(tale->teller, before ? before : "", now);
-    tale->roles[now->node] = now->role;
+    const struct report_role_change *now = &replay->result->roles[moment->index];
+    const char *before = replay->roles[now->node];
+    print_role(replay->printer, before ? before : "", now);
+    replay->roles[now->node] = now->role;
 }
 
 /* It was known only after the step: its line doesn't have it, and another one tells it. */
@@ -74,36 +74,37 @@ static bool is_proved_later(const struct nemesis_record *record)
            (record->proof == NEMESIS_PROVED && record->proved_ns > record->done_ns);
 }
 
-static void print_done(struct tale *tale, const struct moment *moment)
+static void print_done(struct replay *replay, const struct moment *moment)
 {
-    const struct nemesis_record *record = &tale->result->records[moment->index];
-    print_step(tale->teller, record, is_proved_later(record) ? NULL : record->evidence);
+    const struct nemesis_record *record = &replay->result->records[moment->index];
+    print_step(replay->printer, record, is_proved_later(record) ? NULL : record->evidence);
 }
 
-static void print_proved(struct tale *tale, const struct moment *moment)
+static void print_proved(struct replay *replay, const struct moment *moment)
 {
-    print_proof(tale->teller, moment->at_ns, &tale->result->records[moment->index]);
+    print_proof(replay->printer, moment->at_ns, &replay->result->records[moment->index]);
 }
 
-static void print_end(struct tale *tale, const struct moment *moment)
+static void print_end(struct replay *replay, const struct moment *moment)
 {
-    print_exit(tale->teller, &tale->result->exits[moment->index]);
+    print_exit(replay->printer, &replay->result->exits[moment->index]);
 }
 
-static void tick(struct tale *tale, const struct moment *moment)
+static void tick(struct replay *replay, const struct moment *moment)
 {
-    const struct periods *periods = &tale->result->periods;
-    while (tale->period + 1 < periods->count &&
-           periods->items[tale->period + 1].begin_ns <= moment->at_ns)
-        tale->period++;
-    if (tale->period < periods->count)
-        print_sides(tale->teller, moment->at_ns, periods->items[tale->period].side, tale->counts);
+    const struct periods *periods = &replay->result->periods;
+    while (replay->period + 1 < periods->count &&
+           periods->items[replay->period + 1].begin_ns <= moment->at_ns)
+        replay->period++;
+    if (replay->period < periods->count)
+        print_sides(replay->printer, moment->at_ns, periods->items[replay->period].side,
+                    replay->counts);
 }
 
-static void print_elements(struct tale *tale, const struct moment *moment)
+static void print_elements(struct replay *replay, const struct moment *moment)
 {
     (void)moment;
-    print_final(tale->teller, &tale->result->history.final, tale->result->end_ns);
+    print_final(replay->printer, &replay->result->history.final, replay->result->end_ns);
 }
 
 /* ---- all of it ------------------------------------------------------------------------------- */
@@ -138,14 +139,14 @@ static void collect(const struct sim_result *result, struct moments *moments)
         add(moments, result->history.final.at_ns, print_elements, 0);
 }
 
-void sim_events_print(struct teller *teller, const struct sim_result *result)
+void sim_events_print(struct event_printer *printer, const struct sim_result *result)
 {
-    struct tale tale = {.teller = teller, .result = result};
+    struct replay replay = {.printer = printer, .result = result};
     struct moments moments = {0};
     collect(result, &moments);
     if (moments.count)
         qsort(moments.items, moments.count, sizeof(*moments.items), compare);
     for (size_t i = 0; i < moments.count; i++)
-        moments.items[i].tell(&tale, &moments.items[i]);
+        moments.items[i].handle(&replay, &moments.items[i]);
     free(moments.items);
 }

@@ -11,7 +11,7 @@ struct sim_logs {
 };
 
 void sim_logs_add(struct sim_logs *logs, size_t node, uint64_t at_ns, const char *line);
-/* Writes them into the report's folder, and gives the report their marks, which it borrows. */
+/* Writes them into the report's directory, and gives the report their marks, which it borrows. */
 int sim_logs_write(struct sim_logs *logs, struct report *report, struct error *error);
 void sim_logs_free(struct sim_logs *logs);
 

@@ -61,7 +61,7 @@ static void print_events(struct sim *sim, uint64_t took_ns)
 {
     struct account *account = &sim->account;
     const struct experiment *experiment = &account->experiment;
-    struct teller teller = {.event_log = &account->event_log, .experiment = experiment};
+    struct event_printer printer = {.event_log = &account->event_log, .experiment = experiment};
     struct text speed = {0};
     if (sim->result.start_ns)
         append_speed(experiment, took_ns, &speed);
@@ -70,7 +70,7 @@ static void print_events(struct sim *sim, uint64_t took_ns)
         experiment->name, (unsigned long long)sim->setup.seed, experiment->cluster.node_count,
         experiment->cluster.node_count == 1 ? "" : "s", text_get(&speed),
         account->directory ? ", files in " : "", account->directory ? account->directory : "");
-    sim_events_print(&teller, &sim->result);
+    sim_events_print(&printer, &sim->result);
     text_free(&speed);
 }
 

@@ -1,4 +1,4 @@
-/* Work in pieces, several at once. */
+/* Runs the pieces of a job in parallel on worker threads. */
 #ifndef SEVER_CHAOS_RUN_WORKERS_H
 #define SEVER_CHAOS_RUN_WORKERS_H
 

@@ -264,7 +264,7 @@ static uint64_t next_due_ns(const void *context)
     return replica_next_turn_ns(apkv->replica, &apkv->turn);
 }
 
-static void tell(void *context, struct sim_time time, struct text *out)
+static void read_status(void *context, struct sim_time time, struct text *out)
 {
     const struct apkv *apkv = context;
     struct replica_status status = replica_get_status(apkv->replica, time.now_ns);
@@ -323,7 +323,7 @@ const struct sim_system sim_apkv = {
     .leave = leave,
     .turn = turn,
     .next_due_ns = next_due_ns,
-    .tell = tell,
+    .read_status = read_status,
     .view = view,
     .peek = peek,
     .disk_create = disk_create,

@@ -230,7 +230,7 @@ bool sim_node_report(struct sim_node *node, struct text *out)
     struct sim_world *world = node->world;
     if (node->state != SIM_RUNNING || node->turns == 0)
         return false;
-    world->system->tell(node->system, time_of(node), out);
+    world->system->read_status(node->system, time_of(node), out);
     if (world->experiment->cluster.system == EXPERIMENT_APKV)
         driver_describe_apkv(world->node_count, out);
     else

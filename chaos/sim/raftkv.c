@@ -309,7 +309,7 @@ static uint64_t next_due_ns(const void *context)
     return node_next_due_ns(&((const struct raftkv *)context)->node);
 }
 
-static void tell(void *context, struct sim_time time, struct text *out)
+static void read_status(void *context, struct sim_time time, struct text *out)
 {
     struct raftkv *raftkv = context;
     struct bytes text = {0};
@@ -381,7 +381,7 @@ const struct sim_system sim_raftkv = {
     .leave = leave,
     .turn = turn,
     .next_due_ns = next_due_ns,
-    .tell = tell,
+    .read_status = read_status,
     .view = view,
     .peek = peek,
     .disk_create = sim_raft_disk_create,

@@ -82,10 +82,10 @@ static int refuse_exits(const struct sim_world *world, struct error *error)
 /* Whether it answers; and, when it was asked for, says that it is ready, or that it leads. */
 static bool says(struct sim_world *world, size_t node, const char *line)
 {
-    struct text told = {0};
-    bool result = sim_node_report(&world->nodes[node], &told) &&
-                  (!line || resp_info_has_line(text_get(&told), told.length, line));
-    text_free(&told);
+    struct text status = {0};
+    bool result = sim_node_report(&world->nodes[node], &status) &&
+                  (!line || resp_info_has_line(text_get(&status), status.length, line));
+    text_free(&status);
     return result;
 }
 

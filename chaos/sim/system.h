@@ -81,7 +81,7 @@ struct sim_system {
     bool (*turn)(void *node, struct sim_time time, int *status);
     uint64_t (*next_due_ns)(const void *node); /* when it wants a turn without input */
     /* What it says of itself, as lines "name:value" of INFO. */
-    void (*tell)(void *node, struct sim_time time, struct text *out);
+    void (*read_status)(void *node, struct sim_time time, struct text *out);
     /* These two change nothing: a run is the same whether it is watched or not. */
     struct sim_view (*view)(const void *node, uint64_t now_ns);
     /* The number under a workload's key in its own copy; of a set, its size. HISTORY_NIL: none. */

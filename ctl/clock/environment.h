@@ -1,5 +1,6 @@
-/* The environment of a program that runs under a node's clock: the clock library, the node's page
- * and its name. Functions return an exit code, with the session's error filled when it isn't 0. */
+/* Sets the environment of a program that runs under a node's clock: the clock library, the clock
+ * page and the node's name. Functions return an exit code, and fill the session's error if it isn't
+ * 0. */
 #ifndef SEVER_CTL_CLOCK_ENVIRONMENT_H
 #define SEVER_CTL_CLOCK_ENVIRONMENT_H
 

@@ -1,4 +1,4 @@
-/* What severctl can see of the nodes' clocks on this machine, beyond what severd was told. */
+/* Inspects the nodes' clocks on this machine to find what was not reported to severd. */
 #ifndef SEVER_CTL_CLOCK_SURVEY_H
 #define SEVER_CTL_CLOCK_SURVEY_H
 

@@ -1,4 +1,4 @@
-/* severctl adopt and release. */
+/* Implements `severctl adopt` and `severctl release`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

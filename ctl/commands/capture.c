@@ -1,9 +1,8 @@
-/* severctl capture: the packets of a lab, into a file, a pipe, or as lines.
+/* `severctl capture` writes the packets of a lab to a file or a pipe, or prints them as lines.
  *
- * Theory of operation. What severd sends is the file. It is looked at block by block on its way, so
- * that the file ends with a whole block whatever ends the capture, packets can be counted, and what
- * severd says it has lost is known. The stream's callback also comes when nothing arrives, for
- * Ctrl-C and --duration. */
+ * severd sends the file's content. This command parses it block by block, so that the file always
+ * ends with a whole block, and so that it can count the packets and the losses that severd reports.
+ * The stream's callback also runs when nothing arrives, which serves Ctrl-C and --duration. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 #include "ctl/format/packet_line.h"

@@ -1,4 +1,4 @@
-/* Shifting a node's clock, and running programs under it. */
+/* Implements the commands that shift a node's clock and run programs under it. */
 #include "ctl/clock/environment.h"
 #include "ctl/clock/survey.h"
 #include "ctl/command.h"

@@ -1,3 +1,4 @@
+/* `severctl doctor` reports which features work on this machine. */
 #include <errno.h>
 
 #include "ctl/clock/survey.h"

@@ -1,4 +1,4 @@
-/* Faults: each verb reads its words, makes a fault, and says what severd made of it. */
+/* Each fault command parses its words, sends the fault to severd, and prints the result. */
 #include "ctl/command.h"
 #include "ctl/commands/tables.h"
 #include "ctl/format/format.h"

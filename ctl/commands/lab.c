@@ -1,4 +1,4 @@
-/* severctl lab: nodes in networks of their own, every packet through severd. */
+/* `severctl lab` manages nodes in their own networks, whose packets all pass through severd. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 #include "ctl/lab/exec.h"

@@ -1,3 +1,4 @@
+/* Implements `severctl nodes` and `severctl links`. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 

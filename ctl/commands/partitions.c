@@ -1,4 +1,4 @@
-/* Cutting and healing. Each of the three ways to cut makes a named partition; heal removes it. */
+/* Implements the three commands that create a named partition, and `heal`, which removes it. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 #include "ctl/input/target.h"

@@ -1,9 +1,8 @@
-/* Delays between regions: a file in, a latency fault for each pair of nodes out, as one change.
+/* `severctl regions` reads a file and adds a latency fault for each pair of nodes, in one change.
  *
- * Theory of operation. The ruleset is read, its faults named region/... are taken out and those of
- * the file put in their place, and the whole is written back for the version that was read; when
- * somebody else was faster it begins anew. They stand in front of all other faults, so that
- * replacing them moves no other one. */
+ * It reads the ruleset, replaces the faults named region/... with those of the file, and writes the
+ * ruleset back on the condition that its version is unchanged. Otherwise it starts again. These
+ * faults come before all others, so that replacing them moves no other fault. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 #include "ctl/input/regions_text.h"

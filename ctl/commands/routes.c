@@ -1,3 +1,4 @@
+/* Implements `severctl routes`. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 

@@ -1,4 +1,4 @@
-/* Whole rulesets: out to a file, and back. */
+/* Saves whole rulesets to files, and loads them again. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 

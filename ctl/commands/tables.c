@@ -1,4 +1,4 @@
-/* The tables that delays and traces draw from. */
+/* Manages the tables from which delays and traces take their values. */
 #include "ctl/commands/tables.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Tables for faults that name a file. */
+/* Provides the tables for faults that name a file. */
 #ifndef SEVER_CTL_COMMANDS_TABLES_H
 #define SEVER_CTL_COMMANDS_TABLES_H
 

@@ -1,9 +1,8 @@
-/* Theory of operation: the events come over one connection that stays open, whose callback is also
- * called every 200 ms without an event. On a terminal each second of those draws the live picture
- * (live.h) over the one that is there, from answers asked for over a second connection; an event
- * and another size of the window draw it at once. Rates are those since the answers of the last
- * second, or of the one before when that is just over. Anywhere else, and with --json, each event
- * is a line. SIGINT and SIGTERM end it with exit 0. */
+/* `severctl watch` receives events over a connection that stays open. Its callback also runs after
+ * 200 ms without an event. On a terminal it redraws the live view (live.h) every second, with data
+ * from a second connection, and at once after an event or a resize. Rates are measured from the
+ * last second's responses, or from those before if that second has only just ended. Elsewhere, and
+ * with --json, each event is a line. SIGINT and SIGTERM end the command with exit code 0. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 #include "ctl/format/live.h"

@@ -1,4 +1,4 @@
-/* The parameters of a fault as text: what the verb's words would be, then what else it has. */
+/* Formats the parameters of a fault: first the words of its command, then any other parameters. */
 #include <string.h>
 
 #include "ctl/format/format.h"

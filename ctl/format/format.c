@@ -1,4 +1,4 @@
-/* Single values as text; the tables are in format_tables.c. */
+/* Formats single values as text. The tables are in tables.c. */
 #include "ctl/format/format.h"
 
 #include <inttypes.h>

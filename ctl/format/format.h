@@ -1,6 +1,5 @@
-/* severd's answers (shapes: proxy/doc/API.md) as text for people. Pure: JSON in, text appended.
- * A key that an answer lacks reads as empty or 0, so that an older severd can still be looked at.
- */
+/* Formats severd's responses (proxy/doc/API.md) as text. The functions are pure. A missing key
+ * reads as empty or 0, so that severctl also works with an older severd. */
 #ifndef SEVER_CTL_FORMAT_FORMAT_H
 #define SEVER_CTL_FORMAT_FORMAT_H
 

@@ -1,4 +1,4 @@
-/* Labs as tables. */
+/* Formats labs as tables. */
 #include "ctl/format/format.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-/* Theory of operation. Rates are differences of counters between two answers. Links are ranked by
- * what crosses them and is dropped, and only those that the window has room for become a table,
- * which is then clipped to its width: the columns stand in the order of their weight. */
+/* Rates are the differences of counters between two responses. Links are ranked by their traffic
+ * and drops, and only those that fit into the window are shown. The table is clipped to the
+ * window's width, so the most important columns come first. */
 #include "ctl/format/live.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
-/* The live picture of `severctl watch`: what severd is, the links with what crosses them now, and
- * what has changed lately, in a window. Pure: answers in, lines out. */
+/* Draws the live view of `severctl watch`: the status of severd, the links with their current
+ * traffic, and the recent changes. The module is pure: it turns responses into lines. */
 #ifndef SEVER_CTL_FORMAT_LIVE_H
 #define SEVER_CTL_FORMAT_LIVE_H
 

@@ -1,4 +1,4 @@
-/* A packet in brief, for people: protocol, addresses, what it does. Pure. */
+/* Summarizes a packet in one line with its protocol, addresses and purpose. The module is pure. */
 #ifndef SEVER_CTL_FORMAT_PACKET_LINE_H
 #define SEVER_CTL_FORMAT_PACKET_LINE_H
 

@@ -1,4 +1,4 @@
-/* Aligned columns. A cell's width is its characters, not its bytes; colour takes none. */
+/* Aligns columns. A cell's width is counted in characters, not bytes, and colour has no width. */
 #ifndef SEVER_CTL_FORMAT_TABLE_H
 #define SEVER_CTL_FORMAT_TABLE_H
 

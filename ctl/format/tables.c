@@ -1,4 +1,4 @@
-/* Whole answers as tables. */
+/* Formats whole responses as tables. */
 #include "ctl/format/format.h"
 
 #include <inttypes.h>

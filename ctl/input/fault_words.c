@@ -1,8 +1,8 @@
-/* Theory of operation. The link is the first word when it has an arrow in it, else the first two;
- * with --route there is none. What is left are values in the order that the verb's row has, and
- * KEY=VALUE words, in any order; KEY VALUE in two words is the same, once the values that have to
- * be there are. Loss alone has a model: its name in place of the first value changes what values
- * follow. Everything ends as a key of the body, and severd judges the whole. */
+/* The link is the first word if that contains an arrow, and otherwise the first two. With --route
+ * there is no link. The rest are positional values and KEY=VALUE words, in any order. KEY VALUE
+ * also works once the required values have been given. Only loss has a model, whose name replaces
+ * the first value and decides which values follow. Every value becomes a key of the request body,
+ * and severd validates the whole. */
 #include "ctl/input/fault_words.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* A fault in words: "n1 n2 5% correlation=25%". The row of its type (proxy/fault/type.h) says which
- * words there are; their values, units and ranges are those of parameters.h. Pure. */
+/* Parses a fault such as "n1 n2 5% correlation=25%". Its type (proxy/fault/type.h) defines the
+ * words, and parameters.h defines their values, units and ranges. The module is pure. */
 #ifndef SEVER_CTL_INPUT_FAULT_WORDS_H
 #define SEVER_CTL_INPUT_FAULT_WORDS_H
 

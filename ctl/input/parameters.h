@@ -1,4 +1,4 @@
-/* The parameters of faults between text and JSON. Pure. */
+/* Converts the parameters of faults between text and JSON. The module is pure. */
 #ifndef SEVER_CTL_INPUT_PARAMETERS_H
 #define SEVER_CTL_INPUT_PARAMETERS_H
 

@@ -1,5 +1,5 @@
-/* Reads a pcapng file as it comes, block by block, as much of it as severd writes: Ethernet,
- * nanoseconds, this machine's byte order. Pure. */
+/* Reads a pcapng stream block by block. It supports only what severd writes: Ethernet, nanoseconds
+ * and this machine's byte order. The module is pure. */
 #ifndef SEVER_CTL_INPUT_PCAPNG_READER_H
 #define SEVER_CTL_INPUT_PCAPNG_READER_H
 

@@ -1,7 +1,6 @@
-/* Theory of operation. A line is taken word by word; its first word says what it is: a region, the
- * heading of the matrix, or a row of it. The heading wants all regions before it, and gives the
- * order of the columns. What each line needs to know is in struct reading; everything that is found
- * goes to its place in struct regions at once. */
+/* Each line is read word by word. Its first word shows whether it is a region, the heading of the
+ * matrix, or a row. The heading must follow all regions, and sets the order of the columns. The
+ * parser's state is in struct reading, and results go directly into struct regions. */
 #include "ctl/input/regions_text.h"
 
 #include <errno.h>

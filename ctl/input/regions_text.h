@@ -1,4 +1,4 @@
-/* Regions and how far they are apart, as a text file (severctl regions). Pure.
+/* Parses the file of regions and their delays for `severctl regions`. The module is pure.
  *
  *     region eu: n1 n2             a region and its nodes; a node is in one region at most
  *     region us: n3
@@ -7,8 +7,8 @@
  *     eu          1ms    85ms±4ms  column for each region of this line: the delay from the row's to
  *     us          85ms   1ms       the column's, also between nodes of one region
  *
- * A delay is DURATION or DURATION±JITTER; '-' is none. Of a round trip each way has half, of the
- * jitter too. '#' begins a comment. */
+ * A delay is DURATION or DURATION±JITTER; '-' is none. Each direction gets half of a round trip
+ * and of its jitter. '#' begins a comment. */
 #ifndef SEVER_CTL_INPUT_REGIONS_TEXT_H
 #define SEVER_CTL_INPUT_REGIONS_TEXT_H
 

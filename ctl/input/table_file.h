@@ -1,4 +1,4 @@
-/* Tables of numbers from files: netem's distributions and mahimahi's link traces. */
+/* Reads tables of numbers from files: netem's distributions and mahimahi's link traces. */
 #ifndef SEVER_CTL_INPUT_TABLE_FILE_H
 #define SEVER_CTL_INPUT_TABLE_FILE_H
 

@@ -1,4 +1,4 @@
-/* Where a command acts: links, routes and groups of nodes as people write them. Pure. */
+/* Parses the links, routes and groups of nodes on which a command acts. The module is pure. */
 #ifndef SEVER_CTL_INPUT_TARGET_H
 #define SEVER_CTL_INPUT_TARGET_H
 

@@ -1,12 +1,11 @@
-/* Theory of operation. A pid namespace is for children, so a helper of this process goes into the
- * node's namespaces, makes the program a child of this process (CLONE_PARENT), tells its pid, and
- * ends; the program drops what a node must not have before it is executed. This process stays where
- * it is, and hands on what it is told: signals that somebody sent to it, and at the end the exit
- * code. Both are in one process group, so what a terminal sends reaches the program without help,
- * and stopping and continuing work as with any command. A shell in the node makes a group of its
- * own and takes the terminal; it is taken back at the end. If this process is killed the program
- * gets SIGTERM. It has standard input, output and error, and no other descriptor: one that whoever
- * started severctl has left open may lead to where the node can't go. */
+/* Only children enter a PID namespace, so a helper joins the node's namespaces, starts the program
+ * as a child of this process (CLONE_PARENT), reports its PID and exits. The program drops the
+ * privileges that a node must not have before it is executed. This process forwards the signals
+ * that are sent to it, and returns the exit code. Both are in one process group, so terminal
+ * signals and job control work as usual. A shell in the node creates its own group and takes the
+ * terminal, which is taken back at the end. If this process is killed, the program gets SIGTERM. It
+ * inherits only standard input, output and error, because any other descriptor might lead to a
+ * place that the node must not reach. */
 #include "ctl/lab/exec.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* severctl lab exec: running a program in a node. */
+/* `severctl lab exec` runs a program in a node. */
 #ifndef SEVER_CTL_LAB_EXEC_H
 #define SEVER_CTL_LAB_EXEC_H
 

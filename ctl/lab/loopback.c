@@ -1,7 +1,7 @@
-/* Theory of operation. A socket stays in the network that it was made in. There is no way back out
- * of a user's lab, so a helper that shares this process's descriptors goes there, listens, and
- * ends. This process accepts, and dials in the host's network. All of it ends with the process,
- * however that ends, and severd has nothing to take back. */
+/* A socket stays in the network namespace where it was created. A process cannot leave a user's
+ * lab, so a helper that shares this process's descriptors enters it, listens and exits. This
+ * process accepts connections and connects in the host's network. Everything ends with the process,
+ * however it exits, so severd has nothing to clean up. */
 #include "ctl/lab/loopback.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* severctl lab exec --host-port: TCP ports of the host's loopback, on a node's. */
+/* `severctl lab exec --host-port` offers TCP ports of the host's loopback on that of a node. */
 #ifndef SEVER_CTL_LAB_LOOPBACK_H
 #define SEVER_CTL_LAB_LOOPBACK_H
 

@@ -1,7 +1,7 @@
-/* Theory of operation. The port may be severd's own, which must not take a node for this process's
- * user (proxy/api/access/peer.h). So what is dialled has the mark of a relay, IP_FREEBIND. Where
- * the kernel does not tell marks, severd believes only sockets that it finds among a process's
- * descriptors: the relay's threads have a table of their own. */
+/* The port may be that of severd, which must not mistake a node for this process's user
+ * (proxy/api/access/peer.h). Relayed sockets are therefore marked with IP_FREEBIND. If the kernel
+ * does not report the mark, severd trusts only sockets that it finds among a process's descriptors,
+ * so the relay's threads have their own descriptor table. */
 #include "ctl/lab/relay.h"
 
 #include <errno.h>

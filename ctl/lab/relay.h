@@ -1,5 +1,5 @@
-/* Connections that came to a node's loopback, led to the same port of this process's own. FIN
- * crosses as FIN, RST as RST. */
+/* Relays connections from a node's loopback to the same port on this process's loopback. A FIN is
+ * forwarded as a FIN, and an RST as an RST. */
 #ifndef SEVER_CTL_LAB_RELAY_H
 #define SEVER_CTL_LAB_RELAY_H
 

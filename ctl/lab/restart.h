@@ -1,4 +1,4 @@
-/* severctl lab restart NODE: asks `sever wrap`, through severd, to start a node's command again. */
+/* `severctl lab restart NODE` asks `sever wrap`, through severd, to restart a node's command. */
 #ifndef SEVER_CTL_LAB_RESTART_H
 #define SEVER_CTL_LAB_RESTART_H
 

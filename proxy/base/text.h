@@ -30,7 +30,7 @@ void text_append_quoted(struct text *text, const char *bytes, size_t length);
 void text_clear(struct text *text); /* keeps the memory */
 void text_free(struct text *text);
 
-/* As "%lld", for where printf takes too long. Returns the length, without the NUL. */
+/* Formats like "%lld", but faster than printf. Returns the length without the NUL. */
 enum { TEXT_DECIMAL_MAX = 21 };
 size_t text_format_decimal(int64_t value, char buffer[TEXT_DECIMAL_MAX]);
 

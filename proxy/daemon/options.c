@@ -1,4 +1,4 @@
-/* The command line of severd. It also accepts the options of toxiproxy-server. */
+/* Parses the command line of severd, which also accepts the options of toxiproxy-server. */
 #include "proxy/daemon/options.h"
 
 #include <errno.h>

@@ -1,92 +1,92 @@
-/* A pipeline: the chain of fault stages on one direction of one flow (a TCP connection, a UDP
- * session, a lab link). Pure: no clock, no socket, no allocation; time comes in as `now_ns`,
- * randomness from the key, memory from the caller.
+/* A pipeline is the chain of fault stages on one direction of one flow (a TCP connection, a UDP
+ * session or a lab link). It is pure: it uses no clock or socket and allocates nothing. The caller
+ * supplies the time as `now_ns`, the key for randomness, and the memory.
  *
- * Theory of operation. A unit (stream chunk, datagram, packet) is pushed with its arrival time.
- * Each stage passes it on, holds it until a due time, changes it, or drops it. A held unit carries
- * its *logical* time (`at_ns`): the time at which the previous stage let it go, not the time at
- * which the loop got round to it, so that a late timer never adds up over stages or units, and
- * latency never limits bandwidth. Stages see units and departures in the order of logical time,
- * however late run is called. Units leave in order unless a stage is told to reorder.
+ * Theory of operation. A unit (a stream chunk, datagram or packet) is pushed with its arrival time.
+ * Each stage passes it on, holds it until it is due, changes it, or drops it. A held unit carries
+ * its *logical* time (`at_ns`), which is when the previous stage was due to release it, not when
+ * the loop did so. Late timers therefore never accumulate over stages or units, and latency never
+ * limits bandwidth. Stages see arrivals and departures in logical order, however late run is
+ * called. Units leave in order unless a stage is configured to reorder them.
  *
- * The caller embeds struct fault_unit in its own buffer, and gets each unit back exactly once:
+ * The caller embeds struct fault_unit in its own buffer, and gets each unit back exactly once,
  * through deliver or through drop.
  *
- * A stage is idle on a flow that its fault spares (toxicity, first_connections); units that come
- * before after_ns, that a match doesn't mean, or that are of a medium on which the fault does
- * nothing, pass it as if it weren't there, and are no part of its sequence. The end of a stream is
- * only ever delayed. On a link that carries packets, these restrictions and reset_peer apply to
- * each packet's connection instead (pipeline_packets.c).
+ * A stage is idle on a flow that its fault spares (toxicity, first_connections). A unit bypasses a
+ * stage, and is not part of its sequence, if it arrives before after_ns, does not match, or is of a
+ * medium that the fault ignores. The end of a stream can only be delayed. On a link that carries
+ * packets, these restrictions and reset_peer apply to each packet's connection instead
+ * (pipeline_packets.c).
  *
- * What the stages do, for the unit that arrives at time t:
+ * The stages treat a unit that arrives at time t as follows.
  *
- * latency  due at max(t + D, due time of the unit before it). D = max(0, delay + jitter * X), X the
- *          unit's own draw; with U uniform in (0, 1):
- *              uniform       X in [-1, 1], every nanosecond of it as likely
+ * latency  The unit is due at max(t + D, due time of the previous unit). D = max(0, delay + jitter
+ *          * X), where X is drawn for each unit. With U uniform in (0, 1):
+ *              uniform       X in [-1, 1], with every nanosecond equally likely
  *              normal        X = N(U), the standard normal quantile, within [-4, 4]
  *              pareto        X = P(U) = min(4, (4/3) * ((1 - U)^(-1/3) - 3/2))
  *              paretonormal  X = (N(U) + 3 P(U)) / 4
- *          These are netem's (iproute2 netem/normal.c, pareto.c, paretonormal.c, from NIST
- *          Net). Both heavy tails end at 4 * jitter, where netem's 16-bit tables end too: 1.1 %
- *          of pareto draws are just there, and the mean of X is -0.03, not 0. N and P are tables
- *          of 1024 intervals, linear in between; the draw is integer arithmetic.
- *          Datagrams keep their order as well, so dense traffic queues behind a late unit.
- * loss     random: a datagram that stands for k segments is lost with probability 1 - (1 - p)^k.
- *          gilbert-elliott: in the good state lost with lost_in_good, in the bad one with
- *          lost_in_bad; then the state changes with to_bad or to_good (Gilbert 1960, Elliott 1963).
- *          markov: the states of Salsano, Ludovici, Ordine (2009), netem's `loss state`; the state
- *          changes, then a datagram in state 3 or 4 is lost. Both begin in the good state, and of
- *          k segments each is a step. every: of all segments the n-th, 2n-th, and so on.
- *          Stream chunks pass untouched: losing one would be corruption. (What a plane can have the
- *          kernel lose instead, fault_pipeline_loss_ppb says.)
- * rate     A token bucket of burst_bytes that fills at the rate, then a queue: a unit leaves when
- *          its last byte has been sent, after those before it; sums are exact, nothing is lost by
- *          rounding. A datagram that would bring the queue above queue_bytes (by default
- *          1 s of the rate, at least 64 KiB, at most RULESET_QUEUE_MAX), or finds queue_packets
- *          others in it, is dropped; an empty queue takes any unit. Streams are never dropped: the
- *          caller bounds them by not reading. At a rate of 0 all is held, and leaves in order once
- *          the rate is raised. A shared rate is one bucket for all flows that meet the fault in the
- *          same direction; then the queue is theirs together, too.
- * trace    Each millisecond in the table is an opportunity for 1500 bytes; what a unit needs of
- *          them is taken in turn, and it leaves with the last one; unused ones are lost (mahimahi).
- *          The trace begins when the fault meets the flow, and anew when it ends or the table is
- *          another. Datagrams that find the queue full are dropped, as by a rate.
- * flap     From when the fault was set the link is up for `up` and down for `down`, in turns; each
- *          change but the first comes up to `jitter` earlier or later, by a draw that is the same
- *          on all flows. While it is down datagrams are dropped as `cut`, and streams held.
- * corrupt  One bit, each as likely, of a chosen datagram is flipped; of a stream, of each chosen
- *          block of 1460 bytes: choice and bit depend on the place in the stream alone, not on how
- *          it is chunked. Datagrams with `repair` are marked so.
+ *          These are netem's (iproute2 netem/normal.c, pareto.c, paretonormal.c, from NIST Net).
+ *          Both heavy tails end at 4 * jitter, as netem's 16-bit tables do, so 1.1 % of pareto
+ *          draws equal that bound, and the mean of X is -0.03. N and P are tables of 1024 intervals
+ *          with linear interpolation, and the draw uses integer arithmetic. Datagrams also keep
+ *          their order, so dense traffic queues behind a late unit.
+ * loss     random loses a datagram of k segments with probability 1 - (1 - p)^k. gilbert-elliott
+ *          loses it with probability lost_in_good or lost_in_bad, depending on the state, and then
+ *          changes state with to_bad or to_good (Gilbert 1960, Elliott 1963). markov is netem's
+ *          `loss state` (Salsano, Ludovici, Ordine 2009). It changes state first, and loses a
+ *          datagram in state 3 or 4. Both models start in the good state and take one step per
+ *          segment. every loses segments n, 2n, and so on. Stream chunks pass untouched, because
+ *          losing one would corrupt the stream. fault_pipeline_loss_ppb gives the loss that a plane
+ *          can have the kernel apply instead.
+ * rate     A token bucket of burst_bytes fills at the rate, and feeds a queue. A unit leaves in
+ *          order when its last byte has been sent, and rounding loses nothing. A datagram is
+ *          dropped if it would take the queue above queue_bytes (by default 1 s of the rate, at
+ *          least 64 KiB, at most RULESET_QUEUE_MAX), or if queue_packets others are waiting. An
+ *          empty queue accepts any unit. Streams are never dropped; the caller applies
+ *          backpressure. A rate of 0 holds all units, and they leave in order once it is raised.
+ *          With a shared rate, all the fault's flows in one direction share the bucket and the
+ *          queue limit.
+ * trace    Each millisecond in the table is an opportunity to send 1500 bytes, as in mahimahi. A
+ *          unit uses as many as it needs and leaves with the last. Unused opportunities are lost.
+ *          The trace starts when the fault first applies to the flow, and restarts when it ends or
+ *          the table changes. A full queue drops datagrams, as for rate.
+ * flap     From the time the fault is set, the link alternates between `up` and `down`. Each change
+ *          except the first comes up to `jitter` early or late, by the same draw on all flows.
+ *          While the link is down, datagrams are dropped as `cut` and streams are held.
+ * corrupt  One uniformly chosen bit is flipped in a selected datagram, or in a selected 1460-byte
+ *          block of a stream. In a stream, the block and the bit depend only on the position, not
+ *          on the chunking. With `repair`, datagrams are marked for repair.
  *
- * A correlation c makes a unit (segment, block) repeat the draw of the one before it with
- * probability c: an autoregressive process of first order, DAR(1) (Jacobs, Lewis 1978). What is
- * drawn has the distribution that was asked for, whatever c is, and units that are k apart have
- * correlation c^k. netem's own formula, the mean of the two draws weighted by c, has that
- * correlation as well, but narrows the distribution: with it, 1 % of loss is far less than 1 %.
+ * With a correlation c, a unit (or segment or block) repeats the previous draw with probability c.
+ * This is the first-order autoregressive process DAR(1) (Jacobs, Lewis 1978). The draws keep the
+ * requested distribution for any c, and units that are k apart have correlation c^k. netem's
+ * formula, the mean of two draws weighted by c, has the same correlation but narrows the
+ * distribution, so that a loss of 1 % loses far less than 1 %.
  *
- * Datagrams only:
+ * These stages act only on datagrams:
  *
- * latency with reorder  Each datagram is due at t + D, whatever becomes of those before it.
- * duplicate  A chosen datagram is followed by a copy, at the same time.
- * reorder  A chosen one is held for `delay` while others pass.
- * truncate  A chosen one is cut to `bytes`, if it is longer; with `repair` it is marked so.
- * ntp      The times in a time server's answer are shifted.
- * reject   A chosen one is dropped as `reject`. (Of streams it refuses connections: admission.h.)
+ * latency with reorder  Each datagram is due at t + D, regardless of earlier datagrams.
+ * duplicate  A selected datagram is followed immediately by a copy.
+ * reorder  A selected datagram is held for `delay` while others pass.
+ * truncate A selected datagram is shortened to `bytes`. With `repair`, it is marked for repair.
+ * ntp      The timestamps in a time server's response are shifted.
+ * reject   A selected datagram is dropped as `reject`. For streams, see admission.h.
  *
- * Streams only:
+ * These stages act only on streams:
  *
- * slicer   Pieces of average +- variation bytes, each as likely, are marked `alone`; each leaves at
- *          least delay after the piece before it.
- * slow_close  The end is due a delay after it arrived; all else passes.
- * timeout, reset_peer  Data is dropped as `discard`, and the end held, from when the fault met the
- *          connection (it was set, or the connection began, or its after_ns was over); `timeout`
- *          later it is closed or reset, whether data came or not; 0: never, or at once. When
- *          either no longer acts on a connection, that is ended at once if its stream has a gap by
- *          then; by a timeout in any case. Their stages explain `idle` and `wait_for_data`.
- * limit_data  Bytes pass until there have been so many; the unit with the last of them is cut to
- *          fit and marked `last`, and what comes after it is dropped as `discard`. With a limit of
- *          0, or one that is lowered below what has passed, the next unit of data ends the
- *          connection. */
+ * slicer   The stream is split into pieces of average +- variation bytes, uniformly distributed and
+ *          marked `alone`. Each piece leaves at least `delay` after the previous one.
+ * slow_close  The end of the stream is delayed, and all data passes.
+ * timeout, reset_peer  Data is dropped as `discard` and the end is held, from the moment the fault
+ *          applies (it is set, the connection starts, or after_ns is over). `timeout` later, the
+ *          connection is closed or reset, even if no data came. A timeout of 0 never closes, and
+ *          resets at once. When timeout stops applying, the connection ends at once; when
+ *          reset_peer does, it ends if its stream has a gap. The stages' files explain `idle` and
+ *          `wait_for_data`.
+ * limit_data  Bytes pass up to the limit. The unit that reaches it is truncated and marked `last`,
+ *          and later data is dropped as `discard`. If the limit is 0, or is lowered below what has
+ *          passed, the next unit of data ends the connection. */
 #ifndef SEVER_FAULT_PIPELINE_H
 #define SEVER_FAULT_PIPELINE_H
 
@@ -186,7 +186,7 @@ struct fault_reach {
 /* One fault on one flow. Internal to proxy/fault but for type, fault_slot and idle. */
 struct fault_stage {
     uint64_t key, fault_key; /* the entry's, the first with the flow's ordinal folded in */
-    uint64_t sequence;       /* of the next unit: how many it has judged, whatever became of them */
+    uint64_t sequence;       /* Numbers the next unit, and counts all processed units. */
     enum ruleset_fault_type type;
     uint16_t fault_slot;
     bool idle; /* this flow is spared, or not among the first: units pass untouched */
@@ -223,7 +223,7 @@ struct fault_stage {
     };
 };
 
-/* What a pipeline is told of its flow. */
+/* Describes a flow to its pipeline. */
 struct fault_flow {
     enum fault_medium medium;
     uint64_t ordinal;       /* of this flow on its link and direction, so that the k-th unit of the
@@ -254,30 +254,29 @@ struct fault_pipeline {
 void fault_pipeline_init(struct fault_pipeline *pipeline, const struct fault_flow *flow,
                          const struct fault_sink *sink);
 
-/* Puts the chain of a (new) plan in force, after releasing what is due at now_ns. A stage whose
- * fault is still there (same slot and generation) keeps its queue, sequence and virtual clock. It
- * takes the new parameters for units that arrive from now on. To what they hold they apply in a
- * rate (the bytes that are left are sent at the new one), a slow_close (an end waits the new delay
- * from when it came) and a slicer (pieces wait the new delay after the one before). A stage that
- * went releases what it held, in order, into the stages after it; new ones start empty. When the
- * faults that stay changed places (a whole ruleset was put), those that moved up in the chain
- * release what they held, too. spec pointers into the previous plan are dropped, so the old plan
- * may be freed after this returns. */
+/* Releases what is due at now_ns, and then activates the chain of a plan. A stage whose fault
+ * remains (same slot and generation) keeps its queue, sequence and virtual clock, and uses the new
+ * parameters for later units. They also apply to held units in a rate (the remaining bytes use the
+ * new rate), a slow_close (the new delay counts from the end's arrival) and a slicer (the new delay
+ * separates the pieces). A removed stage releases its units in order into the following stages, and
+ * a new one starts empty. If a new ruleset reorders the remaining faults, those that moved up
+ * release their units too. No pointer into the previous plan is kept, so it may be freed after this
+ * returns. */
 void fault_pipeline_apply(struct fault_pipeline *pipeline, const struct fault_entry *entries,
                           size_t count, uint64_t now_ns);
 
 /* False when every stage is idle and will stay so: units may pass by the pipeline. */
 bool fault_pipeline_is_needed(const struct fault_pipeline *pipeline);
 
-/* For the log, what a flow meets: "a cut, lag, loss-1", or "nothing any more". pipeline: NULL when
- * it has none. False: that is what *told stands for already, which is 0 at first. */
+/* Describes a flow's faults for the log, as in "a partition, lag, loss-1".
+ * `pipeline` may be NULL. Returns false if *reported, initially 0, already stands for that text. */
 enum { FAULT_MEETS_MAX = 256 };
-bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *told,
+bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *reported,
                            char meets[FAULT_MEETS_MAX]);
 
-/* unit->bytes and ->segments set by the caller; at_ns is set to now_ns. May call the sink. now_ns
- * here may be ahead of the time of the loop's turn, which run and apply are told: a unit that was
- * read late in a turn has come late. */
+/* The caller sets unit->bytes and ->segments, and this sets at_ns to now_ns. It may call the sink.
+ * now_ns may be later than the turn's time that run and apply get, because a unit that was read
+ * late in a turn has arrived late. */
 void fault_pipeline_push(struct fault_pipeline *pipeline, struct fault_unit *unit, uint64_t now_ns);
 
 /* When run wants to be called next; FAULT_NEVER when nothing is held. */

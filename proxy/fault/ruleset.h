@@ -1,12 +1,12 @@
-/* The ruleset: everything that is in force, as one plain value with a version number.
+/* A ruleset is the whole active configuration, as one plain value with a version number.
  *
- * This is the vocabulary that every program shares: node, link, route, fault, partition, clock. It
- * has no behaviour of its own: it is copied, changed, checked as a whole and handed over;
- * fault_plan (plan.h) is what workers read. Names are 1..63 bytes (a fault's 1..127) of printable
- * UTF-8 text that does not begin with '-'; node names are further limited to [A-Za-z0-9_.-] and are
- * not dots only.
+ * It defines the vocabulary that all programs share: node, link, route, fault, partition and clock.
+ * A ruleset has no behaviour. It is copied, changed, validated as a whole and handed over, and
+ * workers read its compiled form (plan.h). A name has 1 to 63 bytes (127 for a fault) of printable
+ * UTF-8 and does not begin with '-'. Node names use only [A-Za-z0-9_.-], and must not consist only
+ * of dots.
  *
- * Ownership: a ruleset owns its arrays. Zero-initialised is a valid, empty ruleset. */
+ * A ruleset owns its arrays. A zero-initialised ruleset is valid and empty. */
 #ifndef SEVER_FAULT_RULESET_H
 #define SEVER_FAULT_RULESET_H
 

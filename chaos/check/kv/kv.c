@@ -46,7 +46,7 @@ static void settle(struct kv_key *key, const struct check_linearizable_limits *l
         result->verdict = CHECK_UNKNOWN;
 }
 
-static void judge(struct check *check, struct kv_part *part)
+static void decide_key(struct check *check, struct kv_part *part)
 {
     struct check_linearizable_limits limits = check->each;
     const uint32_t *members = check->keys.members + part->first;
@@ -86,7 +86,7 @@ static void evaluate_part(void *context, size_t i)
     unsigned failed = atomic_load(&check->failed);
     if (!is_due(check, part) || i > failed)
         return;
-    judge(check, part);
+    decide_key(check, part);
     part->alone = check->alone;
     while (part->result.verdict == CHECK_FAIL && i < failed &&
            !atomic_compare_exchange_weak(&check->failed, &failed, (unsigned)i))

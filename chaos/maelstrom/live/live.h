@@ -7,7 +7,7 @@
 struct maelstrom_live_setup {
     const struct maelstrom_options *options;
     char *const *arguments; /* of each node, as process_start takes them */
-    const char *logs;       /* the folder for NODE.log, absolute */
+    const char *logs;       /* the directory for NODE.log, absolute */
     int logs_fd;            /* the same directory, open; its path may be renamed during the test */
     int stop_fd;            /* when it is readable the test ends, as crashed */
     void (*log)(void *context, const char *line); /* the context is not its own */

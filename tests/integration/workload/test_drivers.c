@@ -64,7 +64,7 @@ static void expect_told(const struct driver *driver, const struct driver_place *
             fail_msg("it does not say '%s' but '%s'", wanted, text_get(&told));
         text_clear(&told);
         void *client = driver->open(place);
-        driver->tell(client, within(NS_PER_S), &told);
+        driver->read_status(client, within(NS_PER_S), &told);
         driver->close(client);
         poll(NULL, 0, 20);
     }
@@ -426,7 +426,7 @@ static void who_is_not_there_answers_nothing(void **state)
     for (size_t i = 0; i < sizeof(drivers) / sizeof(drivers[0]); i++) {
         struct text told = {0};
         void *client = drivers[i]->open(&place);
-        assert_compare(drivers[i]->tell(client, within(PATIENCE_NS), &told), <, 0);
+        assert_compare(drivers[i]->read_status(client, within(PATIENCE_NS), &told), <, 0);
         assert_string_equal(text_get(&told), "");
         drivers[i]->close(client);
         text_free(&told);

@@ -29,9 +29,9 @@ static struct history_operation answer(uint64_t at_ms, const char *node,
 static void expect_story(const struct sim_result *result, const char *expected)
 {
     struct event_log event_log;
-    struct teller teller = {.event_log = &event_log, .experiment = &experiment};
+    struct event_printer printer = {.event_log = &event_log, .experiment = &experiment};
     event_log_init(&event_log, NULL);
-    sim_events_print(&teller, result);
+    sim_events_print(&printer, result);
     assert_string_equal(text_get(&event_log.told), expected);
     event_log_free(&event_log);
 }

@@ -188,7 +188,7 @@ static void run_for(uint64_t duration_ns)
 static bool says(size_t self, const char *line)
 {
     struct text text = {0};
-    sim_raftkv.tell(cluster.nodes[self], cluster.time, &text);
+    sim_raftkv.read_status(cluster.nodes[self], cluster.time, &text);
     bool found = strstr(text_get(&text), line);
     text_free(&text);
     return found;
