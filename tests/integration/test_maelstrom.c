@@ -201,12 +201,14 @@ static void the_manual_has_every_option_and_the_first_example(void **state)
     expect(1, "", "grep -v -x -F -f \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md " NODES "echo.py");
 }
 
+/* The reader fills the pipe itself, because a slow machine may log too little to do so. */
 static void no_request_times_out_while_sever_is_held_up(void **state)
 {
     (void)state;
     expect(0, "sever was blocked",
            TEST "--concurrency 2n --rate 1000 --log-net-send --log-net-recv --out held --bin " NODES
-                "kv.py 2>&1 | (grep -q 'are up'; sleep 3; tail -n 30)");
+                "kv.py 2>&1 | (grep -q 'are up'; exec 3<&0; yes '' | head -c 70000 "
+                ">/proc/self/fd/3 & sleep 3; grep . | tail -n 30)");
     expect(1, "", "grep '\"answer\":null' held/operations.jsonl");
 }
 
