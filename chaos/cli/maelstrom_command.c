@@ -45,7 +45,8 @@ static void print_usage(FILE *out)
         "The serve command writes the results to an HTML file and opens it in a browser.\n\n%s\n"
         "workloads: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka,\n"
         "           txn-list-append, txn-rw-register\n"
-        "faults:    partition, one-way, kill, pause, and these, shown with their default values:\n"
+        "faults:    partition, one-way, kill, pause, random, and these, with their default "
+        "values:\n"
         "           %s"
         "exit:      0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 crashed\n"
         "See MAELSTROM.md for the manual.\n",

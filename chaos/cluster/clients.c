@@ -20,7 +20,7 @@
 #include "chaos/experiment/type.h"
 
 struct cluster_clients {
-    struct programs_node *nodes; /* one for each node, then one for each move: at most one a step */
+    struct programs_node *nodes; /* one for each node, then one for each move */
     size_t node_count;
 };
 
@@ -171,8 +171,11 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
         return 0;
     cluster->clients = memory_allocate_zeroed(1, sizeof(*cluster->clients));
     cluster->clients->node_count = cluster->node_count;
-    cluster->clients->nodes = memory_allocate_zeroed(
-        cluster->node_count + cluster->experiment->step_count, sizeof(cluster->clients->nodes[0]));
+    /* An adopted node needs another entry after each restart, and a step can restart every node. */
+    const struct experiment *experiment = cluster->experiment;
+    size_t steps = experiment->nemesis.is_random ? EXPERIMENT_STEPS_MAX : experiment->step_count;
+    size_t entries = cluster->node_count * (cluster->adopted ? 1 + steps : 1);
+    cluster->clients->nodes = memory_allocate_zeroed(entries, sizeof(cluster->clients->nodes[0]));
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = prepare_node(cluster, i, &cluster->clients->nodes[i], error);
     if (code < 0)

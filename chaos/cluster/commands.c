@@ -47,7 +47,7 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
     template_free_words(words.items);
     if (code < 0)
         return code;
-    char *program = process_find_program((*arguments)[0], error);
+    char *program = cluster_find_program(cluster, (*arguments)[0], error);
     if (!program)
         return -ENOENT;
     free((*arguments)[0]);

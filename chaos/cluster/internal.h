@@ -151,6 +151,9 @@ void cluster_clients_free(struct real_cluster *cluster);
 /* launch.c: what is written and run before a node's processes start, and what runs beside its
  * command. All of it is worked out by cluster_launch_prepare, which starts nothing. */
 int cluster_launch_find_user(struct real_cluster *cluster, struct error *error);
+/* Works like process_find_program, but follows the experiment's `paths`. */
+char *cluster_find_program(const struct real_cluster *cluster, const char *name,
+                           struct error *error);
 int cluster_launch_prepare(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_launch_free(struct cluster_node *node);
 int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,

@@ -34,6 +34,19 @@ int cluster_launch_find_user(struct real_cluster *cluster, struct error *error)
     return 0;
 }
 
+char *cluster_find_program(const struct real_cluster *cluster, const char *name,
+                           struct error *error)
+{
+    const char *directory = cluster->experiment->program_directory;
+    struct text path = {0};
+    if (directory && name[0] != '/' && strchr(name, '/'))
+        text_append(&path, "%s/", directory);
+    text_append(&path, "%s", name);
+    char *program = process_find_program(text_get(&path), error);
+    text_free(&path);
+    return program;
+}
+
 /* ---- files ----------------------------------------------------------------------------------- */
 
 static int read_template(const char *path, struct text *content, struct error *error)
@@ -98,7 +111,7 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                      node->directory, words, what, arguments, error);
     if (code < 0)
         return code;
-    char *program = process_find_program((*arguments)[0], error);
+    char *program = cluster_find_program(cluster, (*arguments)[0], error);
     if (!program) {
         error_prefix_place(error, what);
         return -ENOENT;

@@ -61,12 +61,17 @@ static const char *clock_library(const struct real_cluster *cluster)
     return json_string_value(json_object_get(clock, "library"));
 }
 
+bool cluster_can_shift_clocks(const struct real_cluster *cluster)
+{
+    return clock_library(cluster) && access(clock_library(cluster), R_OK) == 0;
+}
+
 static bool shifts_clocks(const struct experiment *experiment)
 {
     for (size_t i = 0; i < experiment->step_count; i++)
         if (experiment->steps[i].action == EXPERIMENT_CLOCK)
             return true;
-    return false;
+    return experiment->nemesis.kinds >> NEMESIS_CLOCK & 1;
 }
 
 static void add_clock(struct real_cluster *cluster, const char *page, struct cluster_node *node)
@@ -78,7 +83,7 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
     bool wanted = shifts_clocks(cluster->experiment);
     if (!wanted && cluster->experiment->duration_ns != 0)
         return;
-    if (!page || !library || access(library, R_OK) < 0)
+    if (!page || !cluster_can_shift_clocks(cluster))
         return;
     /* Only a command that the library can't reach is worth no_new_privs. */
     struct clock_program program = clock_program_inspect_path(node->arguments[0]);
@@ -120,7 +125,7 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
                                            &node->environment, error);
     if (code < 0)
         return code;
-    char *program = process_find_program(node->arguments[0], error);
+    char *program = cluster_find_program(cluster, node->arguments[0], error);
     if (!program) {
         error_prefix_place(error, "cluster.command");
         return -ENOENT;

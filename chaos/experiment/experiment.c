@@ -13,29 +13,78 @@
 
 enum { NAME_MAX_BYTES = 200 };
 
+static int read_paths(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const keys[] = {"files", "programs"};
+    char **paths[] = {&reader->experiment->file_directory, &reader->experiment->program_directory};
+    int result = reader_check_map(reader, map, "paths", keys, 2, 2);
+    for (size_t i = 0; i < 2 && !result; i++) {
+        const struct document_node *node = document_get(map, keys[i]);
+        if (!node->text || node->text[0] != '/')
+            return reader_refuse(reader, node, "'%s' must be the absolute path of a directory",
+                                 keys[i]);
+        *paths[i] = memory_copy_text(node->text);
+    }
+    return result;
+}
+
 static int read_head(const struct reader *reader, const struct document_node *root)
 {
+    static const char *const flags[] = {"false", "true"};
     struct experiment *experiment = reader->experiment;
-    const char *name;
+    const struct document_node *node;
+    const char *name = "random faults";
     int64_t seed = 1;
-    const struct document_node *seed_node = document_get(root, "seed");
-    int result = reader_line(reader, document_get(root, "name"), "name", NAME_MAX_BYTES, &name);
-    if (!result && seed_node)
-        result = reader_integer(reader, seed_node, "seed", 0, INT64_MAX, &seed);
-    if (!result)
-        result = reader_duration(reader, document_get(root, "duration"), "duration",
-                                 100 * NS_PER_MS, 24 * 3600 * NS_PER_S, &experiment->duration_ns);
+    unsigned is_replay = 0;
+    int result = 0;
+    if ((node = document_get(root, "name")))
+        result = reader_line(reader, node, "name", NAME_MAX_BYTES, &name);
+    if (!result && (node = document_get(root, "seed")))
+        result = reader_integer(reader, node, "seed", 0, INT64_MAX, &seed);
+    if (!result && (node = document_get(root, "duration")))
+        result = reader_duration(reader, node, "duration", 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
+                                 &experiment->duration_ns);
+    if (!result && (node = document_get(root, "replay")))
+        result = reader_one_of(reader, node, "replay", flags, 2, &is_replay);
+    if (!result && (node = document_get(root, "paths")))
+        result = read_paths(reader, node);
     if (result)
         return result;
     experiment->name = memory_copy_text(name);
     experiment->seed = (uint64_t)seed;
+    experiment->random_faults = is_replay;
     return 0;
+}
+
+/* Only a file with a nemesis may leave out the workload and the expectations. */
+static int read_sections(const struct reader *reader, const struct document_node *root)
+{
+    const struct experiment *experiment = reader->experiment;
+    const struct document_node *cluster = document_get(root, "cluster"), *node;
+    struct document defaults = {0};
+    int result = reader_read_cluster(reader, cluster);
+    if (!result && (node = document_get(root, "nemesis")))
+        result = reader_read_nemesis(reader, node);
+    node = document_get(root, "workload");
+    if (!result)
+        result = reader_read_workload(
+            reader, node ? node : nemesis_default_workload(experiment, &defaults));
+    if (!result)
+        result = reader_check_own_keys(reader, cluster);
+    if (!result && (node = document_get(root, "timeline")))
+        result = reader_read_timeline(reader, node);
+    node = document_get(root, "expect");
+    if (!result)
+        result = reader_read_expectations(
+            reader, node ? node : nemesis_default_expectations(experiment, &defaults));
+    document_free(&defaults);
+    return result;
 }
 
 static int read_root(const struct reader *reader, const struct document *document)
 {
-    static const char *const keys[] = {"name",   "duration", "cluster", "workload",
-                                       "expect", "seed",     "timeline"};
+    static const char *const keys[] = {"name", "duration", "cluster", "workload", "expect",
+                                       "seed", "timeline", "nemesis", "replay",   "paths"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 5 };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;
@@ -43,22 +92,13 @@ static int read_root(const struct reader *reader, const struct document *documen
         return reader_refuse(reader, &nothing,
                              "the file is empty: an experiment needs the keys name, duration, "
                              "cluster, workload and expect");
-    int result = reader_check_map(reader, root, "the experiment", keys, KEYS, REQUIRED);
+    bool has_defaults = document_get(root, "nemesis") && document_get(root, "cluster");
+    int result =
+        reader_check_map(reader, root, "the experiment", keys, KEYS, has_defaults ? 0 : REQUIRED);
     reader->experiment->cluster.speaks = true;
     if (!result)
         result = read_head(reader, root);
-    if (!result)
-        result = reader_read_cluster(reader, document_get(root, "cluster"));
-    if (!result)
-        result = reader_read_workload(reader, document_get(root, "workload"));
-    if (!result)
-        result = reader_check_own_keys(reader, document_get(root, "cluster"));
-    const struct document_node *timeline = document_get(root, "timeline");
-    if (!result && timeline)
-        result = reader_read_timeline(reader, timeline);
-    if (!result)
-        result = reader_read_expectations(reader, document_get(root, "expect"));
-    return result;
+    return result ? result : read_sections(reader, root);
 }
 
 /* What else the file holds is for `sever run`. */
@@ -183,5 +223,7 @@ void experiment_free(struct experiment *experiment)
     free(experiment->steps);
     free(experiment->expectations);
     free(experiment->name);
+    free(experiment->file_directory);
+    free(experiment->program_directory);
     *experiment = (struct experiment){0};
 }

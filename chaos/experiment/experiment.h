@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "chaos/experiment/expectation.h"
+#include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/workload.h"
 #include "proxy/base/error.h"
 #include "proxy/fault/ruleset.h"
@@ -247,10 +248,16 @@ struct experiment {
     uint64_t duration_ns;
     struct experiment_cluster cluster;
     struct experiment_workload workload;
+    struct experiment_nemesis nemesis;
+    /* Relative paths start here. Both are NULL unless the file has the key `paths`. */
+    char *file_directory, *program_directory;
     struct experiment_step *steps;
     size_t step_count;
     struct experiment_expectation *expectations;
     size_t expectation_count;
+    /* The faults are random, or replay random ones. A single fault may then have no effect, a crash
+     * is a failure, and liveness is checked only while the cluster owes it. */
+    bool random_faults;
 };
 
 /* text: length bytes, need not be NUL-terminated. file: the name to show in places.

@@ -41,6 +41,31 @@ bool step_ends_fault(const struct experiment_step *step)
            (step->action == EXPERIMENT_CLOCK && clock_rule_is_true(&step->clock));
 }
 
+bool step_changes_network(enum experiment_action action)
+{
+    return step_is_partition(action) || action == EXPERIMENT_FAULT || action == EXPERIMENT_HEAL ||
+           action == EXPERIMENT_CLEAR;
+}
+
+enum experiment_action step_end_action(enum experiment_action action)
+{
+    if (step_is_partition(action))
+        return EXPERIMENT_HEAL;
+    if (action == EXPERIMENT_FAULT)
+        return EXPERIMENT_CLEAR;
+    if (action == EXPERIMENT_CLOCK)
+        return EXPERIMENT_CLOCK;
+    return action == EXPERIMENT_PAUSE ? EXPERIMENT_RESUME : EXPERIMENT_RESTART;
+}
+
+bool step_is_ended_by(const struct experiment_step *step, const struct experiment_step *end)
+{
+    if (step->action == EXPERIMENT_CLOCK)
+        return end->action == EXPERIMENT_CLEAR && !end->name[0];
+    return step_end_action(step->action) == end->action &&
+           (!end->name[0] || strcmp(end->name, step->name) == 0);
+}
+
 enum experiment_selector_kind step_selector_kind(const char *word)
 {
     for (unsigned kind = 0; kind < EXPERIMENT_NODE_KINDS; kind++)

@@ -11,6 +11,12 @@ const char *step_action_name(enum experiment_action action);
 bool step_is_partition(enum experiment_action action);
 /* Returns true for heal, clear, resume, restart, and a clock step that sets the true time. */
 bool step_ends_fault(const struct experiment_step *step);
+/* Returns true for partitions, link faults, heal and clear. */
+bool step_changes_network(enum experiment_action action);
+/* Returns the action that ends a fault with this action. */
+enum experiment_action step_end_action(enum experiment_action action);
+/* Returns true if `end`, which is a heal or a clear, ends the fault that `step` begins. */
+bool step_is_ended_by(const struct experiment_step *step, const struct experiment_step *end);
 /* Returns the kind that a word such as "leader" stands for, or else EXPERIMENT_NODE_NAMED. */
 enum experiment_selector_kind step_selector_kind(const char *word);
 /* Returns the node's name, or a word such as "leader". It returns "" for +K. */
@@ -31,6 +37,10 @@ char *step_name_leader(const char *template, const char *leader);
 /* Appends the step as a YAML map on one line, such as {at: 2s, kill: "n1,n2"}. Reading that line in
  * the same place of the same experiment gives the same step. */
 void step_format(const struct experiment_step *step, struct text *out);
+/* Appends only the action and its value, such as kill: "n1,n2". */
+void step_format_action(const struct experiment_step *step, struct text *out);
+/* Appends a string in double quotes, and escapes whatever YAML would fold or refuse. */
+void step_append_quoted(struct text *out, const char *string);
 /* Returns true if the two steps do the same at the same time, however they were written. */
 bool step_equal(const struct experiment_step *a, const struct experiment_step *b);
 

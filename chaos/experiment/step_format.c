@@ -8,8 +8,7 @@
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_parameter_text.h"
 
-/* Appends a string in double quotes, and escapes whatever YAML would fold or refuse. */
-static void append_quoted(struct text *out, const char *string)
+void step_append_quoted(struct text *out, const char *string)
 {
     text_append(out, "\"");
     for (const unsigned char *at = (const unsigned char *)string; *at; at++) {
@@ -44,7 +43,7 @@ static void append_groups(struct text *out, const struct experiment_step *step)
             if (member->kind == EXPERIMENT_NODE_MORE)
                 text_append(&text, "+%u", member->count);
         }
-    append_quoted(out, text_get(&text));
+    step_append_quoted(out, text_get(&text));
     text_free(&text);
 }
 
@@ -83,7 +82,7 @@ static void append_parameter(struct text *out, const struct ruleset_parameter *r
     int length = (int)ruleset_parameter_name(row, &name);
     text_append(out, ", %.*s: ", length, name);
     if (is_text)
-        append_quoted(out, text);
+        step_append_quoted(out, text);
     else if (row->offset == offsetof(struct ruleset_fault, spared_ppb))
         append_number(out, row->kind, RULESET_PROBABILITY_MAX - value); /* the toxicity */
     else
@@ -116,7 +115,7 @@ static void append_program(struct text *out, const char *name)
     text_append(&whole, "%s", name);
     while (whole.length < last + size)
         text_append(&whole, lead == 0xed || lead == 0xf4 ? "\x81" : "\xa1");
-    append_quoted(out, text_get(&whole));
+    step_append_quoted(out, text_get(&whole));
     text_free(&whole);
 }
 
@@ -162,7 +161,7 @@ static void append_process(struct text *out, const struct experiment_step *step)
     }
     for (size_t i = 0; i < step->command.count; i++) {
         text_append(out, "%s%s", i || step->group_count ? ", " : "", i ? "" : "command: [");
-        append_quoted(out, step->command.items[i]);
+        step_append_quoted(out, step->command.items[i]);
     }
     if (step->command.count)
         text_append(out, "]");
@@ -173,14 +172,11 @@ static void append_process(struct text *out, const struct experiment_step *step)
     text_append(out, "}");
 }
 
-void step_format(const struct experiment_step *step, struct text *out)
+void step_format_action(const struct experiment_step *step, struct text *out)
 {
-    bool ends = step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR;
-    text_append(out, "{at: ");
-    append_number(out, RULESET_PARAMETER_NS, step->at_ns);
-    text_append(out, ", %s: ", step_action_name(step->action));
-    if (ends)
-        append_quoted(out, step->name[0] ? step->name : "all");
+    text_append(out, "%s: ", step_action_name(step->action));
+    if (step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR)
+        step_append_quoted(out, step->name[0] ? step->name : "all");
     else if (step->action == EXPERIMENT_FAULT)
         append_fault(out, step);
     else if (step->action == EXPERIMENT_CLOCK)
@@ -189,13 +185,22 @@ void step_format(const struct experiment_step *step, struct text *out)
         append_process(out, step);
     else
         append_groups(out, step);
+}
+
+void step_format(const struct experiment_step *step, struct text *out)
+{
+    bool ends = step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR;
+    text_append(out, "{at: ");
+    append_number(out, RULESET_PARAMETER_NS, step->at_ns);
+    text_append(out, ", ");
+    step_format_action(step, out);
     if (step->for_ns) {
         text_append(out, ", for: ");
         append_number(out, RULESET_PARAMETER_NS, step->for_ns);
     }
     if (!ends && step->name[0]) {
         text_append(out, ", name: ");
-        append_quoted(out, step->name);
+        step_append_quoted(out, step->name);
     }
     text_append(out, "}");
 }

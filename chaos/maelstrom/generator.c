@@ -3,11 +3,14 @@
  * As in Maelstrom, each fault is off and on in turns, for 0 to 2 intervals that its own random
  * stream draws. There, a short test may get no fault or only a brief one, and a faulty node passes.
  * Here, the first occurrence begins in the first third of the test, is neither brief nor lasts to
- * the end, and, if it is a partition, leaves no indirect path between the sides. */
+ * the end, and, if it is a partition, leaves no indirect path between the sides.
+ *
+ * With --nemesis random, the generator of chaos/nemesis draws the steps instead. */
 #include "chaos/maelstrom/world.h"
 #include "chaos/nemesis/shapes.h"
 #include "chaos/sim/rules.h"
 #include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
 
 static uint64_t draw(struct maelstrom_nemesis *self, uint64_t bound)
 {
@@ -158,23 +161,82 @@ static void on_timer(void *object)
     sim_timer_set(&self->timer, self->test->events.now_ns + draw_gap_ns(self));
 }
 
+/* ---- the random nemesis ---------------------------------------------------------------------- */
+
+static void on_random_step(void *context, const struct nemesis_record *record)
+{
+    struct maelstrom *test = context;
+    struct text what = {0};
+    const struct nemesis_record *fault = record;
+    size_t count;
+    if (record->is_automatic)
+        fault = &nemesis_records(test->nemesis, &count)[record->fault];
+    text_append(&what, "%s %s", fault->became, record->is_automatic ? "ends" : "begins");
+    test->nemeses[0].times += !record->is_automatic;
+    note_change(test, &what);
+    text_free(&what);
+}
+
+static size_t count_affected(struct maelstrom *test)
+{
+    const struct cluster_rule *rule;
+    size_t affected = 0;
+    for (size_t i = 0, record; (rule = nemesis_rule(test->nemesis, i, &record)); i++)
+        affected += (size_t)sim_rules_count(&test->network, rule);
+    return affected;
+}
+
+/* The counts of the rules that end in this turn disappear from the sum. */
+static void on_random_timer(void *object)
+{
+    struct maelstrom_nemesis *self = object;
+    struct maelstrom *test = self->test;
+    const struct periods *periods = nemesis_periods(test->nemesis);
+    size_t affected = count_affected(test);
+    struct error error;
+    uint64_t next_ns;
+    if (periods->items[periods->count - 1].faulty)
+        self->total_ns += test->events.now_ns - self->since_ns;
+    self->since_ns = test->events.now_ns;
+    test->playing = self;
+    if (nemesis_advance(test->nemesis, &next_ns, &error) < 0)
+        maelstrom_crash(test, MAELSTROM_NO_NODE, "can't inject a fault: %s", error.message);
+    else if (next_ns)
+        sim_timer_set(&self->timer, next_ns - 1);
+    self->touched += affected - count_affected(test);
+}
+
 /* Each fault has its own generator, and all of them feed one nemesis. */
 void maelstrom_nemesis_begin(struct maelstrom *test)
 {
+    const struct maelstrom_options *options = test->options;
+    bool is_random = options->fault_count && options->faults[0].kind == MAELSTROM_RANDOM;
+    struct nemesis_setup setup = {.experiment = &test->experiment,
+                                  .cluster = {&maelstrom_cluster_operations, test},
+                                  .seed = options->seed,
+                                  .start_ns = test->events.now_ns + 1};
     test->experiment.cluster.nodes = test->node_names;
     test->experiment.cluster.node_count = test->node_count;
-    test->nemesis =
-        nemesis_create(&(struct nemesis_setup){.experiment = &test->experiment,
-                                               .cluster = {&maelstrom_cluster_operations, test},
-                                               .seed = test->options->seed,
-                                               .start_ns = 1});
-    for (size_t i = 0; i < test->options->fault_count; i++) {
+    if (is_random) {
+        /* A short test gets faults, too. */
+        uint64_t longest_ns = options->time_limit_ns / 10 + NS_PER_MS;
+        test->experiment.duration_ns = options->time_limit_ns;
+        test->experiment.nemesis = (struct experiment_nemesis){
+            .is_random = true,
+            .kinds = options->faults[0].random_kinds,
+            .kinds_are_listed = true,
+            .interval_ns = options->nemesis_interval_ns < longest_ns ? options->nemesis_interval_ns
+                                                                     : longest_ns};
+        setup.events = (struct nemesis_events){.context = test, .on_step = on_random_step};
+    }
+    test->nemesis = nemesis_create(&setup);
+    for (size_t i = 0; i < options->fault_count; i++) {
         struct maelstrom_nemesis *self = &test->nemeses[i];
         self->test = test;
-        self->fault = &test->options->faults[i];
-        self->random.key = random_key_fold_text(test->options->seed, self->fault->rule.name);
-        sim_timer_init(&self->timer, &test->events, on_timer, self);
-        sim_timer_set(&self->timer, test->events.now_ns + draw_gap_ns(self));
+        self->fault = &options->faults[i];
+        self->random.key = random_key_fold_text(options->seed, self->fault->rule.name);
+        sim_timer_init(&self->timer, &test->events, is_random ? on_random_timer : on_timer, self);
+        sim_timer_set(&self->timer, test->events.now_ns + (is_random ? 0 : draw_gap_ns(self)));
     }
 }
 

@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_MAELSTROM_OPTIONS_H
 #define SEVER_CHAOS_MAELSTROM_OPTIONS_H
 
+#include "chaos/experiment/nemesis.h"
 #include "chaos/maelstrom/models.h"
 #include "proxy/base/clock_rule.h"
 #include "proxy/fault/ruleset.h"
@@ -27,7 +28,8 @@ enum maelstrom_fault_kind {
     MAELSTROM_KILL,
     MAELSTROM_PAUSE,
     MAELSTROM_CLOCK,
-    MAELSTROM_ON_LINKS
+    MAELSTROM_ON_LINKS,
+    MAELSTROM_RANDOM
 };
 
 struct maelstrom_fault { /* one of --nemesis */
@@ -35,6 +37,7 @@ struct maelstrom_fault { /* one of --nemesis */
     char name[RULESET_NAME_MAX]; /* as it was written */
     struct ruleset_fault rule;   /* of MAELSTROM_ON_LINKS */
     struct clock_rule clock;     /* of MAELSTROM_CLOCK */
+    unsigned random_kinds;       /* of MAELSTROM_RANDOM, as in struct experiment_nemesis */
 };
 
 /* As text_file_read. */

@@ -148,6 +148,28 @@ static int read_clock(const char *text, struct clock_rule *rule, struct error *e
     return code;
 }
 
+/* Reads "random" or "random:KIND:KIND". Not every program's clock can be shifted, so that kind is
+ * used only on request. */
+static int read_random(struct maelstrom_fault *fault, const char *text, struct error *error)
+{
+    fault->kind = MAELSTROM_RANDOM;
+    for (const char *at = strchr(text, ':'); at; at = strchr(at + 1, ':')) {
+        size_t length = strcspn(at + 1, ":");
+        enum nemesis_kind kind = 0;
+        while (kind < NEMESIS_KINDS && (strlen(nemesis_kind_name(kind)) != length ||
+                                        memcmp(nemesis_kind_name(kind), at + 1, length) != 0))
+            kind++;
+        if (kind == NEMESIS_KINDS)
+            return error_set(error, -EINVAL,
+                             "%s: write kinds of faults after random, as in random:partition:kill",
+                             fault->name);
+        fault->random_kinds |= 1U << kind;
+    }
+    if (!fault->random_kinds)
+        fault->random_kinds = ((1U << NEMESIS_KINDS) - 1) & ~(1U << NEMESIS_CLOCK);
+    return 0;
+}
+
 int maelstrom_options_add_fault(struct maelstrom_options *options, const char *text,
                                 maelstrom_read_fn *read, struct error *error)
 {
@@ -157,6 +179,14 @@ int maelstrom_options_add_fault(struct maelstrom_options *options, const char *t
     struct maelstrom_fault *fault = &options->faults[options->fault_count++];
     snprintf(fault->name, sizeof(fault->name), "%s", text);
     snprintf(fault->rule.name, sizeof(fault->rule.name), "fault-%zu", options->fault_count);
+    bool is_random =
+        strcmp(text, "random") == 0 || strncmp(text, "random:", strlen("random:")) == 0;
+    if (fault != options->faults && (is_random || options->faults[0].kind == MAELSTROM_RANDOM))
+        return error_set(error, -EINVAL,
+                         "random can't be combined with other faults: list its kinds, as in "
+                         "random:partition:kill");
+    if (is_random)
+        return read_random(fault, text, error);
     for (fault->kind = 0; fault->kind < MAELSTROM_CLOCK; fault->kind++)
         if (strcmp(text, kinds[fault->kind]) == 0)
             return 0;

@@ -350,8 +350,10 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
     int code = select_now(nemesis, play.record, leader, &memory, &play, error);
     if (code < 0)
         return code;
-    if (!play.record->is_automatic)
+    if (!play.record->owned_step)
         nemesis->memory = memory;
+    play.record->played_ns = nemesis_now(nemesis);
+    play.record->named = selection_name_step(play.step, &play.selection, play.view.nodes);
     for (size_t i = 0; play.step->group_count == 1 && !play.step->shape && i < play.view.count; i++)
         play.record->nodes[i] = select_has(play.selection.groups[0], i);
     describe(&play);

@@ -16,17 +16,6 @@
 
 /* ---- automatic ends -------------------------------------------------------------------------- */
 
-static enum experiment_action end_of(enum experiment_action action)
-{
-    if (step_is_partition(action))
-        return EXPERIMENT_HEAL;
-    if (action == EXPERIMENT_FAULT)
-        return EXPERIMENT_CLEAR;
-    if (action == EXPERIMENT_CLOCK)
-        return EXPERIMENT_CLOCK;
-    return action == EXPERIMENT_PAUSE ? EXPERIMENT_RESUME : EXPERIMENT_RESTART;
-}
-
 /* Returns whether the node is under a fault that a step with this action ends, and which one. */
 static bool find_node_fault(const struct nemesis *nemesis, size_t node, enum experiment_action end,
                             size_t *fault)
@@ -69,7 +58,7 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
     size_t node_count = 0;
     text_append(&text, "end of %s", record->step->text);
     step->at_ns = at_ns;
-    step->action = end_of(record->step->action);
+    step->action = step_end_action(record->step->action);
     step->text = text.data;
     step->line = record->step->line;
     step->column = record->step->column;
@@ -109,15 +98,6 @@ static bool is_overdue(struct search *search, size_t index, uint64_t at_ns)
     return end_ns <= search->now_ns;
 }
 
-/* Returns whether a `heal` or `clear` ends the fault that a step begins. */
-static bool is_ended_by(const struct experiment_step *step, const struct experiment_step *end)
-{
-    if (step->action == EXPERIMENT_CLOCK)
-        return end->action == EXPERIMENT_CLEAR && !end->name[0];
-    return end_of(step->action) == end->action &&
-           (!end->name[0] || strcmp(end->name, step->name) == 0);
-}
-
 /* Finds an overdue fault that the `heal` or `clear` at this index ends. Sets *shared if the step
  * also ends a fault that is not overdue or has not begun. */
 static bool find_overdue_fault(struct search *search, size_t index, size_t *fault, bool *shared)
@@ -130,7 +110,7 @@ static bool find_overdue_fault(struct search *search, size_t index, size_t *faul
             i < nemesis->rule_count
                 ? nemesis_rule(nemesis, i, &record) && nemesis->rules[i].stage != RULE_ENDING
                 : find_node_fault(nemesis, i - nemesis->rule_count, EXPERIMENT_CLOCK, &record);
-        if (!active || !is_ended_by(nemesis->records[record].step, end))
+        if (!active || !step_is_ended_by(nemesis->records[record].step, end))
             continue;
         bool overdue = is_overdue(search, record, end->at_ns);
         *fault = overdue ? record : *fault;
@@ -138,7 +118,7 @@ static bool find_overdue_fault(struct search *search, size_t index, size_t *faul
         found |= overdue;
     }
     for (size_t i = nemesis->played; i < index; i++)
-        *shared |= is_ended_by(nemesis->records[i].step, end);
+        *shared |= step_is_ended_by(nemesis->records[i].step, end);
     return found;
 }
 

@@ -31,11 +31,12 @@ struct nemesis {
 
     struct nemesis_record *records; /* The first `played` of them keep their indexes. */
     size_t record_count, played;
-    size_t completed;   /* All records before this one are done. */
-    size_t step_count;  /* of the steps that are not automatic */
-    uint64_t origin_ns; /* Time 0 of the timeline, which moves when a step is late. */
-    struct select_memory memory;
-    size_t command_count; /* of the commands that are still running */
+    size_t completed;            /* All records before this one are done. */
+    size_t step_count;           /* of the steps that are not automatic */
+    uint64_t origin_ns;          /* Time 0 of the timeline, which moves when a step is late. */
+    struct select_memory memory; /* of the experiment's own steps */
+    struct generator *generator; /* the random nemesis, or NULL */
+    size_t command_count;        /* of the commands that are still running */
 
     struct nemesis_rule *rules;
     size_t rule_count;

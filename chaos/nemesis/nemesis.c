@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/generator.h"
 #include "proxy/base/monotonic.h"
 
 #define PROOF_INTERVAL_NS (200 * NS_PER_MS)
@@ -34,6 +34,7 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     for (size_t i = 0; i < nemesis->state.count; i++)
         nemesis->state.alive[i] = true;
     nemesis_state_changed(nemesis, setup->start_ns);
+    nemesis->generator = generator_create(nemesis);
     return nemesis;
 }
 
@@ -41,7 +42,10 @@ void nemesis_free_record(struct nemesis_record *record)
 {
     if (record->owned_step)
         experiment_free_step(record->owned_step);
+    if (record->named)
+        experiment_free_step(record->named);
     free(record->owned_step);
+    free(record->named);
     free(record->became);
     free(record->evidence);
 }
@@ -54,6 +58,7 @@ void nemesis_destroy(struct nemesis *nemesis)
         nemesis_free_record(&nemesis->records[i]);
     for (size_t i = 0; i < nemesis->rule_count; i++)
         cluster_rule_free(&nemesis->rules[i].rule);
+    free(nemesis->generator);
     free(nemesis->records);
     free(nemesis->rules);
     free(nemesis->exits);

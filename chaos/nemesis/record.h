@@ -22,12 +22,14 @@ const char *nemesis_proof_name(enum nemesis_proof proof);
 struct nemesis_record {
     const struct experiment_step *step;
     struct experiment_step *owned_step; /* the same step, unless it belongs to the experiment */
-    bool is_automatic;                  /* The nemesis has added this step to end a fault. */
-    size_t fault;                       /* the record of that fault */
+    struct experiment_step *named; /* Once it is played, this copy names its nodes. It is owned. */
+    bool is_automatic;             /* The nemesis has added this step to end a fault. */
+    size_t fault;                  /* the record of that fault */
     size_t number;                 /* It selects the step's random choices, and counts from 0. */
     bool nodes[RULESET_NODES_MAX]; /* those of an isolate, a clock step, a signal or a run */
     uint64_t commands;          /* the set of nodes on which the command of a run has not ended */
     uint64_t began_ns, done_ns; /* when it was first tried, and when it had taken effect */
+    uint64_t played_ns;         /* when it had finished waiting */
     uint64_t effect_ns;         /* when its last signal so far took effect */
     uint64_t postponed_ns;      /* by how much it has postponed the rest of the timeline */
     uint64_t origin_ns;         /* time 0 of the timeline after that */

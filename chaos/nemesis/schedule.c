@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "chaos/experiment/step.h"
-#include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/generator.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -117,18 +117,12 @@ static int complete_steps(struct nemesis *nemesis, struct error *error)
 
 /* ---- beginning steps ------------------------------------------------------------------------- */
 
-static bool changes_network(const struct experiment_step *step)
-{
-    return step_is_partition(step->action) || step->action == EXPERIMENT_FAULT ||
-           step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR;
-}
-
 /* Commits what is staged. A failure is attributed to the last step that staged something. */
 static int commit(struct nemesis *nemesis, struct error *error)
 {
     int code = nemesis_commit(nemesis, error);
     size_t index = nemesis->played;
-    while (code < 0 && index > 1 && !changes_network(nemesis->records[index - 1].step))
+    while (code < 0 && index > 1 && !step_changes_network(nemesis->records[index - 1].step->action))
         index--;
     return code < 0 ? fail(nemesis, index - 1, code, error) : 0;
 }
@@ -139,7 +133,7 @@ static bool is_change_complete(const struct nemesis *nemesis, size_t index)
 {
     uint64_t at_ns = nemesis->records[index].step->at_ns;
     for (; index < nemesis->record_count && nemesis->records[index].step->at_ns == at_ns; index++) {
-        if (changes_network(nemesis->records[index].step))
+        if (step_changes_network(nemesis->records[index].step->action))
             return false;
     }
     return true;
@@ -250,6 +244,8 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
     *next_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;
     if (code == 0)
         code = complete_steps(nemesis, error);
+    if (code == 0 && nemesis->generator)
+        generator_turn(nemesis->generator, next_ns);
     do {
         played = nemesis->played;
         if (code == 0)

@@ -24,15 +24,9 @@ struct resolver {
     node_set taken;    /* the nodes that the step has selected so far */
 };
 
-static size_t size_of(node_set nodes)
-{
-    return (size_t)__builtin_popcountll((uint64_t)nodes) +
-           (size_t)__builtin_popcountll((uint64_t)(nodes >> 64));
-}
-
 static size_t first_of(node_set nodes)
 {
-    return size_of(~nodes & (nodes - 1));
+    return select_size(~nodes & (nodes - 1));
 }
 
 /* In resume and restart, a word means the nodes that it meant before, if it has been used. */
@@ -65,11 +59,11 @@ struct random_stream select_stream(uint64_t seed, size_t index)
 static node_set draw(struct resolver *resolver, node_set candidates, size_t count)
 {
     node_set drawn = 0;
-    if (size_of(candidates) < count)
+    if (select_size(candidates) < count)
         return 0;
     while (count-- > 0) {
         node_set left = candidates & ~drawn;
-        for (uint64_t skip = random_below(random_next(resolver->stream), size_of(left)); skip;
+        for (uint64_t skip = random_below(random_next(resolver->stream), select_size(left)); skip;
              skip--)
             left &= left - 1;
         drawn |= select_bit(first_of(left));
@@ -107,7 +101,7 @@ static int pick_follower(struct resolver *resolver, size_t group, node_set *node
 static int pick_quorum(struct resolver *resolver, const struct experiment_selector *selector,
                        size_t group, node_set *nodes)
 {
-    size_t count = resolver->view->count, have = size_of(resolver->selection->groups[group]);
+    size_t count = resolver->view->count, have = select_size(resolver->selection->groups[group]);
     size_t wanted = selector->kind == EXPERIMENT_NODE_MINORITY ? (count - 1) / 2 : count / 2 + 1;
     if (have > wanted && selector->kind == EXPERIMENT_NODE_MINORITY)
         return error_set(resolver->error, -EINVAL,
@@ -158,7 +152,7 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
     node_set recalled = recall(resolver->step, resolver->before, kind);
     if (recalled) {
         /* A single node stays, so that the action can say what state it is in. */
-        *nodes = size_of(recalled) == 1 ? recalled : recalled & resolver->eligible;
+        *nodes = select_size(recalled) == 1 ? recalled : recalled & resolver->eligible;
         return *nodes ? 0 : refuse_empty(resolver, selector);
     }
     if (role && resolver->step->action == EXPERIMENT_RESUME)
@@ -275,7 +269,7 @@ static int check_groups(const struct resolver *resolver)
     for (size_t g = 0; g < step->group_count && !step->shape; g++)
         if (!groups[g] && !select_outside(&step->groups[g], 0))
             return error_set(resolver->error, -EINVAL, "group %zu is empty", g + 1);
-    if (step->action == EXPERIMENT_FAULT && groups[0] == groups[1] && size_of(groups[0]) == 1 &&
+    if (step->action == EXPERIMENT_FAULT && groups[0] == groups[1] && select_size(groups[0]) == 1 &&
         !step_uses(step, EXPERIMENT_NODE_OUTSIDE))
         return error_set(resolver->error, -EINVAL, "both ends of the link are %s",
                          resolver->view->nodes[first_of(groups[0])]);

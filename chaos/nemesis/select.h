@@ -32,6 +32,12 @@ static inline bool select_has(node_set nodes, size_t node)
     return (nodes & select_bit(node)) != 0;
 }
 
+static inline size_t select_size(node_set nodes)
+{
+    return (size_t)__builtin_popcountll((uint64_t)nodes) +
+           (size_t)__builtin_popcountll((uint64_t)(nodes >> 64));
+}
+
 /* The cluster at the moment of a step. A node that is neither running nor paused is down. */
 struct select_view {
     const char (*nodes)[RULESET_NAME_MAX];
@@ -86,9 +92,11 @@ const char *select_outside(const struct experiment_group *group, size_t index);
 void selection_describe(const struct experiment_step *step, const struct selection *selection,
                         const char (*nodes)[RULESET_NAME_MAX], struct text *out);
 
-/* Appends the step as one line of YAML, like step_format, but with the names of the selected nodes
- * in place of every word. That line acts on the same nodes whatever the seed and the leader are. */
-void selection_format_step(const struct experiment_step *step, const struct selection *selection,
-                           const char (*nodes)[RULESET_NAME_MAX], struct text *out);
+/* Returns a copy of the step that has the names of the selected nodes in place of every word, and
+ * no text. It acts on the same nodes whatever the seed and the leader are. The caller frees it, and
+ * what it owns with experiment_free_step. */
+struct experiment_step *selection_name_step(const struct experiment_step *step,
+                                            const struct selection *selection,
+                                            const char (*nodes)[RULESET_NAME_MAX]);
 
 #endif

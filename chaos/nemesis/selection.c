@@ -139,33 +139,28 @@ static void list_places(const struct shape *shape, const char (*nodes)[RULESET_N
             names->items[names->count++] = nodes[shape->row[place]];
 }
 
-void selection_format_step(const struct experiment_step *step, const struct selection *selection,
-                           const char (*nodes)[RULESET_NAME_MAX], struct text *out)
+struct experiment_step *selection_name_step(const struct experiment_step *step,
+                                            const struct selection *selection,
+                                            const char (*nodes)[RULESET_NAME_MAX])
 {
-    struct experiment_group groups[EXPERIMENT_NODES_MAX];
-    struct experiment_step named = *step;
-    bool names_leader = step_mentions_leader(step);
-    named.groups = groups;
+    struct experiment_step *named = memory_copy(step, 1, sizeof(*step));
+    named->text = NULL;
+    named->groups = memory_copy(step->groups, step->group_count, sizeof(*step->groups));
+    named->command.items = memory_copy(step->command.items, step->command.count, sizeof(char *));
     for (size_t g = 0; g < step->group_count; g++) {
+        struct experiment_group *group = &named->groups[g];
         struct names names;
         if (step->shape)
             list_places(&selection->shape, nodes, &names);
         else
             list_names(step, selection, nodes, g, &names);
-        groups[g].count = names.count;
-        groups[g].members = memory_allocate_zeroed(names.count, sizeof(*groups[g].members));
+        group->count = names.count;
+        group->members = memory_allocate_zeroed(names.count, sizeof(*group->members));
         for (size_t i = 0; i < names.count; i++)
-            snprintf(groups[g].members[i].name, RULESET_NAME_MAX, "%s", names.items[i]);
+            snprintf(group->members[i].name, RULESET_NAME_MAX, "%s", names.items[i]);
     }
-    if (names_leader)
-        named.command.items = memory_allocate_zeroed(step->command.count, sizeof(char *));
-    for (size_t i = 0; names_leader && i < step->command.count; i++)
-        named.command.items[i] = step_name_leader(step->command.items[i], nodes[selection->leader]);
-    step_format(&named, out);
-    for (size_t i = 0; names_leader && i < step->command.count; i++)
-        free(named.command.items[i]);
-    if (names_leader)
-        free(named.command.items);
-    for (size_t g = 0; g < step->group_count; g++)
-        free(groups[g].members);
+    const char *leader = step_mentions_leader(step) ? nodes[selection->leader] : "";
+    for (size_t i = 0; i < step->command.count; i++)
+        named->command.items[i] = step_name_leader(step->command.items[i], leader);
+    return named;
 }

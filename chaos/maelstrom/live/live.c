@@ -177,7 +177,8 @@ static void read_log_tail(const struct node *node, struct text *out)
 static bool shifts_clocks(const struct maelstrom_options *options)
 {
     for (size_t i = 0; i < options->fault_count; i++)
-        if (options->faults[i].kind == MAELSTROM_CLOCK)
+        if (options->faults[i].kind == MAELSTROM_CLOCK ||
+            options->faults[i].random_kinds >> NEMESIS_CLOCK & 1)
             return true;
     return false;
 }

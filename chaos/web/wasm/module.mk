@@ -7,7 +7,7 @@ SIM_PAGE := $(BUILD)/share/sever/page.html
 # chaos/sim and all that it may use, but for what reads files, needs a kernel or checks strings.
 WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register experiment) proxy/fault \
     examples/common examples/apkv/core examples/raftkv/core examples/raftkv/node
-WASM_SOURCES := $(filter-out chaos/experiment/document.c,$(wildcard $(WASM_DIRECTORIES:=/*.c))) \
+WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c,$(wildcard $(WASM_DIRECTORIES:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c error log option plain random text units) \
     $(patsubst %,chaos/history/%.c,history reads txn) chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
@@ -31,7 +31,7 @@ $(WASM)/sim.wasm: $(WASM_OBJECTS)
 $(WASM)/list-examples: MODULE = chaos/sim
 $(WASM)/list-examples: $(BUILD)/obj/chaos/web/wasm/examples.o $$(call all_archives,chaos/sim)
 	$(call say,LINK,$@)$(call link)
-$(WASM)/examples.json: $(WASM)/list-examples $(sort $(filter-out examples/ci/% examples/compose/%,$(wildcard examples/*/*.yaml)))
+$(WASM)/examples.json: $(WASM)/list-examples $(sort $(filter-out examples/ci/% examples/compose/% %/chaos.yaml,$(wildcard examples/*/*.yaml)))
 	$(call say,LIST,$@)$^ >$@
 
 $(WASM)/lessons.json: $(WASM)/list-examples chaos/lessons $(LESSONS)

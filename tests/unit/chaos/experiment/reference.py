@@ -159,6 +159,7 @@ class Reference(unittest.TestCase):
             (client('command: [x], ?: 1'), 'Client programs', DEFINITIONS['clientProgram']),
             (client('read: {?: 1}'), 'HTTP requests', DEFINITIONS['http']),
             (workload('register', '?: 1'), 'Workload', DEFINITIONS['workload']),
+            ('nemesis: {?: 1}', 'Random nemesis', DEFINITIONS['nemesis']),
             (step('?: 1'), 'Timeline', DEFINITIONS['step']),
             (step('delay: {?: 1}'), 'delay', steps['delay']),
             (step('loss: {?: 1}'), 'loss', steps['loss']),
@@ -185,6 +186,11 @@ class Reference(unittest.TestCase):
                          keys_of(DEFINITIONS['override']))
         self.assert_same(choices(cluster('ready: {?: 1}')), cells['ready'] - {'{within: 10s}'},
                          keys_of(schema['ready']))
+
+    def test_kinds_of_random_faults(self):
+        self.assert_same(choices('nemesis: {faults: [?]}'), first_column('Kinds of random faults'),
+                         DEFINITIONS['faultKind']['enum'])
+        self.assert_accepted(f'cluster: {SECTIONS["cluster"]}\nnemesis: random')
 
     def test_workloads(self):
         schema = DEFINITIONS['workload']

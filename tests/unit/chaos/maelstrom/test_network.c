@@ -38,6 +38,17 @@ static void faults_that_delay_messages_lose_none(void **state)
                   "partition,one-way,pause,loss,duplicate,delay,reorder");
 }
 
+static void the_random_nemesis_finds_lost_messages(void **state)
+{
+    (void)state;
+    expect(MAELSTROM_VALID, "", GOSSIP " --bin right --nemesis random:partition:pause:loss");
+    assert_compare(rig.test->nemeses[0].times, >=, 3u);
+    assert_compare(rig.test->nemeses[0].touched, >, 0u);
+    assert_int_equal(rig.test->change_count, 2 * rig.test->nemeses[0].times);
+    expect(MAELSTROM_INVALID, "LOST (", GOSSIP " --bin wrong --nemesis random:partition:loss");
+    expect(MAELSTROM_VALID, "", "-w echo --bin right --nemesis random");
+}
+
 static void damage_is_delivered_with_repair(void **state)
 {
     (void)state;
@@ -353,6 +364,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(faults_that_lose_messages_need_a_second_try),
         cmocka_unit_test(faults_that_delay_messages_lose_none),
+        cmocka_unit_test(the_random_nemesis_finds_lost_messages),
         cmocka_unit_test(damage_is_delivered_with_repair),
         cmocka_unit_test(in_a_ring_each_reaches_a_majority_but_not_all),
         cmocka_unit_test(the_nemesis_plays_and_proves_a_timeline),

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/step.h"
 #include "chaos/nemesis/select.h"
 
 /* The cluster has five nodes unless `nodes` says otherwise, and n3 is the leader. */
@@ -62,7 +63,11 @@ static const char *play(struct trial *trial, const char *steps)
         }
     }
     selection_describe(last_step(trial), &trial->selection, view.nodes, &trial->said);
-    selection_format_step(last_step(trial), &trial->selection, view.nodes, &trial->yaml);
+    struct experiment_step *named =
+        selection_name_step(last_step(trial), &trial->selection, view.nodes);
+    step_format(named, &trial->yaml);
+    experiment_free_step(named);
+    free(named);
     return text_get(&trial->said);
 }
 

@@ -1,0 +1,234 @@
+/* Reads the `nemesis` section, and decides which kinds of faults the random nemesis may use. */
+#include "chaos/experiment/nemesis.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/experiment/reader.h"
+#include "chaos/experiment/step.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/units.h"
+
+#define DEFAULT_INTERVAL_NS (500 * NS_PER_MS)
+#define DEFAULT_QUIET_NS (5 * NS_PER_S)
+enum { DEFAULT_INTERVALS = 30, LEAST_INTERVALS = 2 }; /* before the quiet time */
+
+static const struct {
+    const char *name;
+    enum experiment_action action;
+    enum ruleset_fault_type type; /* of EXPERIMENT_FAULT */
+    bool needs_links;
+} kinds[NEMESIS_KINDS] = {
+    [NEMESIS_PARTITION] = {"partition", EXPERIMENT_SPLIT, .needs_links = true},
+    [NEMESIS_KILL] = {"kill", .action = EXPERIMENT_KILL},
+    [NEMESIS_PAUSE] = {"pause", .action = EXPERIMENT_PAUSE},
+    [NEMESIS_DELAY] = {"delay", EXPERIMENT_FAULT, RULESET_LATENCY, true},
+    [NEMESIS_LOSS] = {"loss", EXPERIMENT_FAULT, RULESET_LOSS, true},
+    [NEMESIS_CLOCK] = {"clock", .action = EXPERIMENT_CLOCK},
+};
+
+const char *nemesis_kind_name(enum nemesis_kind kind)
+{
+    return kinds[kind].name;
+}
+
+enum nemesis_kind nemesis_kind_of(const struct experiment_step *step)
+{
+    enum experiment_action action =
+        step_is_partition(step->action) ? EXPERIMENT_SPLIT : step->action;
+    for (unsigned kind = 0; kind < NEMESIS_KINDS && !step_ends_fault(step); kind++)
+        if (kinds[kind].action == action &&
+            (action != EXPERIMENT_FAULT || kinds[kind].type == step->fault.type))
+            return (enum nemesis_kind)kind;
+    return NEMESIS_KINDS;
+}
+
+int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, const void *context,
+                        struct error *error)
+{
+    struct experiment_nemesis *nemesis = &experiment->nemesis;
+    struct experiment_selector members[EXPERIMENT_NODES_MAX] = {0};
+    struct experiment_group group = {.members = members};
+    for (size_t i = 0; i < experiment->cluster.node_count; i++)
+        if (!(nemesis->spared >> i & 1))
+            memcpy(members[group.count++].name, experiment->cluster.nodes[i], RULESET_NAME_MAX);
+    for (unsigned kind = 0; kind < NEMESIS_KINDS; kind++) {
+        char text[RULESET_NAME_MAX];
+        struct error cause = {0};
+        struct experiment_step step = {.action = kinds[kind].action,
+                                       .fault.type = kinds[kind].type,
+                                       .text = text,
+                                       .groups = &group,
+                                       .group_count = 1,
+                                       .line = nemesis->line,
+                                       .column = nemesis->column};
+        snprintf(text, sizeof(text), "%s", kinds[kind].name);
+        if (!(nemesis->kinds >> kind & 1) || check(context, &step, &cause) == 0)
+            continue;
+        nemesis->kinds &= ~(1U << kind);
+        if (nemesis->kinds_are_listed || !nemesis->kinds)
+            return error_set_at(error, -EOPNOTSUPP, cause.place, "%s", cause.message);
+    }
+    return 0;
+}
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+/* Returns why no run of this cluster can have the kind, or NULL. */
+static const char *find_obstacle(const struct reader *reader, unsigned kind)
+{
+    if (kinds[kind].needs_links && reader->experiment->cluster.node_count == 1)
+        return "it needs a cluster of at least two nodes";
+    if (kind == NEMESIS_CLOCK && reader_adopts(reader))
+        return "the processes of adopted nodes are already running";
+    return NULL;
+}
+
+static int read_kind(const struct reader *reader, const struct document_node *node)
+{
+    const char *names[NEMESIS_KINDS];
+    unsigned kind;
+    for (size_t i = 0; i < NEMESIS_KINDS; i++)
+        names[i] = kinds[i].name;
+    int result = reader_one_of(reader, node, "fault", names, NEMESIS_KINDS, &kind);
+    if (result)
+        return result;
+    reader->experiment->nemesis.kinds |= 1U << kind;
+    const char *obstacle = find_obstacle(reader, kind);
+    return obstacle
+               ? reader_refuse(reader, node, "'%s' can't be injected: %s", names[kind], obstacle)
+               : 0;
+}
+
+static int read_spared(const struct reader *reader, const struct document_node *node)
+{
+    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    struct experiment_nemesis *nemesis = &reader->experiment->nemesis;
+    char list[READER_LIST_MAX];
+    const char *name;
+    int result = reader_line(reader, node, "spare", RULESET_NAME_MAX - 1, &name);
+    if (result || reader_awaits_nodes(reader))
+        return result;
+    if (strcmp(name, "majority") == 0) {
+        nemesis->spares_majority = true;
+        return cluster->node_count < 3
+                   ? reader_refuse(reader, node,
+                                   "sparing a majority needs a cluster of at least three nodes")
+                   : 0;
+    }
+    if (!reader_is_node(reader, name))
+        return reader_refuse(reader, node, "unknown node '%s': write majority or one of %s", name,
+                             reader_node_list(reader, list));
+    for (size_t i = 0; i < cluster->node_count; i++)
+        nemesis->spared |= (uint64_t)(strcmp(cluster->nodes[i], name) == 0) << i;
+    if (nemesis->spared == (UINT64_C(1) << cluster->node_count) - 1)
+        return reader_refuse(reader, node, "every node is spared: leave at least one for faults");
+    return 0;
+}
+
+/* Reads a value that is either one word or a list of words. */
+static int read_each(const struct reader *reader, const struct document_node *node,
+                     const char *what,
+                     int (*read)(const struct reader *, const struct document_node *))
+{
+    if (node->kind != DOCUMENT_LIST)
+        return read(reader, node);
+    int result = reader_check_list(reader, node, what, 1, EXPERIMENT_NODES_MAX);
+    for (size_t i = 0; !result && i < node->count; i++)
+        result = read(reader, node->items[i]);
+    return result;
+}
+
+static int read_options(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const keys[] = {"faults", "interval", "quiet", "spare"};
+    struct experiment_nemesis *nemesis = &reader->experiment->nemesis;
+    const struct document_node *node;
+    int result = reader_check_map(reader, map, "the nemesis", keys, 4, 0);
+    if (!result && (node = document_get(map, "faults"))) {
+        nemesis->kinds_are_listed = true;
+        result = read_each(reader, node, "faults", read_kind);
+    }
+    if (!result && (node = document_get(map, "interval")))
+        result = reader_duration(reader, node, "interval", 10 * NS_PER_MS, 1800 * NS_PER_S,
+                                 &nemesis->interval_ns);
+    if (!result && (node = document_get(map, "quiet")))
+        result = reader_duration(reader, node, "quiet", 0, 3600 * NS_PER_S, &nemesis->quiet_ns);
+    if (!result && (node = document_get(map, "spare")))
+        result = read_each(reader, node, "spare", read_spared);
+    return result;
+}
+
+int reader_read_nemesis(const struct reader *reader, const struct document_node *node)
+{
+    struct experiment *experiment = reader->experiment;
+    struct experiment_nemesis *nemesis = &experiment->nemesis;
+    *nemesis = (struct experiment_nemesis){.is_random = true,
+                                           .interval_ns = DEFAULT_INTERVAL_NS,
+                                           .quiet_ns = DEFAULT_QUIET_NS,
+                                           .line = node->line,
+                                           .column = node->column};
+    experiment->random_faults = true;
+    if (node->kind != DOCUMENT_MAP && (!node->text || strcmp(node->text, "random") != 0))
+        return reader_refuse(reader, node,
+                             "the nemesis must be 'random', or a map such as {faults: [partition, "
+                             "kill], interval: 1s}");
+    int result = node->kind == DOCUMENT_MAP ? read_options(reader, node) : 0;
+    if (result)
+        return result;
+    for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
+        nemesis->kinds |= find_obstacle(reader, kind) ? 0 : 1U << kind;
+    if (!experiment->duration_ns)
+        experiment->duration_ns = DEFAULT_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
+    uint64_t least_ns = LEAST_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
+    char least[UNITS_TEXT_MAX], quiet[UNITS_TEXT_MAX];
+    if (experiment->duration_ns < least_ns)
+        return reader_refuse(reader, node,
+                             "the run is too short for two intervals and a quiet time of %s: make "
+                             "the duration at least %s, or shorten 'quiet' or 'interval'",
+                             units_format_duration(nemesis->quiet_ns, quiet),
+                             units_format_duration(least_ns, least));
+    return 0;
+}
+
+/* ---- default sections ------------------------------------------------------------------------ */
+
+/* An error in a default is reported at the nemesis. */
+static struct document_node *make_section(const struct experiment *experiment,
+                                          struct document *document, enum document_kind kind,
+                                          const char *const *words, size_t count)
+{
+    struct document_node *section = document_add(document, kind);
+    section->line = experiment->nemesis.line;
+    section->column = experiment->nemesis.column;
+    for (size_t i = 0; i < count; i++) {
+        struct document_node *word = document_add(document, DOCUMENT_SCALAR);
+        word->text = memory_copy_text(words[i]);
+        word->line = section->line;
+        word->column = section->column;
+        document_append(section, word);
+    }
+    return section;
+}
+
+const struct document_node *nemesis_default_workload(const struct experiment *experiment,
+                                                     struct document *document)
+{
+    size_t node_count = experiment->cluster.node_count;
+    enum experiment_workload_kind kind = 0;
+    char clients[UNITS_TEXT_MAX];
+    while (!system_type_of(experiment->cluster.system)->workloads[kind])
+        kind++;
+    snprintf(clients, sizeof(clients), "%zu", node_count ? 2 * node_count : 2);
+    const char *words[] = {"kind", workload_type_of(kind)->name, "clients", clients};
+    return make_section(experiment, document, DOCUMENT_MAP, words, 4);
+}
+
+const struct document_node *nemesis_default_expectations(const struct experiment *experiment,
+                                                         struct document *document)
+{
+    return make_section(experiment, document, DOCUMENT_LIST,
+                        &workload_type_of(experiment->workload.kind)->main_expectation, 1);
+}

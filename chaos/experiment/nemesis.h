@@ -1,0 +1,61 @@
+/* The options of the random nemesis, which are the `nemesis` section of an experiment, and the
+ * kinds of faults that it can inject. chaos/nemesis/generator.c draws the faults. */
+#ifndef SEVER_CHAOS_EXPERIMENT_NEMESIS_H
+#define SEVER_CHAOS_EXPERIMENT_NEMESIS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proxy/base/error.h"
+
+struct document;
+struct document_node;
+struct experiment;
+struct experiment_step;
+struct reader;
+
+/* Each kind has a row in nemesis.c, and at least one in chaos/nemesis/patterns.c. */
+enum nemesis_kind {
+    NEMESIS_PARTITION,
+    NEMESIS_KILL,
+    NEMESIS_PAUSE,
+    NEMESIS_DELAY,
+    NEMESIS_LOSS,
+    NEMESIS_CLOCK,
+    NEMESIS_KINDS
+};
+
+struct experiment_nemesis {
+    bool is_random;        /* If this is false, so is everything else. */
+    unsigned kinds;        /* Bit k allows the kind k. */
+    bool kinds_are_listed; /* The file has asked for these kinds by name. */
+    uint64_t interval_ns;  /* the typical time between two faults */
+    uint64_t quiet_ns;     /* the time without faults at the end of the run */
+    bool spares_majority;
+    uint64_t spared; /* Bit i is set if node i is left alone. */
+    unsigned line, column;
+};
+
+const char *nemesis_kind_name(enum nemesis_kind kind);
+/* Returns the kind of the fault that a step begins, or NEMESIS_KINDS if it has none of them. */
+enum nemesis_kind nemesis_kind_of(const struct experiment_step *step);
+
+/* Fails if the cluster can't play this step. */
+typedef int nemesis_check_fn(const void *context, const struct experiment_step *step,
+                             struct error *error);
+/* Tries an example of each allowed kind with `check`. A kind that fails is an error if the file
+ * lists it, and is no longer allowed otherwise. */
+int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, const void *context,
+                        struct error *error);
+
+/* Reads the section after the cluster. It sets the default duration if the file has none. */
+int reader_read_nemesis(const struct reader *reader, const struct document_node *node);
+
+/* These return the sections that an experiment with a nemesis has if its file leaves them out. The
+ * document owns the result. The expectations depend on the workload. */
+const struct document_node *nemesis_default_workload(const struct experiment *experiment,
+                                                     struct document *document);
+const struct document_node *nemesis_default_expectations(const struct experiment *experiment,
+                                                         struct document *document);
+
+#endif

@@ -1,0 +1,106 @@
+/* Writes an experiment as YAML. Each key of a section gets one line, and so does each step. */
+#include "chaos/experiment/write.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "chaos/experiment/document.h"
+#include "chaos/experiment/step.h"
+#include "proxy/base/units.h"
+
+/* Leaves out the quotes only where the result is certain to be the same string. */
+static void append_string(struct text *out, const char *string)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./%- ";
+    size_t length = strlen(string);
+    if (length && strspn(string, plain) == length && !strchr("%- ", string[0]) &&
+        string[length - 1] != ' ' && strcmp(string, "null") != 0)
+        text_append(out, "%s", string);
+    else
+        step_append_quoted(out, string);
+}
+
+/* The document limits the depth of the recursion. */
+static void append_value(struct text *out, const struct document_node *value)
+{
+    bool map = value->kind == DOCUMENT_MAP;
+    if (value->kind == DOCUMENT_SCALAR) {
+        if (value->empty)
+            text_append(out, "%s", *value->text ? value->text : "~");
+        else
+            append_string(out, value->text);
+        return;
+    }
+    text_append(out, map ? "{" : "[");
+    for (size_t i = 0; i < value->count; i++) {
+        text_append(out, "%s", i == 0 ? "" : map && i % 2 ? ": " : ", ");
+        append_value(out, value->items[i]);
+    }
+    text_append(out, map ? "}" : "]");
+}
+
+static void append_section(struct text *out, const char *section, const struct document_node *map,
+                           const struct experiment_edit *edits, size_t edit_count)
+{
+    text_append(out, "%s:\n", section);
+    for (size_t i = 0; i < map->count; i += 2) {
+        bool is_edited = false;
+        for (size_t e = 0; e < edit_count; e++)
+            is_edited |= strcmp(edits[e].section, section) == 0 &&
+                         strcmp(edits[e].key, map->items[i]->text) == 0;
+        if (is_edited)
+            continue;
+        text_append(out, "  %s: ", map->items[i]->text);
+        append_value(out, map->items[i + 1]);
+        text_append(out, "\n");
+    }
+    for (size_t e = 0; e < edit_count; e++)
+        if (edits[e].yaml && strcmp(edits[e].section, section) == 0)
+            text_append(out, "  %s: %s\n", edits[e].key, edits[e].yaml);
+}
+
+static void append_head(struct text *out, const struct experiment *experiment)
+{
+    char duration[UNITS_TEXT_MAX];
+    text_append(out, "name: ");
+    append_string(out, experiment->name);
+    text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n%s", experiment->seed,
+                units_format_duration(experiment->duration_ns, duration),
+                experiment->random_faults ? "replay: true\n" : "");
+    if (!experiment->file_directory)
+        return;
+    text_append(out, "paths: {files: ");
+    append_string(out, experiment->file_directory);
+    text_append(out, ", programs: ");
+    append_string(out, experiment->program_directory);
+    text_append(out, "}\n");
+}
+
+int experiment_write(const char *text, size_t length, const struct experiment *experiment,
+                     const struct experiment_edit *edits, size_t edit_count, struct text *out,
+                     struct error *error)
+{
+    struct document document;
+    int code = document_parse(text, length, experiment->name, &document, error);
+    if (code < 0)
+        return code;
+    const struct document_node *root = document.root, *workload = document_get(root, "workload");
+    append_head(out, experiment);
+    append_section(out, "cluster", document_get(root, "cluster"), edits, edit_count);
+    append_section(out, "workload",
+                   workload ? workload : nemesis_default_workload(experiment, &document), edits,
+                   edit_count);
+    for (size_t i = 0; i < experiment->step_count; i++) {
+        text_append(out, "%s  - ", i ? "" : "timeline:\n");
+        step_format(&experiment->steps[i], out);
+        text_append(out, "\n");
+    }
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        text_append(out, "%s  - ", i ? "" : "expect:\n");
+        append_string(out, experiment->expectations[i].text);
+        text_append(out, "\n");
+    }
+    document_free(&document);
+    return 0;
+}

@@ -1,0 +1,22 @@
+/* Writes an experiment file that differs from an existing one, such as replay.yaml. */
+#ifndef SEVER_CHAOS_EXPERIMENT_WRITE_H
+#define SEVER_CHAOS_EXPERIMENT_WRITE_H
+
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/text.h"
+
+/* Sets one key of the section `cluster` or `workload`, as in {"workload", "rate", "50"}. */
+struct experiment_edit {
+    const char *section, *key;
+    const char *yaml; /* The value is written as it is. NULL removes the key. */
+};
+
+/* Appends an experiment without a random nemesis. Its cluster and workload are those of `text`,
+ * which is the file that `experiment` was read from, with the edits applied. Everything else comes
+ * from `experiment`: the name, seed, duration, paths, steps and expectations. The caller may pass a
+ * shallow copy in which it has changed these. Comments are lost, and aliases are expanded. */
+int experiment_write(const char *text, size_t length, const struct experiment *experiment,
+                     const struct experiment_edit *edits, size_t edit_count, struct text *out,
+                     struct error *error);
+
+#endif

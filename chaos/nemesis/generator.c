@@ -1,0 +1,398 @@
+/* Decides when the random nemesis injects a fault.
+ *
+ * The seed first draws the character of the run: how dense and how long the faults are, and which
+ * patterns it uses. Leaving patterns out (swarm testing) lets the others go deeper. A timer then
+ * begins faults at random times, and elections and votes trigger reactions.
+ *
+ * The generator adds a step only at the moment at which it is played. The step names its nodes and
+ * has a `for`, so it never waits and always finds its nodes in the right state. Its fault ends
+ * before the next step of the experiment's own timeline, and before the quiet time. */
+#include "chaos/nemesis/generator.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/step.h"
+#include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
+
+enum { PROOF_ATTEMPTS = 12 }; /* A kind that has had no effect is preferred this many times. */
+
+/* ---- random choices -------------------------------------------------------------------------- */
+
+uint64_t generator_below(struct generator *generator, uint64_t bound)
+{
+    return random_below(random_next(&generator->random), bound);
+}
+
+bool generator_chance(struct generator *generator, unsigned percent)
+{
+    return generator_below(generator, 100) < percent;
+}
+
+/* It accepts a value with a probability that is inversely proportional to its size. */
+uint64_t generator_spread(struct generator *generator, uint64_t low, uint64_t high)
+{
+    unsigned doublings = 1;
+    while (low << doublings < high)
+        doublings++;
+    for (;;) {
+        uint64_t base = low << generator_below(generator, doublings);
+        uint64_t value = base + generator_below(generator, base);
+        if (high <= low || (value <= high && generator_below(generator, value) < base))
+            return high <= low ? low : value;
+    }
+}
+
+uint64_t generator_duration(struct generator *generator, uint64_t low_ns, uint64_t high_ns)
+{
+    uint64_t low_ms = low_ns < NS_PER_MS ? 1 : low_ns / NS_PER_MS;
+    return generator_spread(generator, low_ms, high_ns / NS_PER_MS) * NS_PER_MS;
+}
+
+node_set generator_victims(struct generator *generator, size_t first, size_t count,
+                           node_set candidates)
+{
+    const struct experiment_nemesis *options = generator->options;
+    node_set victims = 0, faulty = generator->all & ~generator->healthy;
+    for (size_t i = 0; i < generator->node_count; i++)
+        faulty |= generator->nodes[i].faulty_until_ns > generator->now_ns ? select_bit(i) : 0;
+    candidates &= ~(node_set)options->spared;
+    for (size_t node = first; candidates && select_size(victims) < count;
+         node = generator_below(generator, generator->node_count)) {
+        size_t harmed = select_size(faulty | victims | select_bit(node));
+        if (!options->spares_majority || 2 * harmed < generator->node_count)
+            victims |= candidates & select_bit(node);
+        candidates &= ~select_bit(node);
+    }
+    return victims;
+}
+
+/* ---- adding steps ---------------------------------------------------------------------------- */
+
+/* No two faults end at the same instant. A replay could not tell their order, and the end of a link
+ * fault would wait for traffic. */
+static bool is_instant_taken(const struct nemesis *nemesis, uint64_t at_ns)
+{
+    for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
+        const struct experiment_step *step = nemesis->records[i].step;
+        if (step->at_ns + step->for_ns == at_ns)
+            return true;
+    }
+    return false;
+}
+
+static void name_step(const struct nemesis *nemesis, struct experiment_step *step)
+{
+    const struct experiment *experiment = nemesis->setup.experiment;
+    bool is_taken = true;
+    for (size_t number = nemesis->step_count + 1; is_taken; number += EXPERIMENT_STEPS_MAX) {
+        snprintf(step->name, sizeof(step->name), "random-%zu", number);
+        is_taken = false;
+        for (size_t i = 0; i < experiment->step_count; i++)
+            is_taken |= strcmp(experiment->steps[i].name, step->name) == 0;
+    }
+}
+
+static void add_group(const struct generator *generator, struct experiment_step *step,
+                      node_set nodes)
+{
+    struct experiment_group group = {0};
+    for (size_t i = 0; i < generator->node_count; i++) {
+        struct experiment_selector member = {0};
+        if (!select_has(nodes, i))
+            continue;
+        memcpy(member.name, generator->nemesis->setup.experiment->cluster.nodes[i],
+               sizeof(member.name));
+        ARRAY_APPEND(group.members, group.count, member);
+    }
+    ARRAY_APPEND(step->groups, step->group_count, group);
+}
+
+const struct experiment_step *generator_add(struct generator *generator,
+                                            struct experiment_step step, node_set victims,
+                                            node_set first, node_set second)
+{
+    struct nemesis *nemesis = generator->nemesis;
+    bool is_network = step_is_partition(step.action) || step.action == EXPERIMENT_FAULT;
+    bool has_two_groups = is_network && !step.shape;
+    uint64_t end_ns = generator->now_ns + step.for_ns;
+    if (step.for_ns) {
+        end_ns = end_ns < generator->limit_ns ? end_ns : generator->limit_ns;
+        while (end_ns >= generator->now_ns + NS_PER_MS && is_instant_taken(nemesis, end_ns))
+            end_ns -= NS_PER_MS;
+        if (end_ns < generator->now_ns + NS_PER_MS)
+            return NULL;
+    }
+    if (!victims || (has_two_groups && !(first && second)) ||
+        nemesis->step_count >= EXPERIMENT_STEPS_MAX)
+        return NULL;
+    step.at_ns = generator->now_ns;
+    step.for_ns = end_ns - step.at_ns;
+    step.line = generator->options->line;
+    step.column = generator->options->column;
+    add_group(generator, &step, first);
+    if (has_two_groups)
+        add_group(generator, &step, second);
+    if (is_network)
+        name_step(nemesis, &step);
+    else if (step.action != EXPERIMENT_CLOCK)
+        generator->healthy &= ~victims;
+    for (size_t i = 0; i < generator->node_count; i++)
+        if (select_has(victims, i) && generator->nodes[i].faulty_until_ns < end_ns)
+            generator->nodes[i].faulty_until_ns = end_ns;
+    struct text text = {0};
+    step_format_action(&step, &text);
+    step.text = text.data;
+    struct experiment_step *owned = memory_copy(&step, 1, sizeof(step));
+    nemesis_add(nemesis, owned);
+    return owned;
+}
+
+void generator_end(struct generator *generator, const struct experiment_step *step)
+{
+    struct nemesis *nemesis = generator->nemesis;
+    uint64_t end_ns = generator->now_ns;
+    while (is_instant_taken(nemesis, end_ns))
+        end_ns += NS_PER_MS;
+    for (size_t i = 0; i < nemesis->played && end_ns < step->at_ns + step->for_ns; i++)
+        if (nemesis->records[i].step == step)
+            nemesis_plan_end(nemesis, i, end_ns);
+}
+
+/* ---- faults at random times ------------------------------------------------------------------ */
+
+struct tally { /* Each set has one bit for each kind. */
+    unsigned proved;
+    unsigned owed; /* The run needs a fault of these kinds that has an effect. */
+};
+
+static struct tally count_kinds(const struct generator *generator)
+{
+    const struct nemesis *nemesis = generator->nemesis;
+    unsigned attempts[NEMESIS_KINDS + 1] = {0};
+    struct tally tally = {0};
+    for (size_t i = 0; i < nemesis->record_count; i++) {
+        const struct nemesis_record *record = &nemesis->records[i];
+        enum nemesis_kind kind = nemesis_kind_of(record->step);
+        attempts[kind] += record->owned_step != NULL;
+        tally.proved |= record->owned_step && record->proof == NEMESIS_PROVED ? 1U << kind : 0;
+    }
+    for (unsigned kind = 0; kind < NEMESIS_KINDS; kind++)
+        if (attempts[kind] < PROOF_ATTEMPTS &&
+            (attempts[kind] || generator->options->kinds_are_listed))
+            tally.owed |= 1U << kind;
+    tally.owed &= generator->options->kinds & ~tally.proved;
+    return tally;
+}
+
+/* Draws one of the timer's patterns for these kinds. `extra` is added to every weight. */
+static const struct pattern *draw_pattern(struct generator *generator, unsigned kinds,
+                                          unsigned extra)
+{
+    const struct pattern *drawn = NULL;
+    uint64_t sum = 0;
+    for (size_t i = 0; i < pattern_count; i++) {
+        uint64_t weight = generator->weights[i] + extra;
+        if (patterns[i].trigger != PATTERN_TIMER || !(kinds >> patterns[i].kind & 1) || !weight)
+            continue;
+        sum += weight;
+        drawn = generator_below(generator, sum) < weight ? &patterns[i] : drawn;
+    }
+    return drawn;
+}
+
+/* Returns the time until the next fault. A long run spreads its limited number of steps evenly. */
+static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
+{
+    uint64_t left_ns = generator->end_ns - generator->now_ns, mean_ns = generator->gap_ns;
+    uint64_t hurried_ns = left_ns / (4 * select_size(owed) + 1);
+    uint64_t paced_ns = 2 * left_ns / (EXPERIMENT_STEPS_MAX + 1 - generator->nemesis->step_count);
+    mean_ns = paced_ns > mean_ns ? paced_ns : mean_ns;
+    mean_ns = owed && hurried_ns < mean_ns ? hurried_ns : mean_ns;
+    return (1 + generator_below(generator, 2 * mean_ns / NS_PER_MS + 1)) * NS_PER_MS;
+}
+
+/* A kind may not have its first fault in the last third, where there is no time to repeat it. */
+static void inject_on_timer(struct generator *generator)
+{
+    struct tally tally = count_kinds(generator);
+    uint64_t left_ns = generator->end_ns - generator->now_ns;
+    bool is_late = left_ns < generator->end_ns / 3 && tally.proved;
+    unsigned kinds = is_late ? tally.proved : generator->options->kinds;
+    unsigned wanted = tally.owed ? tally.owed : tally.proved ? 0 : kinds;
+    int leader = nemesis_find_leader(generator->nemesis);
+    const struct pattern *pattern = draw_pattern(generator, wanted ? wanted : kinds, wanted != 0);
+    generator->needs_proof = tally.owed != 0;
+    generator->next_fault_ns =
+        generator->now_ns + draw_gap_ns(generator, tally.owed ? tally.owed : wanted != 0);
+    /* A long fault must not keep the kinds that are still owed from having an effect. */
+    uint64_t limit_ns = generator->limit_ns;
+    uint64_t share_ns = generator->now_ns + left_ns / (2 * select_size(tally.owed) + 1);
+    generator->limit_ns = share_ns < limit_ns ? share_ns : limit_ns;
+    bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !wanted &&
+                 generator_chance(generator, 90);
+    bool aims = leader != SELECT_NO_LEADER && generator_chance(generator, 50);
+    if (pattern && !waits)
+        pattern->inject(generator,
+                        aims ? (size_t)leader : generator_below(generator, generator->node_count));
+    generator->limit_ns = limit_ns;
+    generator->needs_proof = false;
+}
+
+/* ---- reactions ------------------------------------------------------------------------------- */
+
+/* Plans the reaction to an event at a node. It comes at once or after a short time. */
+static void react(struct generator *generator, enum pattern_trigger trigger, size_t node)
+{
+    struct generator_node *subject = &generator->nodes[node];
+    uint64_t interval_ns = generator->options->interval_ns;
+    uint64_t budget = EXPERIMENT_STEPS_MAX / 2 * generator->now_ns / generator->end_ns;
+    if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
+        count_kinds(generator).owed)
+        return;
+    size_t offset = generator_below(generator, pattern_count);
+    for (size_t k = 0; k < pattern_count; k++) {
+        size_t i = (offset + k) % pattern_count;
+        if (patterns[i].trigger != trigger || !generator_chance(generator, generator->weights[i]))
+            continue;
+        subject->plan = patterns[i].inject;
+        subject->plan_ns = generator->now_ns;
+        if (generator_chance(generator, trigger == PATTERN_ELECTED ? 70 : 30))
+            subject->plan_ns += generator_duration(generator, interval_ns / 100, interval_ns / 2);
+        return;
+    }
+}
+
+static bool uses_reactions(const struct generator *generator)
+{
+    for (size_t i = 0; i < pattern_count; i++)
+        if (patterns[i].trigger > PATTERN_TIMER && generator->weights[i])
+            return true;
+    return false;
+}
+
+/* Asking real nodes takes time, so it gets at most a fifth of the run. */
+static void poll_roles(struct generator *generator)
+{
+    struct nemesis *nemesis = generator->nemesis;
+    uint64_t asked_ns = nemesis_now(nemesis);
+    if (!nemesis->cluster->leads || !nemesis->setup.experiment->cluster.leader_line ||
+        generator->now_ns < generator->next_poll_ns || !uses_reactions(generator))
+        return;
+    for (size_t i = 0; i < generator->node_count; i++) {
+        struct generator_node *node = &generator->nodes[i];
+        uint64_t term = 0;
+        if (!select_has(generator->healthy, i))
+            continue;
+        bool leads = nemesis->cluster->leads(nemesis->context, i, &term);
+        if (generator->has_started && (leads ? !node->leads : term > node->term))
+            react(generator, leads ? PATTERN_ELECTED : PATTERN_VOTED, i);
+        node->leads = leads;
+        node->term = term > node->term ? term : node->term;
+    }
+    generator->next_poll_ns = generator->now_ns + 5 * (nemesis_now(nemesis) - asked_ns);
+}
+
+/* A node may shut down when it has no majority. Like an operator, the generator starts it again. */
+static void restart_node(struct generator *generator, size_t node)
+{
+    if (generator->nemesis->state.exit[node] != CHECK_EXIT_NONE)
+        generator_add(generator, (struct experiment_step){.action = EXPERIMENT_RESTART},
+                      select_bit(node), select_bit(node), 0);
+}
+
+static void note_exits(struct generator *generator)
+{
+    const struct nemesis *nemesis = generator->nemesis;
+    for (; generator->exit_count < nemesis->exit_count; generator->exit_count++) {
+        const struct nemesis_exit *exit = &nemesis->exits[generator->exit_count];
+        struct generator_node *node = &generator->nodes[exit->node];
+        node->plan = exit->excused ? restart_node : NULL;
+        node->plan_ns =
+            node->faulty_until_ns > generator->now_ns ? node->faulty_until_ns : generator->now_ns;
+    }
+}
+
+/* ---- turns ----------------------------------------------------------------------------------- */
+
+struct generator *generator_create(struct nemesis *nemesis)
+{
+    const struct experiment *experiment = nemesis->setup.experiment;
+    const struct experiment_nemesis *options = &experiment->nemesis;
+    if (!options->is_random)
+        return NULL;
+    struct generator *generator = memory_allocate_zeroed(1, sizeof(*generator));
+    uint64_t interval_ns = options->interval_ns;
+    generator->nemesis = nemesis;
+    generator->options = options;
+    generator->random.key = random_key_fold_text(nemesis->setup.seed, "random nemesis");
+    generator->node_count = experiment->cluster.node_count;
+    generator->all = ~(node_set)0 >> (RULESET_NODES_MAX - generator->node_count);
+    generator->end_ns = experiment->duration_ns - options->quiet_ns;
+    generator->gap_ns = generator_duration(generator, interval_ns / 4, interval_ns * 4);
+    generator->length_ns = generator_duration(generator, interval_ns * 2, interval_ns * 8);
+    generator->is_patient = experiment->cluster.leader_line && generator_chance(generator, 50);
+    for (size_t i = 0; i < pattern_count; i++) {
+        unsigned weight = (unsigned)generator_spread(generator, 25, 100);
+        if (generator_chance(generator, patterns[i].seeds_percent) &&
+            options->kinds >> patterns[i].kind & 1)
+            generator->weights[i] = weight;
+    }
+    generator->next_fault_ns = generator_duration(generator, interval_ns / 4, interval_ns);
+    return generator;
+}
+
+/* Returns false while an earlier step is incomplete, or has been played at this very instant. */
+static bool begin_turn(struct generator *generator)
+{
+    const struct nemesis *nemesis = generator->nemesis;
+    generator->now_ns = nemesis_timeline_ns(nemesis);
+    generator->limit_ns = generator->end_ns;
+    generator->healthy = 0;
+    for (size_t i = 0; i < generator->node_count; i++)
+        if (nemesis->state.alive[i] &&
+            nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING)
+            generator->healthy |= select_bit(i);
+    for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
+        const struct nemesis_record *record = &nemesis->records[i];
+        if (record->began_ns)
+            return false;
+        if (!record->owned_step && record->step->at_ns < generator->limit_ns)
+            generator->limit_ns = record->step->at_ns;
+    }
+    return nemesis->completed == nemesis->played &&
+           (!nemesis->played ||
+            nemesis->records[nemesis->played - 1].played_ns < nemesis_now(nemesis));
+}
+
+void generator_turn(struct generator *generator, uint64_t *next_ns)
+{
+    const struct nemesis *nemesis = generator->nemesis;
+    if (!begin_turn(generator) || generator->now_ns >= nemesis->setup.experiment->duration_ns)
+        return;
+    bool is_active = generator->now_ns < generator->end_ns;
+    if (is_active)
+        poll_roles(generator);
+    note_exits(generator);
+    for (size_t i = 0; i < pattern_count && !generator->has_started; i++)
+        if (patterns[i].trigger == PATTERN_START && generator->weights[i])
+            patterns[i].inject(generator, 0);
+    generator->has_started = true;
+    uint64_t due_ns = UINT64_MAX;
+    for (size_t i = 0; i < generator->node_count; i++) {
+        struct generator_node *node = &generator->nodes[i];
+        if (node->plan && node->plan_ns <= generator->now_ns) {
+            if (node->plan == restart_node || generator_victims(generator, i, 1, select_bit(i)))
+                node->plan(generator, i);
+            node->plan = NULL;
+        }
+        due_ns = node->plan && node->plan_ns < due_ns ? node->plan_ns : due_ns;
+    }
+    if (is_active && generator->next_fault_ns <= generator->now_ns)
+        inject_on_timer(generator);
+    due_ns = is_active && generator->next_fault_ns < due_ns ? generator->next_fault_ns : due_ns;
+    if (due_ns < *next_ns - nemesis->origin_ns)
+        *next_ns = nemesis->origin_ns + due_ns;
+}

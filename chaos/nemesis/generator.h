@@ -1,0 +1,83 @@
+/* The random nemesis. generator.c decides when a fault begins, and patterns.c says what it is. */
+#ifndef SEVER_CHAOS_NEMESIS_GENERATOR_H
+#define SEVER_CHAOS_NEMESIS_GENERATOR_H
+
+#include "chaos/nemesis/internal.h"
+
+enum pattern_trigger {
+    PATTERN_START,   /* once, when the run begins */
+    PATTERN_TIMER,   /* at random times */
+    PATTERN_ELECTED, /* when a node has become the leader */
+    PATTERN_VOTED,   /* when a node has voted or moved to a new term */
+};
+
+struct generator;
+
+struct pattern {
+    enum nemesis_kind kind;
+    enum pattern_trigger trigger;
+    unsigned seeds_percent; /* This share of the seeds uses the pattern. */
+    /* Injects a fault on or around the node, or nothing if the state of the cluster forbids it. */
+    void (*inject)(struct generator *generator, size_t node);
+};
+
+enum { PATTERNS_MAX = 32 };
+extern const struct pattern patterns[];
+extern const size_t pattern_count;
+
+/* All times are those of the timeline. */
+struct generator {
+    struct nemesis *nemesis;
+    const struct experiment_nemesis *options;
+    struct random_stream random;
+    size_t node_count;
+    uint64_t end_ns; /* when the quiet time begins */
+
+    /* The seed draws these once. */
+    uint64_t gap_ns, length_ns;     /* the mean time between faults, and their greatest length */
+    unsigned weights[PATTERNS_MAX]; /* For a reaction, this is its probability in percent. */
+    bool is_patient;                /* Most faults are skipped while there is no leader. */
+
+    /* These describe the present turn. */
+    uint64_t now_ns, limit_ns; /* A new fault has to end before the limit. */
+    node_set all, healthy;     /* A healthy node runs, responds, and has no signal coming. */
+    bool needs_proof;          /* The next fault should be certain to have an effect. */
+
+    uint64_t next_fault_ns, next_poll_ns;
+    bool has_started;
+    size_t exit_count;                   /* of the exits that it has seen */
+    const struct experiment_step *chase; /* the partition that has cut off the last new leader */
+    struct generator_node {
+        uint64_t faulty_until_ns;
+        bool leads;
+        uint64_t term;
+        void (*plan)(struct generator *generator, size_t node); /* what happens to it next */
+        uint64_t plan_ns;
+    } nodes[RULESET_NODES_MAX];
+};
+
+/* Returns NULL if the experiment has no random nemesis. The caller frees the result. */
+struct generator *generator_create(struct nemesis *nemesis);
+/* Adds the steps that begin now, and lowers *next_ns to the time of the next one. */
+void generator_turn(struct generator *generator, uint64_t *next_ns);
+
+/* ---- for the patterns ------------------------------------------------------------------------ */
+
+uint64_t generator_below(struct generator *generator, uint64_t bound);
+bool generator_chance(struct generator *generator, unsigned percent);
+/* Returns a number from low to high, with about the same probability for each doubling. */
+uint64_t generator_spread(struct generator *generator, uint64_t low, uint64_t high);
+/* Works like generator_spread for a duration. The result is a positive number of milliseconds. */
+uint64_t generator_duration(struct generator *generator, uint64_t low_ns, uint64_t high_ns);
+/* Draws up to `count` of the candidates that `spare` allows, beginning with `first` if it can. */
+node_set generator_victims(struct generator *generator, size_t first, size_t count,
+                           node_set candidates);
+/* Completes a step with up to two groups of nodes, and adds it to the timeline. It shortens the
+ * fault if that is necessary, and returns NULL if there is no time left or a group is empty. */
+const struct experiment_step *generator_add(struct generator *generator,
+                                            struct experiment_step step, node_set victims,
+                                            node_set first, node_set second);
+/* Ends the fault of a step before its time. */
+void generator_end(struct generator *generator, const struct experiment_step *step);
+
+#endif

@@ -1,0 +1,214 @@
+/* The faults of the random nemesis. Each pattern is a function and a row of the table at the end.
+ *
+ * All times are multiples of the experiment's `interval`, so that the same patterns suit a system
+ * that fails over in half a second and one that needs half a minute. */
+#include "chaos/nemesis/generator.h"
+#include "proxy/base/monotonic.h"
+
+static uint64_t draw_length_ns(struct generator *generator)
+{
+    uint64_t longest_ns = generator->length_ns;
+    return generator_duration(generator, longest_ns / (generator->needs_proof ? 2 : 8), longest_ns);
+}
+
+/* Returns one node, a minority, or a majority, in falling order of probability. */
+static size_t draw_count(struct generator *generator)
+{
+    size_t minority = (generator->node_count - 1) / 2;
+    uint64_t draw = generator_below(generator, 100);
+    if (draw < 55 || minority == 0)
+        return 1;
+    return draw < 85 ? minority : minority + 1;
+}
+
+/* Returns one of the nodes, or none if there are none. */
+static node_set draw_one(struct generator *generator, node_set nodes)
+{
+    for (uint64_t skip = nodes ? generator_below(generator, select_size(nodes)) : 0; skip; skip--)
+        nodes &= nodes - 1;
+    return nodes & ~(nodes - 1);
+}
+
+/* ---- the network ----------------------------------------------------------------------------- */
+
+/* Adds a step between the victims and other nodes, in one direction or in both. */
+static const struct experiment_step *add_link(struct generator *generator,
+                                              struct experiment_step step, node_set victims,
+                                              node_set others, unsigned one_way_percent)
+{
+    step.both_ways = generator->needs_proof || !generator_chance(generator, one_way_percent);
+    bool inwards = !step.both_ways && generator_chance(generator, 50);
+    return generator_add(generator, step, victims, inwards ? others : victims,
+                         inwards ? victims : others);
+}
+
+/* A split takes the nodes' clients along. A cut leaves them their links to every node. */
+static struct experiment_step draw_partition(struct generator *generator)
+{
+    bool splits = generator_chance(generator, 50);
+    return (struct experiment_step){.action = splits ? EXPERIMENT_SPLIT : EXPERIMENT_CUT,
+                                    .for_ns = draw_length_ns(generator)};
+}
+
+static void cut_off(struct generator *generator, size_t node)
+{
+    node_set victims = generator_victims(generator, node, draw_count(generator), generator->all);
+    add_link(generator, draw_partition(generator), victims, generator->all & ~victims, 25);
+}
+
+/* Cuts one link, or leaves one node as a bridge between two groups, or forms a ring. */
+static void cut_partly(struct generator *generator, size_t node)
+{
+    struct experiment_step step = {.action = EXPERIMENT_CUT, .for_ns = draw_length_ns(generator)};
+    size_t count = generator->node_count;
+    uint64_t shape = generator_below(generator, 5);
+    if (shape == 0 && count >= shape_min_nodes(SHAPE_RING) &&
+        generator_victims(generator, node, count, generator->all) == generator->all) {
+        step.shape = EXPERIMENT_SHAPE_RING;
+        step.both_ways = true;
+        generator_add(generator, step, generator->all, 0, 0);
+        return;
+    }
+    bool bridges = shape <= 2 && count >= shape_min_nodes(SHAPE_BRIDGE);
+    node_set victims = generator_victims(generator, node, bridges ? count / 2 : 1, generator->all);
+    node_set others = generator->all & ~victims, one = draw_one(generator, others);
+    add_link(generator, step, victims, bridges ? others & ~one : one, 40);
+}
+
+/* Cuts off a new leader, and lets the previous one back in with a log that has diverged. */
+static void chase_leader(struct generator *generator, size_t node)
+{
+    size_t count = generator_chance(generator, 50) ? 1 : (generator->node_count - 1) / 2;
+    node_set victims = generator_victims(generator, node, count ? count : 1, generator->all);
+    struct experiment_step step = draw_partition(generator);
+    step.for_ns = generator->length_ns;
+    if (generator->chase)
+        generator_end(generator, generator->chase);
+    generator->chase = add_link(generator, step, victims, generator->all & ~victims, 15);
+}
+
+static void add_link_fault(struct generator *generator, size_t node, struct ruleset_fault fault)
+{
+    struct experiment_step step = {
+        .action = EXPERIMENT_FAULT, .for_ns = draw_length_ns(generator), .fault = fault};
+    node_set victims = generator_victims(generator, node, draw_count(generator), generator->all);
+    node_set others = generator->all & ~victims;
+    if (!generator->needs_proof && generator_chance(generator, 25))
+        others = draw_one(generator, others);
+    add_link(generator, step, victims, others, 60);
+}
+
+/* A long delay in one direction delivers messages after they have become stale. */
+static void delay_links(struct generator *generator, size_t node)
+{
+    uint64_t interval_ns = generator->options->interval_ns;
+    uint64_t delay_ns = generator_duration(generator, interval_ns / 25, interval_ns * 2);
+    struct ruleset_fault fault = {.type = RULESET_LATENCY};
+    fault.latency.delay_ns = delay_ns;
+    fault.latency.jitter_ns = generator_chance(generator, 50) ? delay_ns / 2 : 0;
+    add_link_fault(generator, node, fault);
+}
+
+static void lose_packets(struct generator *generator, size_t node)
+{
+    uint64_t percent = generator_spread(generator, generator->needs_proof ? 40 : 5, 70);
+    struct ruleset_fault fault = {.type = RULESET_LOSS};
+    fault.loss.probability_ppb = (uint32_t)percent * (RANDOM_PPB_ONE / 100);
+    add_link_fault(generator, node, fault);
+}
+
+/* Messages that spend time in flight widen every race that the other faults could win. */
+static void slow_network(struct generator *generator, size_t node)
+{
+    uint64_t interval_ns = generator->options->interval_ns;
+    struct experiment_step step = {.action = EXPERIMENT_FAULT,
+                                   .for_ns = generator->end_ns,
+                                   .both_ways = true,
+                                   .fault.type = RULESET_LATENCY};
+    step.fault.latency.delay_ns = step.fault.latency.jitter_ns =
+        generator_duration(generator, interval_ns / 100, interval_ns / 6);
+    node_set victims = generator_victims(generator, node, generator->node_count, generator->all);
+    if (!generator->options->spares_majority)
+        generator_add(generator, step, victims, victims, generator->all);
+}
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+static void signal_nodes(struct generator *generator, enum experiment_action action, size_t node,
+                         size_t count, uint64_t length_ns)
+{
+    node_set victims = generator_victims(generator, node, count, generator->healthy);
+    generator_add(generator, (struct experiment_step){.action = action, .for_ns = length_ns},
+                  victims, victims, 0);
+}
+
+static void crash(struct generator *generator, size_t node)
+{
+    size_t count = generator_chance(generator, 10) ? generator->node_count : draw_count(generator);
+    signal_nodes(generator, EXPERIMENT_KILL, node, count, draw_length_ns(generator));
+}
+
+/* The node is back before the others notice, but has forgotten all that was not on its disk. */
+static void crash_briefly(struct generator *generator, size_t node)
+{
+    uint64_t length_ns = generator_duration(generator, 0, generator->options->interval_ns / 25);
+    signal_nodes(generator, EXPERIMENT_KILL, node, 1, length_ns);
+}
+
+static void crash_one(struct generator *generator, size_t node)
+{
+    signal_nodes(generator, EXPERIMENT_KILL, node, 1, draw_length_ns(generator));
+}
+
+static void pause_some(struct generator *generator, size_t node)
+{
+    size_t count = draw_count(generator);
+    signal_nodes(generator, EXPERIMENT_PAUSE, node, count, draw_length_ns(generator));
+}
+
+/* All timeouts expire during the pause, so the nodes wake up as rivals in one election. */
+static void pause_all(struct generator *generator, size_t node)
+{
+    uint64_t interval_ns = generator->options->interval_ns;
+    signal_nodes(generator, EXPERIMENT_PAUSE, node, generator->node_count,
+                 generator_duration(generator, interval_ns, 2 * interval_ns));
+}
+
+static void shift_clock(struct generator *generator, size_t node)
+{
+    struct experiment_step step = {.action = EXPERIMENT_CLOCK, .for_ns = draw_length_ns(generator)};
+    int64_t sign = generator_chance(generator, 50) ? 1 : -1;
+    node_set candidates = generator->healthy;
+    for (size_t i = 0; i < generator->node_count; i++)
+        candidates &= generator->nemesis->state.shifted[i] ? ~select_bit(i) : generator->all;
+    if (generator_chance(generator, 50))
+        step.clock.offset_ns =
+            sign * (int64_t)generator_duration(generator, 4 * NS_PER_MS, 256 * NS_PER_S);
+    else
+        step.clock.drift_ppb =
+            sign * (int64_t)generator_spread(generator, 5, 90) * (RANDOM_PPB_ONE / 100);
+    node_set victims = generator_victims(generator, node, draw_count(generator), candidates);
+    generator_add(generator, step, victims, victims, 0);
+}
+
+const struct pattern patterns[] = {
+    {NEMESIS_DELAY, PATTERN_START, 60, slow_network},
+    {NEMESIS_PARTITION, PATTERN_TIMER, 85, cut_off},
+    {NEMESIS_PARTITION, PATTERN_TIMER, 50, cut_partly},
+    {NEMESIS_KILL, PATTERN_TIMER, 50, crash},
+    {NEMESIS_KILL, PATTERN_TIMER, 40, crash_briefly},
+    {NEMESIS_PAUSE, PATTERN_TIMER, 40, pause_some},
+    {NEMESIS_PAUSE, PATTERN_TIMER, 40, pause_all},
+    {NEMESIS_DELAY, PATTERN_TIMER, 50, delay_links},
+    {NEMESIS_LOSS, PATTERN_TIMER, 30, lose_packets},
+    {NEMESIS_CLOCK, PATTERN_TIMER, 25, shift_clock},
+    {NEMESIS_PARTITION, PATTERN_ELECTED, 50, chase_leader},
+    {NEMESIS_KILL, PATTERN_ELECTED, 25, crash_one},
+    {NEMESIS_KILL, PATTERN_ELECTED, 20, crash_briefly},
+    {NEMESIS_PAUSE, PATTERN_ELECTED, 15, pause_some},
+    {NEMESIS_DELAY, PATTERN_ELECTED, 20, delay_links},
+    {NEMESIS_KILL, PATTERN_VOTED, 35, crash_briefly},
+    {NEMESIS_DELAY, PATTERN_VOTED, 15, delay_links},
+};
+const size_t pattern_count = sizeof(patterns) / sizeof(patterns[0]);
+_Static_assert(sizeof(patterns) / sizeof(patterns[0]) <= PATTERNS_MAX, "raise PATTERNS_MAX");

@@ -1,0 +1,133 @@
+/* A simulation depends only on the seed and on the times and order of the steps. A replay keeps
+ * both, and none of its steps has to wait, so it has the same history as the original run. */
+#include "chaos/nemesis/replay.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/step.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/text.h"
+
+struct replay {
+    const struct nemesis_record *records;
+    struct experiment_step *steps; /* There is one for each played record. */
+    bool *is_over;                 /* The record's fault has ended. */
+};
+
+static bool is_signal(enum experiment_action action)
+{
+    return action == EXPERIMENT_KILL || action == EXPERIMENT_STOP || action == EXPERIMENT_PAUSE ||
+           action == EXPERIMENT_RESUME || action == EXPERIMENT_RESTART;
+}
+
+/* The end of a `for` comes first in its instant. That makes no difference to an end that came first
+ * anyway, or that was part of one change of the network. */
+static bool may_come_first(const struct replay *replay, size_t end)
+{
+    const struct experiment_step *steps = replay->steps;
+    for (size_t i = end; i-- > 0 && steps[i].at_ns == steps[end].at_ns;)
+        if (!step_changes_network(steps[i].action) || !step_changes_network(steps[end].action) ||
+            step_is_ended_by(&steps[i], &steps[end]))
+            return false;
+    return true;
+}
+
+/* Moves a heal or clear into the faults that it ends. Returns false if it has to remain a step. */
+static bool merge_network_end(struct replay *replay, size_t end)
+{
+    struct experiment_step *steps = replay->steps;
+    bool merges = may_come_first(replay, end);
+    for (size_t i = 0; i < end; i++)
+        merges &= steps[i].action != EXPERIMENT_CLOCK || !step_is_ended_by(&steps[i], &steps[end]);
+    for (size_t i = 0; i < end; i++) {
+        if (replay->is_over[i] || !step_changes_network(steps[i].action) ||
+            !step_is_ended_by(&steps[i], &steps[end]))
+            continue;
+        replay->is_over[i] = true;
+        steps[i].for_ns = merges ? steps[end].at_ns - steps[i].at_ns : 0;
+    }
+    return merges;
+}
+
+/* Does the same for a resume or restart, if it exactly undoes the last signal to its nodes. */
+static bool merge_node_end(struct replay *replay, size_t end)
+{
+    struct experiment_step *steps = replay->steps;
+    const bool *nodes = replay->records[end].nodes;
+    for (size_t i = end; i-- > 0;) {
+        bool shares = false;
+        for (size_t node = 0; node < RULESET_NODES_MAX; node++)
+            shares |= nodes[node] && replay->records[i].nodes[node];
+        if (!shares || !is_signal(steps[i].action))
+            continue;
+        if (step_ends_fault(&steps[i]) || step_end_action(steps[i].action) != steps[end].action ||
+            memcmp(nodes, replay->records[i].nodes, sizeof(replay->records[i].nodes)) != 0 ||
+            steps[end].command.count || !may_come_first(replay, end))
+            return false;
+        steps[i].for_ns = steps[end].at_ns - steps[i].at_ns;
+        return true;
+    }
+    return false;
+}
+
+/* Returns whether the record has become the `for` of earlier steps. */
+static bool merge(struct replay *replay, size_t index)
+{
+    const struct nemesis_record *record = &replay->records[index];
+    struct experiment_step *step = &replay->steps[index], *fault = &replay->steps[record->fault];
+    if (record->is_automatic) {
+        replay->is_over[record->fault] = true;
+        fault->for_ns = step->at_ns > fault->at_ns ? step->at_ns - fault->at_ns : NS_PER_MS;
+        return true;
+    }
+    if (step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR)
+        return merge_network_end(replay, index);
+    return step_ends_fault(step) && is_signal(step->action) && merge_node_end(replay, index);
+}
+
+/* A real step is always a little late, so it gets the time for which it was due. */
+static uint64_t time_of(const struct nemesis_record *record, uint64_t start_ns, bool is_simulated)
+{
+    uint64_t at_ns = record->played_ns - start_ns;
+    uint64_t due_ns = record->origin_ns + record->step->at_ns - start_ns;
+    if (is_simulated)
+        return at_ns;
+    at_ns = record->done_ns && record->origin_ns && due_ns < at_ns ? due_ns : at_ns;
+    return at_ns - at_ns % NS_PER_MS;
+}
+
+void replay_timeline(const struct nemesis_record *records, size_t record_count, uint64_t start_ns,
+                     bool is_simulated, struct experiment *experiment)
+{
+    struct experiment_step *steps = memory_allocate_zeroed(record_count + 1, sizeof(*steps));
+    bool *is_merged = memory_allocate_zeroed(2 * record_count + 1, sizeof(bool));
+    struct replay replay = {records, steps, is_merged + record_count};
+    uint64_t last_ns = 0, shift_ns = 0;
+    size_t played = 0;
+    for (; played < record_count && records[played].named; played++) {
+        const struct nemesis_record *record = &records[played];
+        uint64_t at_ns = time_of(record, start_ns, is_simulated);
+        steps[played] = *record->named;
+        steps[played].at_ns = last_ns = at_ns > last_ns ? at_ns : last_ns;
+        steps[played].for_ns = 0;
+        is_merged[played] = merge(&replay, played);
+        shift_ns += record->postponed_ns;
+    }
+    experiment->duration_ns += is_simulated ? shift_ns : shift_ns - shift_ns % NS_PER_MS;
+    /* If the run has ended early, the faults that were still active keep their planned lengths. */
+    for (size_t i = played; i < record_count; i++)
+        if (records[i].is_automatic && !replay.is_over[records[i].fault])
+            steps[records[i].fault].for_ns = records[records[i].fault].step->for_ns;
+    experiment->steps = steps;
+    experiment->step_count = 0;
+    for (size_t i = 0; i < played; i++) {
+        uint64_t end_ns = steps[i].at_ns + steps[i].for_ns;
+        end_ns += is_merged[i] || steps[i].for_ns || step_ends_fault(&steps[i]) ? 0 : NS_PER_MS;
+        if (end_ns > experiment->duration_ns)
+            experiment->duration_ns = end_ns;
+        if (!is_merged[i])
+            steps[experiment->step_count++] = steps[i];
+    }
+    free(is_merged);
+}

@@ -1,0 +1,38 @@
+/* The file records the directories that relative paths refer to, so it can run from anywhere. */
+#include "chaos/run/replay_file.h"
+
+#include <stdlib.h>
+
+#include "chaos/experiment/write.h"
+#include "chaos/nemesis/replay.h"
+#include "chaos/run/directory.h"
+
+int replay_file_write(const struct account *account, struct error *error)
+{
+    const struct report *report = &account->report;
+    struct experiment replay = account->experiment;
+    struct experiment_edit network = {"cluster", "network",
+                                      experiment_network_name(replay.cluster.network)};
+    char *files = NULL, *programs = realpath(".", NULL);
+    struct text text = {0};
+    replay.seed = report->seed;
+    if (!replay.file_directory && programs) {
+        directory_of_file(account->options.file, &files, NULL);
+        replay.file_directory = files ? files : programs;
+        replay.program_directory = programs;
+    }
+    replay_timeline(report->records, report->record_count, report->start_ns, report->simulated,
+                    &replay);
+    text_append(&text, "# These are the steps of one run, as they happened.\n%s",
+                report->extra_count ? "# To repeat it, give the same arguments after --.\n" : "");
+    bool edits = report->network_given && replay.cluster.network != EXPERIMENT_ADOPT;
+    int code =
+        experiment_write(account->text, account->length, &replay, &network, edits, &text, error);
+    if (code == 0)
+        code = report_write_file(report, "replay.yaml", &text, error);
+    text_free(&text);
+    free(replay.steps);
+    free(files);
+    free(programs);
+    return code;
+}

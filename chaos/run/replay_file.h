@@ -1,0 +1,10 @@
+/* Writes replay.yaml, the experiment that repeats the steps of a run. */
+#ifndef SEVER_CHAOS_RUN_REPLAY_FILE_H
+#define SEVER_CHAOS_RUN_REPLAY_FILE_H
+
+#include "chaos/run/account.h"
+
+/* Call this after the workload has run, and only if the run has a directory. */
+int replay_file_write(const struct account *account, struct error *error);
+
+#endif

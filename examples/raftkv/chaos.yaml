@@ -1,0 +1,31 @@
+# Random faults search for bugs in Raft.
+#
+# This file has no timeline. Each seed draws its own partitions, crashes, pauses, delays, packet
+# loss and clock shifts, and aims some of them at new leaders and at nodes that have just voted.
+#
+# The lesson: consensus bugs need unlikely sequences of faults, which nobody thinks of in advance.
+# A search tries thousands of them. raftkv has 18 bugs that can be turned on (see raftkv --help):
+#     sever sim examples/raftkv/chaos.yaml --search 200                        # passes
+#     sever sim examples/raftkv/chaos.yaml --search 200 -- --bug no-truncate   # fails
+#
+# `sever run` injects the same kinds of faults into real processes.
+name: random faults
+duration: 10s
+cluster:
+  nodes: 5
+  command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
+            --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}"]
+  ports: {client: 6379, peer: 16379}
+  peers: "{name}={address}:{port.peer}"
+  leader: "role:leader"
+workload:
+  kind: register
+  clients: 10
+  keys: 2
+  rate: 150
+  timeout: 300ms
+nemesis:
+  interval: 500ms           # a little longer than raftkv's election timeout
+  quiet: 2s
+expect:
+  - linearizable

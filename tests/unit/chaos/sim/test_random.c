@@ -1,0 +1,190 @@
+/* These tests run the random nemesis and its replays in the simulator. */
+#include "tests/unit/chaos/sim/sim_fixture.h"
+
+#include <errno.h>
+
+#include "chaos/experiment/write.h"
+#include "chaos/nemesis/replay.h"
+
+#define CLUSTER(nodes)                                                                             \
+    "cluster:\n  nodes: " nodes "\n  leader: 'role:leader'\n"                                      \
+    "  command: [raftkv, --id, '{name}', --bind, '{address}', -p, '{port.client}',\n"              \
+    "            --peer-port, '{port.peer}', --peers, '{peers}', --data, '{dir}']\n"               \
+    "  ports: {client: 6379, peer: 16379}\n"                                                       \
+    "  peers: '{name}={address}:{port.peer}'\n"
+#define LIGHT "duration: 5s\nworkload: {kind: register, clients: 3, rate: 40, timeout: 300ms}\n"
+#define ALL_KINDS "faults: [partition, kill, pause, delay, loss, clock]"
+
+/* Plays the replay of a run, and asserts that it has the same history. It returns the file. */
+static char *assert_replays(const char *text, const struct played *played, uint64_t seed)
+{
+    struct experiment replay = played->experiment;
+    struct text file = {0};
+    struct played again;
+    replay_timeline(played->result.records, played->result.record_count, played->result.start_ns,
+                    true, &replay);
+    assert_int_equal(experiment_write(text, strlen(text), &replay, NULL, 0, &file, NULL), 0);
+    free(replay.steps);
+    play(file.data, seed, &again);
+    assert_false(again.experiment.nemesis.is_random);
+    assert_int_equal(again.experiment.random_faults, played->experiment.random_faults);
+    if (strcmp(text_get(&played->history), text_get(&again.history)) != 0)
+        fail_msg("seed %llu has another history in this replay:\n%s", (unsigned long long)seed,
+                 file.data);
+    forget(&again);
+    return file.data;
+}
+
+static void a_replay_has_the_same_history(void **state)
+{
+    (void)state;
+    static const char *const files[] = {
+        CLUSTER("3") LIGHT "nemesis: {quiet: 1s}\n",
+        CLUSTER("5") LIGHT "nemesis: {quiet: 0s, interval: 300ms}\n",
+        CLUSTER("3") LIGHT "nemesis: {quiet: 1s}\ntimeline:\n"
+                           "  - {at: 1s, kill: leader}\n  - {at: 1.1s, isolate: leader}\n"
+                           "  - {at: 1.5s, restart: all}\n  - {at: 3s, heal: all}\n"
+                           "  - {at: 3s, pause: follower, for: 500ms}\n",
+    };
+    for (uint64_t seed = 1; seed <= 24; seed++) {
+        struct played played;
+        play(files[seed % 3], seed, &played);
+        free(assert_replays(files[seed % 3], &played, seed));
+        forget(&played);
+    }
+}
+
+static void a_replay_names_nodes_and_gives_faults_their_lengths(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "name: t\n" CLUSTER("3") LIGHT "expect: [linearizable]\ntimeline:\n"
+                                       "  - {at: 1s, isolate: leader, name: cable}\n"
+                                       "  - {at: 1s, loss: {link: n1->n2, by: 5%}}\n"
+                                       "  - {at: 1.5s, clear: all}\n  - {at: 2s, heal: cable}\n"
+                                       "  - {at: 2.5s, pause: n1}\n  - {at: 3s, resume: n1}\n"
+                                       "  - {at: 3.5s, kill: 'n1,n2'}\n"
+                                       "  - {at: 4s, restart: n1}\n  - {at: 4.5s, restart: n2}\n";
+    struct played played;
+    play(text, 1, &played);
+    char *file = assert_replays(text, &played, 1);
+    assert_non_null(strstr(file, "  - {at: 1s, isolate: \"n"));
+    assert_non_null(strstr(file, "\", for: 1s, name: \"cable\"}\n"));
+    assert_non_null(strstr(file, "5%}, for: 500ms, name: \"loss-2\"}\n"
+                                 "  - {at: 2.5s, pause: \"n1\", for: 500ms}\n"
+                                 "  - {at: 3.5s, kill: \"n1,n2\"}\n"
+                                 "  - {at: 4s, restart: \"n1\"}\n"
+                                 "  - {at: 4.5s, restart: \"n2\"}\nexpect:"));
+    free(file);
+    forget(&played);
+}
+
+static void every_listed_kind_has_an_effect_before_the_quiet_time(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        struct played played;
+        unsigned proved = 0;
+        play(CLUSTER("3") LIGHT "nemesis: {quiet: 1s, " ALL_KINDS "}\n", seed, &played);
+        for (size_t i = 0; i < played.result.record_count; i++) {
+            const struct nemesis_record *record = &played.result.records[i];
+            assert_compare(record->done_ns - played.result.start_ns, <=, 4 * NS_PER_S);
+            assert_int_equal(record->postponed_ns, 0);
+            assert_true(record->is_automatic || record->step->for_ns);
+            if (record->proof == NEMESIS_PROVED && !record->is_automatic)
+                proved |= 1U << nemesis_kind_of(record->step);
+        }
+        assert_int_equal(proved, (1U << NEMESIS_KINDS) - 1);
+        forget(&played);
+    }
+}
+
+static void a_spared_majority_stays_connected_and_a_spared_node_untouched(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct played played;
+        play(CLUSTER("5") LIGHT "nemesis: {quiet: 0s, interval: 200ms, spare: [majority, n2]}\n",
+             seed, &played);
+        assert_compare(played.result.record_count, >, 0);
+        for (size_t i = 0; i < played.result.record_count; i++)
+            assert_false(played.result.records[i].nodes[1]);
+        for (size_t i = 0; i < played.result.periods.count; i++) {
+            const struct check_period *period = &played.result.periods.items[i];
+            assert_int_not_equal(period->side[1], CHECK_SIDE_MINORITY);
+        }
+        forget(&played);
+    }
+}
+
+static void a_cluster_and_a_nemesis_are_a_whole_experiment(void **state)
+{
+    (void)state;
+    static const char text[] = CLUSTER("1") "nemesis: {interval: 50ms, quiet: 1s}\n";
+    struct played played;
+    play(text, 1, &played);
+    assert_int_equal(played.experiment.duration_ns, 2500 * NS_PER_MS);
+    assert_int_equal(played.experiment.nemesis.kinds,
+                     1U << NEMESIS_KILL | 1U << NEMESIS_PAUSE | 1U << NEMESIS_CLOCK);
+    assert_string_equal(played.experiment.expectations[0].text, "linearizable");
+    free(assert_replays(text, &played, 1));
+    forget(&played);
+}
+
+static int refuse_loss(const void *context, const struct experiment_step *step, struct error *error)
+{
+    (void)context;
+    return nemesis_kind_of(step) == NEMESIS_LOSS ? error_set(error, -EPERM, "no loss") : 0;
+}
+
+static void an_unsupported_kind_is_refused_only_if_it_is_listed(void **state)
+{
+    (void)state;
+    static const char *const files[] = {CLUSTER("3") "nemesis: random\n",
+                                        CLUSTER("3") "nemesis: {" ALL_KINDS "}\n"};
+    for (size_t i = 0; i < 2; i++) {
+        struct experiment experiment;
+        assert_int_equal(experiment_parse(files[i], strlen(files[i]), "f", &experiment, NULL), 0);
+        assert_int_equal(nemesis_check_kinds(&experiment, refuse_loss, NULL, NULL),
+                         i ? -EOPNOTSUPP : 0);
+        assert_int_equal(experiment.nemesis.kinds,
+                         (1U << NEMESIS_KINDS) - 1 - (1U << NEMESIS_LOSS));
+        experiment_free(&experiment);
+    }
+}
+
+static void mistakes_are_refused(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {CLUSTER("3") "nemesis: chaos\n", "the nemesis must be 'random'"},
+        {CLUSTER("3") "nemesis: {faults: [kil]}\n", "unknown fault 'kil'"},
+        {CLUSTER("3") "nemesis: {spare: n4}\n", "unknown node 'n4'"},
+        {CLUSTER("2") "nemesis: {spare: [n1, n2]}\n", "every node is spared"},
+        {CLUSTER("2") "nemesis: {spare: majority}\n", "at least three nodes"},
+        {CLUSTER("1") "nemesis: {faults: partition}\n", "at least two nodes"},
+        {CLUSTER("3") "nemesis: random\nduration: 5s\n", "make the duration at least 6s"},
+        {CLUSTER("3") "nemesis: random\npaths: {files: a, programs: /}\n", "absolute path"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct experiment experiment;
+        struct error error = {0};
+        int code = experiment_parse(cases[i][0], strlen(cases[i][0]), "f", &experiment, &error);
+        if (code != -EINVAL || !strstr(error.message, cases[i][1]))
+            fail_msg("expected \"%s\", got \"%s\"", cases[i][1], error.message);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_replay_has_the_same_history),
+        cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
+        cmocka_unit_test(every_listed_kind_has_an_effect_before_the_quiet_time),
+        cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
+        cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
+        cmocka_unit_test(an_unsupported_kind_is_refused_only_if_it_is_listed),
+        cmocka_unit_test(mistakes_are_refused),
+    };
+    return cmocka_run_group_tests_name("random", tests, NULL, NULL);
+}
