@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/run/children.h"
 #include "chaos/run/run.h"
 
 static int read_network(const struct option_value *value)
@@ -20,18 +21,25 @@ static const struct option_row common_options[] = {
     {"--json", NULL, "print the verdict as one JSON object and nothing else", option_read_flag,
      AT(json)},
     {"--quiet", NULL, "print only the verdict, without the event log", option_read_flag, AT(quiet)},
+    {"--search", "N", "try N consecutive seeds and report the lowest one that fails",
+     option_read_integer, AT(search), .minimum = 1, .maximum = 1000000000},
+    {"--time", "DURATION", "search until a seed fails or this time has passed, such as 30m",
+     option_read_duration, AT(time_ns), .minimum = 1},
+    {"--jobs", "N", "run N seeds of a search at a time", option_read_integer, AT(jobs),
+     .minimum = 1, .maximum = CHILDREN_MAX},
+    {"--keep-going", NULL, "continue a search after a failure, to collect all causes",
+     option_read_flag, AT(keep_going)},
+    {"--timeout", "DURATION", "stop a seed of a search that takes longer than this",
+     option_read_duration, AT(timeout_ns), .minimum = 1},
     {0}};
 static const struct option_row run_options[] = {
     {"--network", "TYPE",
      "override the file's network: routes (proxies between loopback addresses) or lab (a network "
      "namespace for each node)",
      read_network, AT(network), GIVEN(has_network)},
+    {"--hold", NULL, "after a failure, keep the cluster running until you press Enter or Ctrl-C",
+     option_read_flag, AT(hold)},
     {0}};
-static const struct option_row sim_options[] = {
-    {"--search", "N", "try N consecutive seeds and report the lowest one that fails",
-     option_read_integer, AT(search), .minimum = 1, .maximum = 1000000000},
-    {0}};
-
 static const char notes[] = "Each ARGUMENT is appended to every node's command.\n\n"
                             "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n";
 
@@ -53,7 +61,7 @@ static const struct command_line sim_line = {
              "The nodes, the network, the clients and time are simulated, so the same seed\n"
              "always reproduces the same run. Only raftkv and apkv can be simulated. Without\n"
              "--out, no files are written.\n",
-    .options = {sim_options, common_options},
+    .options = {common_options},
     .notes = notes,
     .maximum = 1,
     .has_rest = true,
@@ -70,6 +78,16 @@ int run_parse_options(int argc, char **argv, struct run_options *options, struct
     if (words.operand_count == 0)
         return error_set(error, -EINVAL, "the experiment file is missing: write sever %s FILE",
                          argv[0]);
+    if ((options->jobs || options->keep_going || options->timeout_ns) && !run_is_search(options))
+        return error_set_at(error, -EINVAL,
+                            options->jobs         ? "--jobs"
+                            : options->keep_going ? "--keep-going"
+                                                  : "--timeout",
+                            "this option needs a search: add --search N or --time DURATION");
+    if (options->hold && run_is_search(options))
+        return error_set_at(error, -EINVAL, "--hold",
+                            "a search can't hold a cluster: search first, and then run the seed "
+                            "that fails with --seed N --hold");
     options->file = words.operands[0];
     options->extra = words.rest;
     options->extra_count = words.rest_count;

@@ -183,11 +183,15 @@ static void set_simulated(const struct report *report, json_t *verdict)
     report_append_real_command(report, &real);
     json_object_set_new(verdict, "simulated", json_true());
     json_object_set_new(verdict, "real", clean_string(text_get(&real)));
-    if (report->searched)
-        json_object_set_new(verdict, "searched",
-                            json_pack("{s:I, s:I}", "first_seed", (json_int_t)report->first_seed,
-                                      "seeds", (json_int_t)report->searched));
     text_free(&real);
+}
+
+static json_t *encode_search(const struct report *report)
+{
+    json_t *search = json_pack("{s:I, s:I}", "first_seed", (json_int_t)report->first_seed, "seeds",
+                               (json_int_t)report->searched);
+    json_object_update(search, report->search_details);
+    return search;
 }
 
 json_t *report_verdict_json(const struct report *report)
@@ -216,6 +220,8 @@ json_t *report_verdict_json(const struct report *report)
         json_object_set_new(verdict, "warnings", encode_lines(text_get(&report->warnings)));
     if (report->simulated)
         set_simulated(report, verdict);
+    if (report->searched || report->search_details)
+        json_object_set_new(verdict, "searched", encode_search(report));
     text_free(&again);
     return verdict;
 }

@@ -21,6 +21,8 @@ const char *report_outcome_name(enum report_outcome outcome)
 void report_free(struct report *report)
 {
     json_decref(report->severd_status);
+    json_decref(report->search_details);
+    text_free(&report->search_summary);
     free(report->roles);
     free(report->results);
     text_free(&report->explanation);
@@ -155,7 +157,8 @@ static void append_search(const struct report *report, enum report_outcome outco
     if (report->searched)
         append_line(out, "seeds:   %llu tried, starting at %llu: %s",
                     (unsigned long long)report->searched, (unsigned long long)report->first_seed,
-                    found[outcome]);
+                    report->search_result ? report->search_result : found[outcome]);
+    text_append(out, "%s", text_get(&report->search_summary));
 }
 
 static void append_commands(const struct report *report, struct text *out)
@@ -260,6 +263,31 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
     text_free(&body);
 }
 
+/* Returns the number of causes that a search found in other seeds than the reported one, and adds a
+ * case for each unless `cases` is NULL. A search that passes gets no such cases. */
+static size_t append_other_causes(const struct report *report, struct cases *cases)
+{
+    const json_t *causes = json_object_get(report->search_details, "causes");
+    size_t count = 0;
+    for (size_t i = 0; report_decide(report) != REPORT_PASS && i < json_array_size(causes); i++) {
+        const char *verdict, *cause, *summary;
+        json_int_t seed;
+        if (json_unpack(json_array_get(causes, i), "{s:s, s:s, s:s, s:[I]}", "verdict", &verdict,
+                        "cause", &cause, "summary", &summary, "seeds", &seed) < 0 ||
+            (uint64_t)seed == report->seed)
+            continue;
+        struct text name = {0};
+        text_append(&name, "seed %lld: %s", seed, cause);
+        bool failed = strcmp(verdict, report_outcome_name(REPORT_FAIL)) == 0;
+        if (cases)
+            append_case(cases, text_get(&name), failed ? "failure" : "error",
+                        *summary ? summary : cause, "");
+        text_free(&name);
+        count++;
+    }
+    return count;
+}
+
 static void append_cases(const struct report *report, struct text *out)
 {
     struct text again = {0}, unproved = {0};
@@ -268,8 +296,10 @@ static void append_cases(const struct report *report, struct text *out)
     append_unproved(report, &unproved);
     bool stopped = report->run_error[0] && report->results; /* or each case has it */
     size_t count = report->experiment->expectation_count;
-    struct cases cases = {
-        .report = report, .count = count + (unproved.length > 0) + stopped, .out = out};
+    struct cases cases = {.report = report,
+                          .count = count + (unproved.length > 0) + stopped +
+                                   append_other_causes(report, NULL),
+                          .out = out};
     for (size_t i = 0; i < count; i++)
         append_expectation(&cases, i, text_get(&again));
     if (unproved.length)
@@ -277,6 +307,7 @@ static void append_cases(const struct report *report, struct text *out)
                     text_get(&unproved));
     if (stopped)
         append_case(&cases, "the run got through", "error", report->run_error, text_get(&again));
+    append_other_causes(report, &cases);
     text_free(&unproved);
     text_free(&again);
 }
@@ -298,6 +329,12 @@ void report_append_junit(const struct report *report, struct text *out)
     text_append(out, "\" tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" time=\"%.3f\">\n",
                 count_text(&cases, "<testcase "), count_text(&cases, "<failure "),
                 count_text(&cases, "<error "), (double)milliseconds(report) / 1000);
-    text_append(out, "%s</testsuite>\n", text_get(&cases));
+    text_append(out, "%s", text_get(&cases));
+    if (report->search_summary.length) {
+        text_append(out, "  <system-out>");
+        html_append_text(out, text_get(&report->search_summary));
+        text_append(out, "</system-out>\n");
+    }
+    text_append(out, "</testsuite>\n");
     text_free(&cases);
 }

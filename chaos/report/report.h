@@ -44,7 +44,10 @@ struct report { /* all borrowed but what report_free says */
     bool has_html;         /* The verdict names report.html only if this is set. */
     bool simulated;
     uint64_t first_seed, searched; /* of a search; `searched` is 0 for a single seed */
-    bool network_given;            /* on the command line, not by the file */
+    const char *search_result;  /* the end of the line "seeds:"; NULL derives it from the outcome */
+    struct text search_summary; /* further lines about the search; owned */
+    json_t *search_details;     /* further fields of "searched"; NULL without a search; owned */
+    bool network_given;         /* on the command line, not by the file */
     char *const *extra_arguments;
     size_t extra_count;
     uint64_t seed;

@@ -12,6 +12,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
 #include "chaos/run/signals.h"
+#include "chaos/run/totals.h"
 #include "chaos/run/verdicts.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -128,7 +129,8 @@ int account_make_directory(struct account *account, struct error *error)
 {
     struct text slug = {0};
     directory_append_slug(account->experiment.name, &slug);
-    text_append(&slug, "-%llu", (unsigned long long)account->experiment.seed);
+    text_append(&slug, "-%s%llu", run_is_search(&account->options) ? "search-" : "",
+                (unsigned long long)account->experiment.seed);
     account->folder = directory_make(account->options.out, text_get(&slug), &account->directory,
                                      &account->absolute, error);
     text_free(&slug);
@@ -250,16 +252,30 @@ static void print_json(json_t *verdict)
     json_decref(verdict);
 }
 
-static void print_verdict(const struct account *account)
+void account_print_verdict(const struct account *account, json_t *verdict)
 {
     struct text text = {0};
     if (account->options.json) {
-        print_json(report_verdict_json(&account->report));
+        print_json(verdict);
         return;
     }
     report_append_verdict(&account->report, &text);
     printf("%s%s", account->options.quiet ? "" : "\n", text_get(&text));
     text_free(&text);
+    json_decref(verdict);
+}
+
+uint64_t account_show_progress(const struct account *account, const char *line, uint64_t elapsed_ns)
+{
+    FILE *out = account->event_log.out;
+    bool replaces = account->event_log.colour;
+    if (out && replaces)
+        fprintf(out, "\r\033[K%.*s", (int)command_width() - 1, line ? line : "");
+    else if (out && line)
+        fprintf(out, "%s\n", line);
+    fflush(stdout);
+    /* A log file gets fewer and fewer lines. */
+    return replaces ? NS_PER_S : ACCOUNT_PROGRESS_NS + elapsed_ns / 5;
 }
 
 /* They are part of the event log. --quiet omits that, so it gets them on standard error. */
@@ -284,12 +300,14 @@ enum report_outcome account_close(struct account *account)
         check_clients(report);
     if (report->history && written)
         write_before_judging(account);
-    signals_catch(false);
+    signals_catch(account->defers_signals);
     if (report->history)
         check_report(report, print_checking, account);
     if (written)
         write_verdict(account);
-    print_verdict(account);
+    account_print_verdict(account, account->options.is_seed_of_search
+                                       ? totals_describe_run(report)
+                                       : report_verdict_json(report));
     if (command_end_output(REPORT_PASS) != REPORT_PASS) {
         struct error error = {0};
         error_set(&error, -EIO, "the verdict could not be written to standard output");

@@ -18,8 +18,9 @@ struct account {
     struct report report;
     char *directory; /* as told to people; NULL: nothing is written */
     char *absolute;
-    int folder;  /* the same, open; 0: not yet */
-    int reserve; /* a file that holds disk space for the verdict; 0 or less: none */
+    bool defers_signals; /* account_close keeps catching signals, because a cluster is still up. */
+    int folder;          /* the same, open; 0: not yet */
+    int reserve;         /* a file that holds disk space for the verdict; 0 or less: none */
 };
 
 /* Prepares a zeroed account. */
@@ -39,6 +40,13 @@ void account_begin(struct account *account);
 /* Writes what is known, judges, writes and prints the verdict. Signals that come while it judges
  * end the program. */
 enum report_outcome account_close(struct account *account);
+/* Prints the verdict of the report. With --json it prints `verdict`, whose reference it takes. */
+void account_print_verdict(const struct account *account, json_t *verdict);
+/* Shows a line of progress, unless the event log is off, and returns how long to wait before the
+ * next one. On a terminal each line replaces the last, and NULL removes it. */
+#define ACCOUNT_PROGRESS_NS UINT64_C(2000000000) /* the time before the first line */
+uint64_t account_show_progress(const struct account *account, const char *line,
+                               uint64_t elapsed_ns);
 /* Tells of a run that came to nothing before there was a report. */
 void account_refuse(const struct account *account, const struct error *error);
 void account_free(struct account *account);

@@ -146,7 +146,7 @@ static void collect(struct child_process *child, struct child_result *result)
 
 static void enforce_limits(struct child_process *child, uint64_t now_ns)
 {
-    if (child->stopped_ns && now_ns - child->stopped_ns > GRACE_NS)
+    if (child->stopped_ns && now_ns > child->stopped_ns + GRACE_NS)
         kill(child->pid, SIGKILL);
     if (signals_count() || (child->timeout_ns && now_ns - child->began_ns > child->timeout_ns))
         stop(child, signals_count() > 0);
@@ -156,14 +156,14 @@ bool children_wait(struct children *children, uint64_t deadline_ns, struct child
 {
     for (uint64_t now_ns; children->count && (now_ns = monotonic_now_ns()) < deadline_ns;) {
         struct pollfd fds[CHILDREN_MAX];
-        for (size_t i = 0; i < children->count; i++) {
-            enforce_limits(&children->items[i], now_ns);
+        for (size_t i = 0; i < children->count; i++)
             fds[i] = (struct pollfd){.fd = children->items[i].output_fd, .events = POLLIN};
-        }
         uint64_t left_ms = (deadline_ns - now_ns) / NS_PER_MS + 1;
         poll(fds, children->count, left_ms < POLL_MS ? (int)left_ms : POLL_MS);
         for (size_t i = 0; i < children->count; i++) {
             struct child_process *child = &children->items[i];
+            if (child->pid > 0 && !fds[i].revents) /* One that has ended in time is not late. */
+                enforce_limits(child, now_ns);
             if (child->pid > 0 && (!fds[i].revents || read_more(child->output_fd, &child->output)))
                 continue;
             collect(child, result);
@@ -174,19 +174,22 @@ bool children_wait(struct children *children, uint64_t deadline_ns, struct child
     return false;
 }
 
+enum check_verdict children_parse_verdict(const json_t *expectation)
+{
+    const char *name = json_string_value(json_object_get(expectation, "verdict"));
+    if (name && strcmp(name, check_verdict_name(CHECK_FAIL)) == 0)
+        return CHECK_FAIL;
+    return name && strcmp(name, check_verdict_name(CHECK_PASS)) == 0 ? CHECK_PASS : CHECK_UNKNOWN;
+}
+
 enum check_verdict child_result_expectation(const struct child_result *result, const char *text)
 {
     const json_t *list = json_object_get(result->verdict, "expectations");
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *item = json_array_get(list, i);
         const char *name = json_string_value(json_object_get(item, "expectation"));
-        const char *verdict = json_string_value(json_object_get(item, "verdict"));
-        if (!name || !verdict || strcmp(name, text) != 0)
-            continue;
-        if (strcmp(verdict, check_verdict_name(CHECK_FAIL)) == 0)
-            return CHECK_FAIL;
-        if (strcmp(verdict, check_verdict_name(CHECK_PASS)) == 0)
-            return CHECK_PASS;
+        if (name && strcmp(name, text) == 0)
+            return children_parse_verdict(item);
     }
     return CHECK_UNKNOWN;
 }

@@ -47,6 +47,8 @@ struct child_result {
 void child_result_free(struct child_result *result);
 /* Returns the verdict of the expectation with this text, or CHECK_UNKNOWN if there is none. */
 enum check_verdict child_result_expectation(const struct child_result *result, const char *text);
+/* Returns the verdict of one item of the list "expectations". */
+enum check_verdict children_parse_verdict(const json_t *expectation);
 
 struct children { /* It starts zeroed, and owns nothing while `count` is 0. */
     size_t count; /* of the children whose result has not been collected */

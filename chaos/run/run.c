@@ -24,6 +24,8 @@
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/events.h"
+#include "chaos/run/hold.h"
+#include "chaos/run/search.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -47,6 +49,7 @@ struct run {
     char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
     uint64_t waiting_ns;             /* when it was printed */
     pthread_mutex_t roles_lock;
+    bool holds; /* The run has failed, and its cluster stays up after the verdict. */
 };
 
 /* ---- the event log --------------------------------------------------------------------------- */
@@ -336,8 +339,6 @@ static int play(struct run *run, struct error *error)
     if (code == 0) {
         cluster_warn_of_shared_files(run->cluster, &report->warnings);
         report->periods = nemesis_periods(run->nemesis);
-        stop_observing(run); /* of whom are left when the others have ended */
-        code = end_nodes(run, error);
     }
     if (nemesis_periods(run->nemesis)->stalled_ns)
         text_append(&report->warnings,
@@ -345,26 +346,52 @@ static int play(struct run *run, struct error *error)
                     (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
     report->history = &run->history;
     report->records = nemesis_records(run->nemesis, &report->record_count);
-    report->exits = nemesis_exits(run->nemesis, &report->exit_count);
     report->logs = run->control.logs;
+    stop_observing(run); /* It would record new roles while the nodes end one after the other. */
+    if (run->account.options.hold && !signals_count()) {
+        if (code == 0)
+            nemesis_check_exits(run->nemesis, NULL);
+        report->exits = nemesis_exits(run->nemesis, &report->exit_count);
+        run->holds = hold_has_failed(report);
+    }
+    if (code == 0)
+        code = run->holds ? nemesis_check_exits(run->nemesis, error) : end_nodes(run, error);
+    report->exits = nemesis_exits(run->nemesis, &report->exit_count);
     return code;
+}
+
+static void note_last_words(struct run *run)
+{
+    struct report *report = &run->account.report;
+    cluster_warn_of_long_logs(run->cluster, &report->warnings, report->intact_log_bytes);
+    cluster_append_client_words(run->cluster, &report->clients);
 }
 
 static void bring_down(struct run *run)
 {
     struct error error = {0};
     stop_observing(run);
-    if (run->cluster && cluster_leave(run->cluster, &error) < 0) {
+    if (!run->cluster)
+        return;
+    if (cluster_leave(run->cluster, &error) < 0) {
         command_print_error(&error);
         report_set_run_error(&run->account.report, &error);
     }
-    if (run->cluster) {
-        struct report *report = &run->account.report;
-        cluster_warn_of_long_logs(run->cluster, &report->warnings, report->intact_log_bytes);
-        cluster_append_client_words(run->cluster, &report->clients);
-        cluster_destroy(run->cluster);
-    }
+    if (!run->holds)
+        note_last_words(run);
+    cluster_destroy(run->cluster);
     run->cluster = NULL;
+}
+
+static enum report_outcome close_and_hold(struct run *run)
+{
+    note_last_words(run);
+    run->account.defers_signals = true;
+    enum report_outcome outcome = account_close(&run->account);
+    if (!signals_count())
+        hold_cluster(&run->account, run->cluster, run->nemesis, run->abort_fd);
+    bring_down(run);
+    return outcome;
 }
 
 static enum report_outcome perform(struct run *run)
@@ -375,6 +402,8 @@ static enum report_outcome perform(struct run *run)
         code = play(run, &error);
     if (code < 0)
         report_set_run_error(&run->account.report, &error);
+    if (run->holds)
+        return close_and_hold(run);
     bring_down(run);
     return account_close(&run->account);
 }
@@ -405,6 +434,8 @@ enum report_outcome run_experiment(const struct run_options *options)
     if (code == 0)
         code = account_check(account, NULL, &error);
     if (code == 0)
+        code = search_check(account, &error);
+    if (code == 0)
         code = account_make_directory(account, &error);
     if (code == 0)
         code = directory_of_file(account->options.file, &run.file_directory, &error);
@@ -414,7 +445,9 @@ enum report_outcome run_experiment(const struct run_options *options)
     } else {
         signals_catch(true);
         account_begin(account);
-        outcome = perform(&run);
+        outcome = run_is_search(options) ? (enum report_outcome)search_run(account, NULL, NULL)
+                                         : perform(&run);
+        signals_catch(false);
     }
     outcome = command_end_output(outcome);
     release(&run);

@@ -10,14 +10,25 @@ struct run_options { /* The strings are borrowed. */
     const char *out; /* NULL selects the default */
     bool has_seed;
     uint64_t seed;
-    bool simulated;  /* true for run_simulation */
-    uint64_t search; /* the number of seeds to try; 0 runs one seed without a search */
+    bool simulated; /* true for run_simulation */
+    /* A search ends after this number of seeds or this time. If both are 0, one seed is run. */
+    uint64_t search, time_ns;
+    uint64_t timeout_ns;    /* for each seed of a search; 0 selects the default */
+    unsigned jobs;          /* the number of seeds at a time; 0 selects the default */
+    bool keep_going;        /* A failure does not end the search. */
+    bool is_seed_of_search; /* The JSON verdict has the details that a search needs. */
+    bool hold;              /* The cluster of a failed run stays up until the user ends it. */
     bool has_network;
     enum experiment_network network;
     bool json, quiet;
     char **extra; /* the arguments that are appended to each node's command */
     size_t extra_count;
 };
+
+static inline bool run_is_search(const struct run_options *options)
+{
+    return options->search || options->time_ns;
+}
 
 /* Both print the event log and the verdict, or the reason why the experiment cannot run. */
 enum report_outcome run_experiment(const struct run_options *options);

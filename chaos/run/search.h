@@ -1,34 +1,23 @@
-/* Plays many seeds, several at once, and finds the one to tell: the lowest that fails; if none
- * does, the lowest that could not be run, or else that is unknown, or else the first. It is the
- * same one whoever finishes first. */
+/* Runs an experiment with consecutive seeds, several at once, until one fails or until the number
+ * of seeds or the time is used up. Each seed runs in a child process. */
 #ifndef SEVER_CHAOS_RUN_SEARCH_H
 #define SEVER_CHAOS_RUN_SEARCH_H
 
-#include <stdatomic.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "chaos/run/account.h"
 
-#include "chaos/report/report.h"
+/* Simulates a seed in a child process, and returns the result of totals_describe_run. */
+typedef json_t *search_simulate_fn(void *context, uint64_t seed);
 
-enum { SEARCH_OUTCOMES = REPORT_UNKNOWN + 1 };
+enum { SEARCH_REPLAY = -1 };
 
-struct search {
-    uint64_t first, count; /* of the seeds; not 0 */
-    /* On any of the threads. */
-    enum report_outcome (*play)(void *context, uint64_t seed);
-    void *context;
-    const atomic_bool *stop; /* becomes true: no more are begun */
-    /* Its own, zeroed. Any thread may read `played` meanwhile. */
-    atomic_uint_least64_t next, played, lowest[SEARCH_OUTCOMES]; /* lowest: and 1; 0: none */
-};
-
-struct search_result {
-    uint64_t seed;
-    enum report_outcome outcome;
-    uint64_t searched; /* how many seeds that took from the first on: of a failure, up to it */
-};
-
-/* lanes: how many threads at most. False: it was stopped before all that matter were played. */
-bool search_seeds(struct search *search, unsigned lanes, struct search_result *result);
+/* Searches as the options of a begun account say. Real runs are made if `simulate` is NULL, and
+ * their files go below the account's directory. Signals must be caught.
+ *
+ * It enters the summary and the seed to report into the account's report. If that seed can be
+ * simulated again, it returns SEARCH_REPLAY, and the caller does so and closes the account.
+ * Otherwise it prints the verdict itself, and returns an enum report_outcome. */
+int search_run(struct account *account, search_simulate_fn *simulate, void *context);
+/* Refuses options that the experiment can't be searched with. */
+int search_check(const struct account *account, struct error *error);
 
 #endif

@@ -1,6 +1,6 @@
 /* Runs an experiment in virtual time, for one seed or as a search over many. The result is printed,
  * checked and reported in the same way as that of a real run. */
-#include <errno.h>
+#include <inttypes.h>
 
 #include "chaos/run/account.h"
 #include "chaos/run/command_support.h"
@@ -8,41 +8,21 @@
 #include "chaos/run/signals.h"
 #include "chaos/run/sim_events.h"
 #include "chaos/run/sim_logs.h"
-#include "chaos/run/verdicts.h"
-#include "chaos/run/workers.h"
-#include "chaos/sim/sim.h"
+#include "chaos/run/sim_report.h"
+#include "chaos/run/totals.h"
+#include "chaos/sim/world.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
+
+enum { TURNS_PER_CLOCK_READING = 1024 };
 
 struct sim {
     struct account account;
     struct sim_setup setup;
     struct sim_result result;
     struct sim_logs logs;
-    struct search search;
-    struct search_result found;
+    uint64_t began_ns, progress_ns, turns; /* for the progress line */
 };
-
-/* ---- one seed -------------------------------------------------------------------------------- */
-
-static void play(const struct sim_setup *setup, struct sim_result *result, struct report *report)
-{
-    struct error error = {0};
-    int code = sim_run(setup, result, &error);
-    report->seed = setup->seed;
-    report->start_ns = result->start_ns;
-    report->end_ns = result->end_ns;
-    report->history = result->start_ns ? &result->history : NULL;
-    report->periods = code == 0 || code == -ECHILD ? &result->periods : NULL;
-    report->records = result->records;
-    report->record_count = result->record_count;
-    report->exits = result->exits;
-    report->exit_count = result->exit_count;
-    report->roles = memory_copy(result->roles, result->role_count, sizeof(*result->roles));
-    report->role_count = result->role_count;
-    if (code < 0)
-        report_set_run_error(report, &error);
-}
 
 static void log_line(void *context, size_t node, uint64_t at_ns, const char *line)
 {
@@ -74,79 +54,50 @@ static void print_events(struct sim *sim, uint64_t took_ns)
     text_free(&speed);
 }
 
+/* Is called in a child process, for one seed of a search. */
+static json_t *simulate_seed(void *context, uint64_t seed)
+{
+    struct sim *sim = context;
+    sim->setup.seed = seed;
+    sim_report_check(&sim->setup, &sim->result, &sim->account.report);
+    return totals_describe_run(&sim->account.report);
+}
+
+/* Is called after each turn of a node, and reads the real clock only now and then. */
+static void show_progress(void *context, const struct sim_node *node)
+{
+    struct sim *sim = context;
+    char line[128], duration[UNITS_TEXT_MAX];
+    if (++sim->turns % TURNS_PER_CLOCK_READING || monotonic_now_ns() < sim->progress_ns)
+        return;
+    uint64_t now_ns = monotonic_now_ns(), start_ns = sim->result.start_ns;
+    snprintf(line, sizeof(line), "simulated %" PRIu64 " s of %s in %" PRIu64 " s",
+             start_ns ? (sim_now(node->world) - start_ns) / NS_PER_S : 0,
+             units_format_duration(sim->account.experiment.duration_ns, duration),
+             (now_ns - sim->began_ns) / NS_PER_S);
+    sim->progress_ns = now_ns + account_show_progress(&sim->account, line, now_ns - sim->began_ns);
+}
+
 static enum report_outcome perform(struct sim *sim)
 {
     struct account *account = &sim->account;
     struct error error = {0};
-    uint64_t began_ns = monotonic_now_ns();
+    int searched =
+        run_is_search(&account->options) ? search_run(account, simulate_seed, sim) : SEARCH_REPLAY;
+    if (searched != SEARCH_REPLAY)
+        return (enum report_outcome)searched;
+    sim->began_ns = monotonic_now_ns();
+    sim->progress_ns = sim->began_ns + ACCOUNT_PROGRESS_NS;
+    sim->setup.seed = account->report.seed;
+    sim->setup.watch = (struct sim_watch){.context = sim, .node = show_progress};
     sim->setup.log = account->directory ? log_line : NULL;
     sim->setup.context = &sim->logs;
-    play(&sim->setup, &sim->result, &account->report);
-    print_events(sim, monotonic_now_ns() - began_ns);
+    sim_report_play(&sim->setup, &sim->result, &account->report);
+    account_show_progress(account, NULL, 0);
+    print_events(sim, monotonic_now_ns() - sim->began_ns);
     if (account->directory && sim_logs_write(&sim->logs, &account->report, &error) < 0)
         report_set_run_error(&account->report, &error);
     return account_close(account);
-}
-
-/* ---- many ------------------------------------------------------------------------------------ */
-
-static enum report_outcome play_seed(void *context, uint64_t seed)
-{
-    const struct sim *sim = context;
-    struct sim_setup setup = sim->setup;
-    struct sim_result result = {0};
-    struct report report = sim->account.report;
-    setup.seed = seed;
-    play(&setup, &result, &report);
-    if (report.history) {
-        check_clients(&report);
-        check_report(&report, NULL, NULL);
-    }
-    enum report_outcome outcome = report_decide(&report);
-    report_free(&report);
-    sim_result_free(&result);
-    return outcome;
-}
-
-static void print_searching(void *context, double seconds)
-{
-    struct sim *sim = context;
-    event_log_say(&sim->account.event_log, 0, EVENT_LOG_PLAIN, "tried %llu of %llu seeds in %.0f s",
-                  (unsigned long long)sim->search.played, (unsigned long long)sim->search.count,
-                  seconds);
-}
-
-static void *search_main(void *context)
-{
-    struct sim *sim = context;
-    search_seeds(&sim->search, workers_count(), &sim->found);
-    return NULL;
-}
-
-/* Puts the seed to report into the setup. If all seeds pass, no event log is printed. */
-static int search(struct sim *sim, struct error *error)
-{
-    struct account *account = &sim->account;
-    uint64_t first = sim->setup.seed, count = account->options.search;
-    atomic_bool late = false; /* stays false, because a search has no time limit */
-    if (first > INT64_MAX - count)
-        return error_set(
-            error, -EINVAL,
-            "a search of %llu seeds from %llu exceeds the largest seed: use a lower --seed",
-            (unsigned long long)count, (unsigned long long)first);
-    sim->search = (struct search){
-        .first = first, .count = count, .play = play_seed, .context = sim, .stop = signals_stop()};
-    if (!command_run_bounded(search_main, sim, &late, 0, print_searching, sim))
-        search_main(sim);
-    if (signals_count())
-        return error_set(error, -ECANCELED, "interrupted after %llu of %llu seeds",
-                         (unsigned long long)sim->search.played, (unsigned long long)count);
-    sim->setup.seed = sim->found.seed;
-    account->report.first_seed = first;
-    account->report.searched = sim->found.searched;
-    if (sim->found.outcome == REPORT_PASS)
-        account->event_log.out = NULL;
-    return 0;
 }
 
 /* ---- the command ----------------------------------------------------------------------------- */
@@ -166,13 +117,15 @@ static int prepare(struct sim *sim, struct error *error)
         code = account_check(account, NULL, error);
     if (code == 0)
         code = sim_check(&sim->setup, error);
+    if (code == 0)
+        code = search_check(account, error);
     if (code == 0 && account->options.out)
         code = account_make_directory(account, error);
     if (code < 0)
         return code;
     account_begin(account);
     signals_catch(true);
-    return account->options.search ? search(sim, error) : 0;
+    return 0;
 }
 
 enum report_outcome run_simulation(const struct run_options *options)

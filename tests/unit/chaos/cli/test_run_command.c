@@ -115,12 +115,24 @@ static void simulated_runs_have_a_search_and_no_network(void **state)
     assert_compare(options.search, ==, 0);
     assert_int_equal(PARSE("a.yaml"), 0);
     assert_false(options.simulated);
-    assert_int_equal(PARSE("a.yaml", "--search", "5"), -EINVAL);
+    assert_int_equal(PARSE("a.yaml", "--time", "2s", "--jobs", "3", "--keep-going"), 0);
+    assert_true(options.time_ns == 2000000000 && options.jobs == 3 && options.keep_going);
+    assert_int_equal(PARSE("a.yaml", "--hold", "--search", "5"), -EINVAL);
 
     static const char *const wrong[][4] = {
-        {"a.yaml", "--search"},       {"a.yaml", "--search", "0"}, {"a.yaml", "--search=many"},
-        {"a.yaml", "--search", "-3"}, {"a.yaml", "--network=lab"}, {"--search", "5"},
-        {"a.yaml", "--search=1e3"},   {"a.yaml", "--search="},
+        {"a.yaml", "--search"},
+        {"a.yaml", "--search", "0"},
+        {"a.yaml", "--search=many"},
+        {"a.yaml", "--search", "-3"},
+        {"a.yaml", "--network=lab"},
+        {"--search", "5"},
+        {"a.yaml", "--search=1e3"},
+        {"a.yaml", "--search="},
+        {"a.yaml", "--time=0s"},
+        {"a.yaml", "--jobs=2"},
+        {"a.yaml", "--keep-going"},
+        {"a.yaml", "--hold"},
+        {"a.yaml", "--search=2", "--jobs=65"},
     };
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         assert_int_equal(parse_of("sim", &options, &error, wrong[i]), -EINVAL);

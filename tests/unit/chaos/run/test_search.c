@@ -1,126 +1,173 @@
+/* Searches whose seeds are scripted, so that every outcome, a crash and a hang can be arranged. */
 #include "tests/lib/test.h"
 
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include "chaos/run/search.h"
+#include "chaos/run/totals.h"
 #include "proxy/base/monotonic.h"
 
-enum { FIRST = 5, LANES = 4 };
+enum { FIRST = 5 };
 
-static atomic_bool running; /* never stops */
+static struct account account;
 
-struct scene { /* what comes of each seed */
-    uint64_t fails, fails_too, unknown, breaks;
-    atomic_uint played;
-};
-
-static enum report_outcome play(void *context, uint64_t seed)
+/* Each letter is a seed: it passes (.), fails expectation a or b, fails a slowly (A), is not tested
+ * (n), is unknown (u), can't run (c), is killed (k) or hangs (h). All further seeds pass. */
+static json_t *describe(char letter, uint64_t seed)
 {
-    struct scene *scene = context;
-    scene->played++;
-    return seed == scene->fails || seed == scene->fails_too ? REPORT_FAIL
-           : seed == scene->unknown                         ? REPORT_UNKNOWN
-           : seed == scene->breaks                          ? REPORT_CANNOT_RUN
-                                                            : REPORT_PASS;
+    bool a = letter == 'a' || letter == 'A', b = letter == 'b', unknown = strchr("nu", letter);
+    const char *verdict = a || b ? "fail" : unknown ? "unknown" : "pass";
+    return json_pack(
+        "{s:s, s:o, s:i, s:[{s:s, s:s, s:s}, {s:s, s:s, s:s}], s:{s:{s:i}, s:i}}", "verdict",
+        letter == 'c' ? "cannot run" : verdict, "obstacle",
+        letter == 'c' ? json_sprintf("n%d is not ready (its log: %c)", (int)seed, 'a' + (int)seed)
+                      : json_null(),
+        "operations", letter == 'c' ? 0 : 10, "expectations", "expectation", "a", "verdict",
+        b ? "pass" : verdict, "summary", letter == 'n' ? "not tested: no read" : "seen",
+        "expectation", "b", "verdict", b ? "fail" : "pass", "summary", "seen", "details", "faults",
+        "kill", 2, "leader_changes", 1);
 }
 
-static struct search_result search(struct scene *scene, uint64_t count, unsigned lanes)
+static json_t *simulate(void *context, uint64_t seed)
 {
-    struct search_result result = {0};
-    struct search search = {
-        .first = FIRST, .count = count, .play = play, .context = scene, .stop = &running};
-    assert_true(search_seeds(&search, lanes, &result));
-    assert_int_equal(search.played, scene->played);
+    const char *script = context;
+    char letter = seed - FIRST < strlen(script) ? script[seed - FIRST] : (char)'.';
+    if (letter == 'k')
+        raise(SIGKILL);
+    while (letter == 'h')
+        pause();
+    if (letter == 'A') /* Higher seeds are likely to end first, which must not matter. */
+        monotonic_sleep_until(monotonic_now_ns() + 50 * NS_PER_MS);
+    return describe(letter, seed);
+}
+
+static int search(const char *script, struct run_options options)
+{
+    static struct experiment experiment = {.seed = FIRST};
+    static char name[] = "scripted";
+    char *copy = memory_copy_text(script);
+    report_free(&account.report);
+    experiment.name = name;
+    options.simulated = options.quiet = true;
+    account = (struct account){.options = options, .experiment = experiment};
+    account.report = (struct report){.experiment = &account.experiment, .file = "f.yaml"};
+    int result = search_run(&account, simulate, copy);
+    free(copy);
+    assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* No child is left. */
     return result;
 }
 
-static void all_that_pass_are_played_once(void **state)
+static void assert_summary_has(const char *words)
+{
+    if (!strstr(text_get(&account.report.search_summary), words))
+        fail_msg("no '%s' in:\n%s", words, text_get(&account.report.search_summary));
+}
+
+static void the_lowest_failure_is_reported_for_any_number_of_jobs(void **state)
 {
     (void)state;
-    for (unsigned lanes = 1; lanes <= LANES; lanes++) {
-        struct scene scene = {0};
-        struct search_result result = search(&scene, 1000, lanes);
-        assert_int_equal(result.outcome, REPORT_PASS);
-        assert_int_equal(result.seed, FIRST);
-        assert_int_equal(result.searched, 1000);
-        assert_int_equal(scene.played, 1000);
+    for (unsigned jobs = 1; jobs <= 7; jobs += 3) {
+        struct run_options options = {.search = 1000000, .jobs = jobs};
+        assert_int_equal(search(".u.Abh", options), SEARCH_REPLAY);
+        assert_int_equal(account.report.seed, FIRST + 3);
+        assert_int_equal(account.report.searched, 4);
+        assert_string_equal(
+            text_get(&account.report.search_summary),
+            "covered: 4 seeds (2 pass, 1 fail, 1 unknown), 40 operations, 4 leader changes\n"
+            "faults:  8 kill\n"
+            "cause:   fail in 1 seed (8): a\n           seed 8: seen\n"
+            "cause:   unknown in 1 seed (6): a\n           seed 6: seen\n");
     }
 }
 
-static void a_failure_outranks_all_that_came_before_it(void **state)
+static void a_search_that_keeps_going_groups_the_causes(void **state)
 {
     (void)state;
-    struct scene scene = {.breaks = 6, .unknown = 5, .fails = 42};
-    struct search_result result = search(&scene, 1000, LANES);
-    assert_int_equal(result.outcome, REPORT_FAIL);
-    assert_int_equal(result.seed, 42);
-    assert_int_equal(result.searched, 42 - FIRST + 1);
-    assert_compare(scene.played, <, 1000); /* nobody begins what can't matter */
-
-    scene = (struct scene){.unknown = 5, .breaks = 6};
-    result = search(&scene, 10, LANES);
-    assert_int_equal(result.outcome, REPORT_CANNOT_RUN);
-    assert_int_equal(result.seed, 6);
-    scene = (struct scene){.unknown = 7};
-    result = search(&scene, 10, LANES);
-    assert_int_equal(result.outcome, REPORT_UNKNOWN);
-    assert_int_equal(result.seed, 7);
-    assert_int_equal(result.searched, 10);
+    search("cabacaa.c", (struct run_options){.search = 10, .jobs = 3, .keep_going = true});
+    assert_int_equal(account.report.seed, FIRST + 1);
+    assert_int_equal(account.report.searched, 10);
+    assert_summary_has("fail in 4 seeds (6, 8, 10, ...): a\n");
+    assert_summary_has("fail in 1 seed (7): b\n");
+    assert_summary_has("cannot run in 3 seeds (5, 9, 13): n5 is not ready\n");
+    struct text junit = {0};
+    report_append_junit(&account.report, &junit);
+    assert_non_null(strstr(text_get(&junit), "tests=\"2\" failures=\"1\" errors=\"1\""));
+    assert_non_null(strstr(text_get(&junit), "name=\"seed 7: b\""));
+    text_free(&junit);
 }
 
-/* The lower of two failures ends only when the higher one is known. */
-struct race {
-    atomic_bool known;
-};
-
-static enum report_outcome play_race(void *context, uint64_t seed)
-{
-    struct race *race = context;
-    if (seed == FIRST)
-        while (!race->known)
-            monotonic_sleep_until(monotonic_now_ns() + NS_PER_US);
-    race->known |= seed == FIRST + 1;
-    return seed <= FIRST + 1 ? REPORT_FAIL : REPORT_PASS;
-}
-
-static void the_lowest_failure_is_told_whoever_ends_first(void **state)
+static void a_crash_or_a_hang_is_reported_and_the_search_goes_on(void **state)
 {
     (void)state;
-    struct race race = {0};
-    struct search_result result = {0};
-    struct search search = {
-        .first = FIRST, .count = 100, .play = play_race, .context = &race, .stop = &running};
-    assert_true(search_seeds(&search, 2, &result));
-    assert_int_equal(result.seed, FIRST);
-    assert_int_equal(result.searched, 1);
+    assert_int_equal(search(".k", (struct run_options){.search = 4}), REPORT_CANNOT_RUN);
+    assert_int_equal(account.report.seed, FIRST + 1);
+    assert_string_equal(account.report.run_error, "the run crashed (Killed)");
+    assert_summary_has("4 seeds (3 pass, 1 cannot run)");
+    assert_int_equal(search("ka", (struct run_options){.search = 4}), SEARCH_REPLAY);
+    assert_int_equal(account.report.seed, FIRST + 1);
+    struct run_options limited = {.search = 2, .jobs = 1, .timeout_ns = 10 * NS_PER_MS};
+    assert_int_equal(search("hh", limited), REPORT_CANNOT_RUN);
+    assert_summary_has("2 seeds (5, 6): the run did not end within 10ms, and was stopped\n");
 }
 
-static enum report_outcome play_and_stop(void *context, uint64_t seed)
-{
-    atomic_bool *stop = context;
-    *stop = seed == FIRST + 3;
-    return REPORT_PASS;
-}
-
-static void it_ends_when_it_is_stopped(void **state)
+static void the_time_or_a_failure_or_a_broken_setup_ends_a_search(void **state)
 {
     (void)state;
-    atomic_bool stop = false;
-    struct search_result result = {0};
-    struct search search = {.first = FIRST,
-                            .count = UINT64_MAX / 2,
-                            .play = play_and_stop,
-                            .context = &stop,
-                            .stop = &stop};
-    assert_false(search_seeds(&search, 1, &result));
-    assert_int_equal(search.played, 4);
+    struct run_options hour = {.time_ns = 3600 * NS_PER_S};
+    search("", (struct run_options){.time_ns = 1, .jobs = 1});
+    assert_int_equal(account.report.searched, 1);
+    search("..a", hour);
+    assert_int_equal(account.report.searched, 3);
+    search("cccccccccc", hour);
+    assert_int_equal(account.report.searched, 5);
+    assert_string_equal(account.report.search_result, "none could be run, so the search stopped");
+    search("cccccccccca", (struct run_options){.search = 20});
+    assert_int_equal(account.report.seed, FIRST + 10);
+}
+
+static void the_worst_seed_decides_the_outcome(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *script;
+        bool random_faults;
+        enum report_outcome outcome;
+        int seed;
+    } cases[] = {
+        {"...", false, REPORT_PASS, 0},      {".ucb", false, REPORT_FAIL, 3},
+        {".uc", true, REPORT_CANNOT_RUN, 2}, {".n", false, REPORT_UNKNOWN, 1},
+        {"n.n", true, REPORT_PASS, 1},       {"nn", true, REPORT_UNKNOWN, 0},
+        {".nu", true, REPORT_UNKNOWN, 2},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct totals totals = {.random_faults = cases[i].random_faults};
+        enum report_outcome outcome;
+        for (size_t seed = 0; cases[i].script[seed]; seed++) {
+            char letter = cases[i].script[seed];
+            json_t *verdict = describe(letter, seed);
+            outcome = letter == '.' ? REPORT_PASS : letter == 'b' ? REPORT_FAIL : REPORT_UNKNOWN;
+            totals_add(&totals, seed, letter == 'c' ? REPORT_CANNOT_RUN : outcome, verdict);
+            json_decref(verdict);
+        }
+        const json_t *chosen = totals_choose(&totals, &outcome);
+        assert_int_equal(outcome, cases[i].outcome);
+        assert_int_equal(json_integer_value(json_object_get(chosen, "seed")), cases[i].seed);
+        totals_free(&totals);
+    }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_that_pass_are_played_once),
-        cmocka_unit_test(a_failure_outranks_all_that_came_before_it),
-        cmocka_unit_test(the_lowest_failure_is_told_whoever_ends_first),
-        cmocka_unit_test(it_ends_when_it_is_stopped),
+        cmocka_unit_test(the_lowest_failure_is_reported_for_any_number_of_jobs),
+        cmocka_unit_test(a_search_that_keeps_going_groups_the_causes),
+        cmocka_unit_test(a_crash_or_a_hang_is_reported_and_the_search_goes_on),
+        cmocka_unit_test(the_time_or_a_failure_or_a_broken_setup_ends_a_search),
+        cmocka_unit_test(the_worst_seed_decides_the_outcome),
     };
     return cmocka_run_group_tests_name("search", tests, NULL, NULL);
 }

@@ -1,0 +1,116 @@
+/* Describes a held cluster, and waits until the user has finished with it. */
+#include "chaos/run/hold.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "chaos/experiment/step.h"
+#include "chaos/run/verdicts.h"
+#include "proxy/base/plain.h"
+#include "proxy/base/wait.h"
+
+bool hold_has_failed(const struct report *report)
+{
+    struct report trial = *report;
+    trial.explanation = (struct text){0};
+    check_report(&trial, NULL, NULL);
+    bool failed = report_decide(&trial) == REPORT_FAIL;
+    free(trial.results);
+    text_free(&trial.explanation);
+    return failed;
+}
+
+static void append_nodes(const struct account *account, const struct real_cluster *cluster,
+                         struct text *out)
+{
+    static const char *const states[] = {
+        [CLUSTER_DOWN] = "down", [CLUSTER_RUNNING] = "running", [CLUSTER_PAUSED] = "paused"};
+    text_append(out, "  %-10s %-8s %-21s %s\n", "node", "state", "client address", "log");
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        char address[ADDRESS_TEXT_MAX];
+        const char *name = cluster_node_name(cluster, i);
+        text_append(out, "  %-10s %-8s %-21s ", name, states[cluster_node_state(cluster, i)],
+                    address_format(&cluster_public_addresses(cluster)[i], address));
+        if (cluster_node_log_size(cluster, i) >= 0)
+            text_append(out, "%s/%s/log", account->directory, name);
+        text_append(out, "\n");
+    }
+}
+
+/* A run that reaches its end removes the partitions and link faults, but not the other faults. */
+static void append_faults(const struct real_cluster *cluster, const struct nemesis *nemesis,
+                          struct text *out)
+{
+    size_t count, record;
+    const struct nemesis_record *records = nemesis_records(nemesis, &count);
+    struct text faults = {0};
+    for (size_t i = 0; nemesis_rule(nemesis, i, &record); i++)
+        text_append(&faults, "  %s\n", records[record].step->text);
+    bool is_healed = faults.length == 0;
+    for (size_t node = 0; node < cluster_node_count(cluster); node++) {
+        const char *name = cluster_node_name(cluster, node);
+        const struct experiment_step *clock = NULL;
+        for (size_t i = 0; i < count; i++)
+            if (records[i].step->action == EXPERIMENT_CLOCK && records[i].done_ns &&
+                records[i].nodes[node])
+                clock = records[i].step;
+        if (clock && !step_ends_fault(clock))
+            text_append(&faults, "  %s has a wrong clock (%s)\n", name, clock->text);
+        if (cluster_node_state(cluster, node) == CLUSTER_DOWN)
+            text_append(&faults, "  %s is down\n", name);
+        if (cluster_node_state(cluster, node) == CLUSTER_PAUSED)
+            text_append(&faults, "  %s is paused\n", name);
+    }
+    text_append(out, "%s%s\n%s", is_healed ? "The network is healed. " : "",
+                faults.length ? "These faults are still active:" : "No fault is active.",
+                text_get(&faults));
+    text_free(&faults);
+}
+
+static void append_commands(const struct account *account, const struct real_cluster *cluster,
+                            struct text *out)
+{
+    enum experiment_network network = account->experiment.cluster.network;
+    text_append(out, "To inspect it, run these commands in another terminal:\n"
+                     "  export SEVER_URL=unix:");
+    report_append_shell_word(out, account->absolute);
+    text_append(out, "/severd.sock\n  severctl status\n");
+    if (network == EXPERIMENT_LAB)
+        text_append(out,
+                    "  severctl lab exec %s -- sh        # a shell in a node\n"
+                    "The client addresses work only inside the lab, such as in that shell.\n",
+                    cluster_node_name(cluster, 0));
+    else if (network == EXPERIMENT_ROUTES)
+        text_append(out, "The nodes are processes of this host, where the addresses work too.\n");
+    else
+        text_append(out, "For a shell in a node, use the exec command of your container engine.\n");
+}
+
+/* Without any input, as with /dev/null, only a signal ends the wait. */
+static void wait_for_user(int abort_fd)
+{
+    char byte = 0;
+    while (wait_ready(STDIN_FILENO, POLLIN, abort_fd, UINT64_MAX) == 0 &&
+           read(STDIN_FILENO, &byte, 1) == 1)
+        if (byte == '\n')
+            return;
+    wait_input(abort_fd, -1, UINT64_MAX);
+}
+
+void hold_cluster(const struct account *account, const struct real_cluster *cluster,
+                  const struct nemesis *nemesis, int abort_fd)
+{
+    struct text text = {0};
+    text_append(&text, "\nThe cluster keeps running, without the workload.\n");
+    append_nodes(account, cluster, &text);
+    append_faults(cluster, nemesis, &text);
+    append_commands(account, cluster, &text);
+    text_append(&text, "Press Enter or Ctrl-C to end the run.\n");
+    char *plain = plain_copy(text_get(&text), PLAIN_LINES);
+    fputs(plain, account->options.json ? stderr : stdout);
+    fflush(stdout);
+    free(plain);
+    text_free(&text);
+    wait_for_user(abort_fd);
+}

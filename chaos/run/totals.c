@@ -1,0 +1,253 @@
+/* A cause is an expectation that failed or is unknown, or the reason why a seed could not run. A
+ * seed that fails two expectations counts for both. Reasons that differ only in their numbers, such
+ * as those of nodes and ports, are one cause. The causes are kept as the JSON that is printed. */
+#include "chaos/run/totals.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/step.h"
+#include "chaos/nemesis/verdict.h"
+#include "proxy/base/plain.h"
+
+#define UNTESTED "not tested" /* The summary of an expectation that was not exercised begins so. */
+
+static const char *string_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+static uint64_t number_of(const json_t *object, const char *key)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, key));
+}
+
+static void increase(json_t *object, const char *key, uint64_t amount)
+{
+    json_object_set_new(object, key, json_integer((json_int_t)(number_of(object, key) + amount)));
+}
+
+/* ---- one run --------------------------------------------------------------------------------- */
+
+static json_int_t count_leader_changes(const struct report *report)
+{
+    json_int_t changes = 0;
+    size_t leader = SIZE_MAX;
+    for (size_t i = 0; i < report->role_count; i++) {
+        const struct report_role_change *change = &report->roles[i];
+        if (!verdict_is_leader(&report->experiment->cluster, change->role))
+            continue;
+        changes += leader != SIZE_MAX && change->node != leader && change->at_ns > report->start_ns;
+        leader = change->node;
+    }
+    return changes;
+}
+
+json_t *totals_describe_run(const struct report *report)
+{
+    json_t *verdict = report_verdict_json(report), *faults = json_object();
+    for (size_t i = 0; i < report->record_count; i++) {
+        const struct experiment_step *step = report->records[i].step;
+        if (report->records[i].done_ns && !step_ends_fault(step))
+            increase(faults,
+                     step->action == EXPERIMENT_FAULT ? ruleset_fault_type_name(step->fault.type)
+                                                      : step_action_name(step->action),
+                     1);
+    }
+    char *explanation = plain_copy(text_get(&report->explanation), PLAIN_LINES);
+    json_object_set_new(verdict, "details",
+                        json_pack("{s:o, s:I, s:s}", "faults", faults, "leader_changes",
+                                  count_leader_changes(report), "explanation", explanation));
+    free(explanation);
+    return verdict;
+}
+
+/* ---- adding ---------------------------------------------------------------------------------- */
+
+static bool differ_only_in_numbers(const char *a, const char *b)
+{
+    for (;; a++, b++) {
+        while (isdigit((unsigned char)*a))
+            a++;
+        while (isdigit((unsigned char)*b))
+            b++;
+        if (*a != *b || !*a)
+            return *a == *b;
+    }
+}
+
+static json_t *find_cause(const struct totals *totals, enum report_outcome outcome,
+                          const char *name)
+{
+    for (size_t i = 0; i < json_array_size(totals->causes); i++) {
+        json_t *cause = json_array_get(totals->causes, i);
+        const char *known = string_of(cause, "cause");
+        if (strcmp(string_of(cause, "verdict"), report_outcome_name(outcome)) == 0 &&
+            (outcome == REPORT_CANNOT_RUN ? differ_only_in_numbers(known, name)
+                                          : strcmp(known, name) == 0))
+            return cause;
+    }
+    return NULL;
+}
+
+static bool add_cause(struct totals *totals, const json_t *verdict, enum report_outcome outcome,
+                      const char *name, const char *summary)
+{
+    if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX && !find_cause(totals, outcome, name))
+        name = "other causes";
+    json_t *cause = find_cause(totals, outcome, name);
+    if (!cause) {
+        cause = json_pack("{s:s, s:s, s:s, s:i, s:[]}", "verdict", report_outcome_name(outcome),
+                          "cause", name, "summary", summary, "count", 0, "seeds");
+        json_array_append_new(totals->causes, cause);
+    }
+    increase(cause, "count", 1);
+    return number_of(cause, "count") <= TOTALS_EXAMPLES &&
+           json_array_append(json_object_get(cause, "seeds"), json_object_get(verdict, "seed")) ==
+               0;
+}
+
+static bool add_obstacle(struct totals *totals, const json_t *verdict)
+{
+    const char *obstacle = string_of(verdict, "obstacle");
+    const char *log = strstr(obstacle, " (its log: ");
+    char *name = memory_must(strndup(obstacle, log ? (size_t)(log - obstacle) : strlen(obstacle)));
+    bool is_example =
+        add_cause(totals, verdict, REPORT_CANNOT_RUN, *name ? name : "a fault had no effect", "");
+    free(name);
+    return is_example;
+}
+
+static bool add_expectations(struct totals *totals, json_t *verdict, enum report_outcome outcome)
+{
+    const json_t *expectations = json_object_get(verdict, "expectations");
+    bool is_example = false;
+    for (size_t i = 0; i < json_array_size(expectations); i++) {
+        const json_t *item = json_array_get(expectations, i);
+        const char *summary = string_of(item, "summary");
+        if (strcmp(string_of(item, "verdict"), report_outcome_name(outcome)) != 0)
+            continue;
+        is_example |= add_cause(totals, verdict, outcome, string_of(item, "expectation"), summary);
+        if (outcome == REPORT_UNKNOWN && !totals->undecided &&
+            strncmp(summary, UNTESTED, strlen(UNTESTED)) != 0)
+            totals->undecided = json_incref(verdict);
+    }
+    return is_example;
+}
+
+bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcome, json_t *verdict)
+{
+    const json_t *details = json_object_get(verdict, "details"), *count;
+    const char *kind;
+    if (totals->seeds++ == 0) {
+        totals->faults = json_object();
+        totals->causes = json_array();
+    }
+    json_object_set_new(verdict, "seed", json_integer((json_int_t)seed)); /* A crash has none. */
+    if (totals->counts[outcome]++ == 0)
+        totals->first[outcome] = json_incref(verdict);
+    totals->operations += number_of(verdict, "operations");
+    totals->faults_without_effect += number_of(verdict, "faults_without_effect");
+    totals->leader_changes += number_of(details, "leader_changes");
+    json_object_foreach(json_object_get(details, "faults"), kind, count)
+        increase(totals->faults, kind, (uint64_t)json_integer_value(count));
+    if (outcome == REPORT_CANNOT_RUN)
+        return add_obstacle(totals, verdict);
+    return outcome != REPORT_PASS && add_expectations(totals, verdict, outcome);
+}
+
+json_t *totals_choose(const struct totals *totals, enum report_outcome *outcome)
+{
+    bool excused = totals->random_faults && totals->counts[REPORT_PASS];
+    *outcome = totals->counts[REPORT_FAIL]         ? REPORT_FAIL
+               : totals->counts[REPORT_CANNOT_RUN] ? REPORT_CANNOT_RUN
+                                                   : REPORT_UNKNOWN;
+    json_t *verdict =
+        *outcome == REPORT_UNKNOWN && excused ? totals->undecided : totals->first[*outcome];
+    if (verdict)
+        return verdict;
+    *outcome = REPORT_PASS;
+    return totals->first[REPORT_PASS];
+}
+
+void totals_free(struct totals *totals)
+{
+    json_decref(totals->faults);
+    json_decref(totals->causes);
+    json_decref(totals->undecided);
+    for (size_t i = 0; i < TOTALS_OUTCOMES; i++)
+        json_decref(totals->first[i]);
+    *totals = (struct totals){0};
+}
+
+/* ---- printing -------------------------------------------------------------------------------- */
+
+void totals_append_counts(const struct totals *totals, struct text *out)
+{
+    text_append(out, "%" PRIu64 " pass", totals->counts[REPORT_PASS]);
+    for (enum report_outcome outcome = REPORT_FAIL; outcome <= REPORT_UNKNOWN; outcome++)
+        if (totals->counts[outcome])
+            text_append(out, ", %" PRIu64 " %s", totals->counts[outcome],
+                        report_outcome_name(outcome));
+}
+
+static const char *plural(uint64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+static void append_cause(const json_t *cause, struct text *out)
+{
+    const json_t *seeds = json_object_get(cause, "seeds");
+    uint64_t count = number_of(cause, "count");
+    text_append(out, "cause:   %s in %" PRIu64 " seed%s (", string_of(cause, "verdict"), count,
+                plural(count));
+    for (size_t i = 0; i < json_array_size(seeds); i++)
+        text_append(out, "%s%lld", i ? ", " : "", json_integer_value(json_array_get(seeds, i)));
+    text_append(out, "%s): %s\n", count > TOTALS_EXAMPLES ? ", ..." : "",
+                string_of(cause, "cause"));
+    if (*string_of(cause, "summary"))
+        text_append(out, "           seed %lld: %s\n", json_integer_value(json_array_get(seeds, 0)),
+                    string_of(cause, "summary"));
+}
+
+void totals_append_summary(const struct totals *totals, struct text *out)
+{
+    const char *kind, *separator = "";
+    const json_t *count;
+    text_append(out, "covered: %" PRIu64 " seed%s (", totals->seeds, plural(totals->seeds));
+    totals_append_counts(totals, out);
+    text_append(out, "), %" PRIu64 " operation%s, %" PRIu64 " leader change%s\nfaults:  ",
+                totals->operations, plural(totals->operations), totals->leader_changes,
+                plural(totals->leader_changes));
+    json_object_foreach(totals->faults, kind, count)
+    {
+        text_append(out, "%s%lld %s", separator, json_integer_value(count), kind);
+        separator = ", ";
+    }
+    text_append(out, "%s", *separator ? "" : "none");
+    if (totals->faults_without_effect)
+        text_append(out, "; %" PRIu64 " had no effect", totals->faults_without_effect);
+    text_append(out, "\n");
+    for (enum report_outcome outcome = REPORT_FAIL; outcome <= REPORT_UNKNOWN; outcome++)
+        for (size_t i = 0; i < json_array_size(totals->causes); i++)
+            if (strcmp(string_of(json_array_get(totals->causes, i), "verdict"),
+                       report_outcome_name(outcome)) == 0)
+                append_cause(json_array_get(totals->causes, i), out);
+}
+
+json_t *totals_json(const struct totals *totals)
+{
+    json_t *verdicts = json_object();
+    for (enum report_outcome outcome = REPORT_PASS; outcome <= REPORT_UNKNOWN; outcome++)
+        increase(verdicts, report_outcome_name(outcome), totals->counts[outcome]);
+    return json_pack("{s:o, s:I, s:I, s:o, s:I, s:o}", "verdicts", verdicts, "operations",
+                     (json_int_t)totals->operations, "leader_changes",
+                     (json_int_t)totals->leader_changes, "faults",
+                     totals->faults ? json_incref(totals->faults) : json_object(),
+                     "faults_without_effect", (json_int_t)totals->faults_without_effect, "causes",
+                     totals->causes ? json_incref(totals->causes) : json_array());
+}
