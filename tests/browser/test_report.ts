@@ -86,8 +86,11 @@ test('it can be read on a phone, in light and dark', async () => {
   const page = await open(report, {phone: true});
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({colorScheme});
-    await page.evaluate(() => new Promise(requestAnimationFrame));
-    assert.equal(await paint(page, 0.6), colorScheme === 'dark' ? DARK_BAND : BAND);
+    // The browser announces the change some frames later, and only then are the charts redrawn.
+    const band = colorScheme === 'dark' ? DARK_BAND : BAND;
+    for (let frame = 0; frame < 600 && await paint(page, 0.6) !== band; frame++)
+      await page.evaluate(() => new Promise(requestAnimationFrame));
+    assert.equal(await paint(page, 0.6), band);
     for (const [selector, property, least] of [
       ['body', 'color', 4.5], ['.ink', 'fill', 4.5], ['.dygraph-axis-label', 'color', 4.5],
       ['path.all', 'stroke', 3], ['path.minority', 'stroke', 3], ['rect.bad', 'fill', 3],
