@@ -268,6 +268,7 @@ static enum report_outcome conclude(const struct search *search, json_t *verdict
         snprintf(report->run_error, sizeof(report->run_error),
                  "interrupted after %" PRIu64 "%s seeds", search->totals.seeds, text_get(&total));
         text_free(&total);
+        report->seed = report->first_seed + search->totals.seeds; /* This one was cut short. */
         verdict = NULL;
     } else {
         restore_report(report, verdict, outcome);
@@ -306,6 +307,7 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
         .next = experiment->seed,
         .end = options->search ? experiment->seed + options->search : (uint64_t)INT64_MAX + 1,
         .began_ns = monotonic_now_ns(),
+        .totals = {.random_faults = experiment->random_faults},
     };
     if (!simulate)
         event_log_say(&account->event_log, 0, EVENT_LOG_PLAIN,

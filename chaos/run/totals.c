@@ -46,16 +46,22 @@ static json_int_t count_leader_changes(const struct report *report)
     return changes;
 }
 
+/* Returns the word that a nemesis has for this fault, or else the word of the timeline. */
+static const char *kind_name(const struct experiment_step *step)
+{
+    if (nemesis_kind_of(step) != NEMESIS_KINDS)
+        return nemesis_kind_name(nemesis_kind_of(step));
+    return step->action == EXPERIMENT_FAULT ? ruleset_fault_type_name(step->fault.type)
+                                            : step_action_name(step->action);
+}
+
 json_t *totals_describe_run(const struct report *report)
 {
     json_t *verdict = report_verdict_json(report), *faults = json_object();
     for (size_t i = 0; i < report->record_count; i++) {
         const struct experiment_step *step = report->records[i].step;
         if (report->records[i].done_ns && !step_ends_fault(step))
-            increase(faults,
-                     step->action == EXPERIMENT_FAULT ? ruleset_fault_type_name(step->fault.type)
-                                                      : step_action_name(step->action),
-                     1);
+            increase(faults, kind_name(step), 1);
     }
     char *explanation = plain_copy(text_get(&report->explanation), PLAIN_LINES);
     json_object_set_new(verdict, "details",
@@ -96,8 +102,6 @@ static json_t *find_cause(const struct totals *totals, enum report_outcome outco
 static bool add_cause(struct totals *totals, const json_t *verdict, enum report_outcome outcome,
                       const char *name, const char *summary)
 {
-    if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX && !find_cause(totals, outcome, name))
-        name = "other causes";
     json_t *cause = find_cause(totals, outcome, name);
     if (!cause) {
         cause = json_pack("{s:s, s:s, s:s, s:i, s:[]}", "verdict", report_outcome_name(outcome),
@@ -115,8 +119,11 @@ static bool add_obstacle(struct totals *totals, const json_t *verdict)
     const char *obstacle = string_of(verdict, "obstacle");
     const char *log = strstr(obstacle, " (its log: ");
     char *name = memory_must(strndup(obstacle, log ? (size_t)(log - obstacle) : strlen(obstacle)));
-    bool is_example =
-        add_cause(totals, verdict, REPORT_CANNOT_RUN, *name ? name : "a fault had no effect", "");
+    const char *cause = *name ? name : "a fault had no effect";
+    if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX &&
+        !find_cause(totals, REPORT_CANNOT_RUN, cause))
+        cause = "other reasons";
+    bool is_example = add_cause(totals, verdict, REPORT_CANNOT_RUN, cause, "");
     free(name);
     return is_example;
 }

@@ -8,7 +8,7 @@
 
 enum {
     TOTALS_OUTCOMES = REPORT_UNKNOWN + 1,
-    TOTALS_CAUSES_MAX = 20, /* Further causes are counted together, once for each outcome. */
+    TOTALS_CAUSES_MAX = 20, /* After so many, new reasons for "cannot run" count as one. */
     TOTALS_EXAMPLES = 3,    /* the number of seeds that are named for each cause */
 };
 

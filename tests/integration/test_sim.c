@@ -103,6 +103,8 @@ static void seeds_that_all_pass_are_counted(void **state)
     const char *const search[] = {"--seed=7", "--search=20", NULL};
     expect_code(simulate("apkv/split.yaml", NULL, search, &output), PASS, &output);
     assert_non_null(strstr(text_get(&output), "seeds:   20 tried, starting at 7: all pass\n"));
+    assert_non_null(strstr(text_get(&output), "covered: 20 seeds (20 pass), "));
+    assert_non_null(strstr(text_get(&output), "faults:  20 partition"));
     assert_null(strstr(text_get(&output), "leads"));
     text_free(&output);
 }
@@ -138,6 +140,18 @@ static void a_search_ends_when_it_is_interrupted(void **state)
     text_free(&output);
 }
 
+static void a_long_simulation_shows_its_progress(void **state)
+{
+    (void)state;
+    char file[256];
+    struct child child;
+    write_experiment("long.yaml", head, "duration: 10h\nexpect: [linearizable]\n");
+    const char *const argv[] = {sever, "sim", path_of(file, sizeof(file), "long.yaml", ""), NULL};
+    start_program(&child, argv);
+    await_line(&child, " s of 36000s in ");
+    child_kill(&child);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +160,7 @@ int main(void)
         cmocka_unit_test(seeds_that_all_pass_are_counted),
         cmocka_unit_test(what_cannot_be_simulated_says_so),
         cmocka_unit_test(a_search_ends_when_it_is_interrupted),
+        cmocka_unit_test(a_long_simulation_shows_its_progress),
     };
     return cmocka_run_group_tests_name("sim", tests, sever_set_up, sever_tear_down);
 }

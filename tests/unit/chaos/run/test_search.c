@@ -160,6 +160,26 @@ static void the_worst_seed_decides_the_outcome(void **state)
     }
 }
 
+static void many_reasons_for_not_running_do_not_hide_a_failure(void **state)
+{
+    (void)state;
+    struct totals totals = {0};
+    struct text summary = {0};
+    for (uint64_t seed = 0; seed < 26; seed++) {
+        json_t *verdict = describe('b', seed);
+        json_object_set_new(verdict, "obstacle", json_sprintf("reason %c", 'a' + (int)seed));
+        bool is_example =
+            totals_add(&totals, seed, seed < 25 ? REPORT_CANNOT_RUN : REPORT_FAIL, verdict);
+        assert_int_equal(is_example, seed < TOTALS_CAUSES_MAX + TOTALS_EXAMPLES || seed == 25);
+        json_decref(verdict);
+    }
+    totals_append_summary(&totals, &summary);
+    assert_non_null(strstr(text_get(&summary), "in 5 seeds (20, 21, 22, ...): other reasons\n"));
+    assert_non_null(strstr(text_get(&summary), "fail in 1 seed (25): b\n"));
+    text_free(&summary);
+    totals_free(&totals);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_crash_or_a_hang_is_reported_and_the_search_goes_on),
         cmocka_unit_test(the_time_or_a_failure_or_a_broken_setup_ends_a_search),
         cmocka_unit_test(the_worst_seed_decides_the_outcome),
+        cmocka_unit_test(many_reasons_for_not_running_do_not_hide_a_failure),
     };
     return cmocka_run_group_tests_name("search", tests, NULL, NULL);
 }
