@@ -5,6 +5,7 @@
 #include "chaos/cli/commands.h"
 #include "chaos/run/children.h"
 #include "chaos/run/run.h"
+#include "proxy/base/monotonic.h"
 
 static int read_network(const struct option_value *value)
 {
@@ -16,6 +17,12 @@ static int read_network(const struct option_value *value)
 static const struct option_row common_options[] = {
     {"--seed", "N", "use this seed for all random choices instead of the file's",
      option_read_integer, AT(seed), GIVEN(has_seed)},
+    {"--set", "NAME=VALUE", "give a variable of 'vars' or 'matrix' this value; may be repeated",
+     option_read_list, AT(overrides.assignments),
+     .count = offsetof(struct run_options, overrides.assignment_count)},
+    {"--duration", "TIME", "run the workload for this long instead of the file's duration",
+     option_read_duration, AT(overrides.duration_ns), .minimum = 100 * NS_PER_MS,
+     .maximum = 24 * 3600 * NS_PER_S},
     {"--out", "DIR", "write the report, history and logs to this new or empty directory",
      option_read_nonempty, AT(out)},
     {"--json", NULL, "print the verdict as one JSON object and nothing else", option_read_flag,

@@ -8,10 +8,14 @@
 #include <stdlib.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/variables.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
-enum { NAME_MAX_BYTES = 200 };
+enum { NAME_MAX_BYTES = 200, REQUIREMENTS_MAX = 16 };
+
+static const struct experiment_overrides no_overrides;
 
 static int read_paths(const struct reader *reader, const struct document_node *map)
 {
@@ -81,10 +85,34 @@ static int read_sections(const struct reader *reader, const struct document_node
     return result;
 }
 
+/* Reads `expected` and `requires`, which only `sever test` acts on. */
+static int read_suite_keys(const struct reader *reader, const struct document_node *root)
+{
+    static const char *const verdicts[] = {"pass", "fail"};
+    const struct document_node *expected = document_get(root, "expected");
+    const struct document_node *list = document_get(root, "requires");
+    struct experiment_words *commands = &reader->experiment->requirements;
+    const char *text;
+    unsigned verdict = 0;
+    int result = expected ? reader_line(reader, expected, "expected", NAME_MAX_BYTES, &text) : 0;
+    if (!result && expected)
+        result = reader_one_of(reader, expected, "expected verdict", verdicts, 2, &verdict);
+    reader->experiment->expected_to_fail = verdict == 1;
+    if (!result && list)
+        result = reader_check_list(reader, list, "requires", 1, REQUIREMENTS_MAX);
+    for (size_t i = 0; list && i < list->count && !result; i++) {
+        result = reader_line(reader, list->items[i], "a requirement", READER_ARGUMENT_MAX, &text);
+        if (!result)
+            ARRAY_APPEND(commands->items, commands->count, memory_copy_text(text));
+    }
+    return result;
+}
+
 static int read_root(const struct reader *reader, const struct document *document)
 {
-    static const char *const keys[] = {"name", "duration", "cluster", "workload", "expect",
-                                       "seed", "timeline", "nemesis", "replay",   "paths"};
+    static const char *const keys[] = {"name", "duration", "cluster",  "workload", "expect",
+                                       "seed", "timeline", "nemesis",  "replay",   "paths",
+                                       "vars", "matrix",   "expected", "requires"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 5 };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;
@@ -98,10 +126,12 @@ static int read_root(const struct reader *reader, const struct document *documen
     reader->experiment->cluster.speaks = true;
     if (!result)
         result = read_head(reader, root);
+    if (!result)
+        result = read_suite_keys(reader, root);
     return result ? result : read_sections(reader, root);
 }
 
-/* What else the file holds is for `sever run`. */
+/* The rest of the file is only for `sever run`. */
 static int read_cluster_alone(const struct reader *reader, const struct document *document)
 {
     const struct document_node nothing = {.line = 1, .column = 1};
@@ -122,6 +152,7 @@ static int read_cluster_alone(const struct reader *reader, const struct document
 }
 
 static int parse(const char *text, size_t length, const char *file,
+                 const struct experiment_overrides *overrides,
                  const struct experiment_adoption *adoption, struct experiment *experiment,
                  int (*read)(const struct reader *, const struct document *), struct error *error)
 {
@@ -135,7 +166,9 @@ static int parse(const char *text, size_t length, const char *file,
     int result = document_parse(text, length, file, &document, error);
     if (result)
         return result;
-    result = read(&reader, &document);
+    result = variables_apply(&reader, overrides, &document);
+    if (!result)
+        result = read(&reader, &document);
     document_free(&document);
     if (result)
         experiment_free(experiment);
@@ -145,14 +178,22 @@ static int parse(const char *text, size_t length, const char *file,
 int experiment_parse(const char *text, size_t length, const char *file,
                      struct experiment *experiment, struct error *error)
 {
-    return parse(text, length, file, NULL, experiment, read_root, error);
+    return parse(text, length, file, &no_overrides, NULL, experiment, read_root, error);
 }
 
 int experiment_parse_adopted(const char *text, size_t length, const char *file,
                              const struct experiment_adoption *adoption,
                              struct experiment *experiment, struct error *error)
 {
-    return parse(text, length, file, adoption, experiment, read_root, error);
+    return parse(text, length, file, &no_overrides, adoption, experiment, read_root, error);
+}
+
+int experiment_parse_with(const char *text, size_t length, const char *file,
+                          const struct experiment_overrides *overrides,
+                          const struct experiment_adoption *adoption, struct experiment *experiment,
+                          struct error *error)
+{
+    return parse(text, length, file, overrides, adoption, experiment, read_root, error);
 }
 
 int experiment_read(const struct document *document, const char *file,
@@ -160,7 +201,11 @@ int experiment_read(const struct document *document, const char *file,
 {
     *experiment = (struct experiment){0};
     struct reader reader = {.file = file, .error = error, .experiment = experiment};
-    int result = read_root(&reader, document);
+    struct document resolved = {.root = document->root}; /* It owns only the nodes that it adds. */
+    int result = variables_apply(&reader, &no_overrides, &resolved);
+    if (!result)
+        result = read_root(&reader, &resolved);
+    document_free(&resolved);
     if (result)
         experiment_free(experiment);
     return result;
@@ -169,7 +214,7 @@ int experiment_read(const struct document *document, const char *file,
 int experiment_parse_cluster(const char *text, size_t length, const char *file,
                              struct experiment *experiment, struct error *error)
 {
-    return parse(text, length, file, NULL, experiment, read_cluster_alone, error);
+    return parse(text, length, file, &no_overrides, NULL, experiment, read_cluster_alone, error);
 }
 
 static void free_words(struct experiment_words *words)
@@ -220,6 +265,8 @@ void experiment_free(struct experiment *experiment)
         experiment_free_step(&experiment->steps[i]);
     for (size_t i = 0; i < experiment->expectation_count; i++)
         free(experiment->expectations[i].text);
+    free_words(&experiment->requirements);
+    free_words(&experiment->assignments);
     free(experiment->steps);
     free(experiment->expectations);
     free(experiment->name);

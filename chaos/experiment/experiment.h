@@ -30,6 +30,8 @@ enum {
     EXPERIMENT_MIX_MAX = 3,       /* different things that a workload's client does */
     EXPERIMENT_VARIABLES_MAX = 4, /* that stand for an operation in a question */
     EXPERIMENT_PREFIX_MAX = 24,
+    EXPERIMENT_VARS_MAX = 32, /* the variables of `vars` and `matrix` together */
+    EXPERIMENT_COMBINATIONS_MAX = 256,
 };
 
 /* What each is like: type.h. */
@@ -255,6 +257,11 @@ struct experiment {
     size_t step_count;
     struct experiment_expectation *expectations;
     size_t expectation_count;
+    bool expected_to_fail;
+    struct experiment_words requirements; /* shell commands, which are not templates */
+    size_t combination_count;             /* of the matrix; it is 1 without a matrix */
+    struct experiment_words assignments;  /* "NAME=VALUE" for each value from --set or the matrix */
+    bool duration_given;                  /* The duration comes from --duration. */
     /* The faults are random, or replay random ones. A single fault may then have no effect, a crash
      * is a failure, and liveness is checked only while the cluster owes it. */
     bool random_faults;
@@ -274,6 +281,18 @@ struct experiment_adoption {
 int experiment_parse_adopted(const char *text, size_t length, const char *file,
                              const struct experiment_adoption *adoption,
                              struct experiment *experiment, struct error *error);
+/* These settings from the command line change a file's meaning. The strings are borrowed. */
+struct experiment_overrides {
+    const char *assignments[EXPERIMENT_VARS_MAX]; /* "NAME=VALUE"; the last one for a name wins */
+    size_t assignment_count;
+    uint64_t duration_ns; /* 0 keeps the file's duration. */
+    size_t combination;   /* the index of a combination of the matrix */
+};
+/* Works like experiment_parse_adopted, with overrides. `adoption` may be NULL. */
+int experiment_parse_with(const char *text, size_t length, const char *file,
+                          const struct experiment_overrides *overrides,
+                          const struct experiment_adoption *adoption, struct experiment *experiment,
+                          struct error *error);
 /* As experiment_parse, of a text that is a tree already (document.h). */
 struct document;
 int experiment_read(const struct document *document, const char *file,

@@ -6,6 +6,7 @@
 
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/step.h"
+#include "chaos/experiment/variables.h"
 #include "proxy/base/units.h"
 
 /* Leaves out the quotes only where the result is certain to be the same string. */
@@ -83,8 +84,12 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
 {
     struct document document;
     int code = document_parse(text, length, experiment->name, &document, error);
-    if (code < 0)
+    if (code == 0)
+        code = variables_restore(experiment, &document, error);
+    if (code < 0) {
+        document_free(&document);
         return code;
+    }
     const struct document_node *root = document.root, *workload = document_get(root, "workload");
     append_head(out, experiment);
     append_section(out, "cluster", document_get(root, "cluster"), edits, edit_count);

@@ -11,6 +11,7 @@
 #include "chaos/report/html/html.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
+#include "proxy/base/units.h"
 
 const char *report_outcome_name(enum report_outcome outcome)
 {
@@ -66,11 +67,24 @@ enum report_outcome report_decide(const struct report *report)
     return worst == CHECK_PASS ? REPORT_PASS : REPORT_UNKNOWN;
 }
 
+void report_append_overrides(const struct experiment *experiment, struct text *out)
+{
+    char duration[UNITS_TEXT_MAX];
+    for (size_t i = 0; i < experiment->assignments.count; i++) {
+        text_append(out, " --set ");
+        report_append_shell_word(out, experiment->assignments.items[i]);
+    }
+    if (experiment->duration_given)
+        text_append(out, " --duration %s",
+                    units_format_duration(experiment->duration_ns, duration));
+}
+
 static void append_command(const struct report *report, const char *verb, struct text *out)
 {
     text_append(out, "sever %s ", verb);
     report_append_shell_word(out, report->file);
     text_append(out, " --seed %llu", (unsigned long long)report->seed);
+    report_append_overrides(report->experiment, out);
     if (report->network_given)
         text_append(out, " --network %s",
                     experiment_network_name(report->experiment->cluster.network));

@@ -83,6 +83,8 @@ size_t report_count_unproved(const struct report *report);
 /* The command that runs it again, quoted for a shell; and of a simulated one, for real. */
 void report_append_command(const struct report *report, struct text *out);
 void report_append_real_command(const struct report *report, struct text *out);
+/* Appends the options --set and --duration that reproduce the experiment, each after a space. */
+void report_append_overrides(const struct experiment *experiment, struct text *out);
 
 /* What `--json` prints: name, seed, outcome, expectations, faults, files. New reference. */
 json_t *report_verdict_json(const struct report *report);

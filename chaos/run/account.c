@@ -44,6 +44,20 @@ static int check_options(const struct account *account, struct error *error)
     return 0;
 }
 
+/* A run uses only one combination of a matrix, which must not look like a test of all of them. */
+static void print_combination(const struct account *account)
+{
+    const struct experiment *experiment = &account->experiment;
+    struct text values = {0};
+    if (experiment->combination_count < 2 || account->options.json)
+        return;
+    report_append_overrides(experiment, &values);
+    command_print_line(stderr,
+                       "sever: running one combination of the matrix (%s); sever test runs all",
+                       text_get(&values) + (values.length > 0));
+    text_free(&values);
+}
+
 int account_read(struct account *account, struct error *error)
 {
     struct run_options *options = &account->options;
@@ -54,10 +68,12 @@ int account_read(struct account *account, struct error *error)
     code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &account->text, &account->length,
                              error);
     if (code == 0)
-        code = experiment_parse(account->text, account->length, options->file, &account->experiment,
-                                error);
+        code = experiment_parse_with(account->text, account->length, options->file,
+                                     &options->overrides, NULL, &account->experiment, error);
     if (code == 0)
         code = check_options(account, error);
+    if (code == 0)
+        print_combination(account);
     if (options->has_seed)
         account->experiment.seed = options->seed;
     if (options->has_network)
@@ -69,8 +85,8 @@ int account_adopt(struct account *account, const struct experiment_adoption *ado
                   struct error *error)
 {
     struct experiment whole;
-    int code = experiment_parse_adopted(account->text, account->length, account->options.file,
-                                        adoption, &whole, error);
+    int code = experiment_parse_with(account->text, account->length, account->options.file,
+                                     &account->options.overrides, adoption, &whole, error);
     if (code < 0)
         return code;
     whole.seed = account->experiment.seed;

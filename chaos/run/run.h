@@ -18,6 +18,7 @@ struct run_options { /* The strings are borrowed. */
     bool keep_going;        /* A failure does not end the search. */
     bool is_seed_of_search; /* The JSON verdict has the details that a search needs. */
     bool hold;              /* The cluster of a failed run stays up until the user ends it. */
+    struct experiment_overrides overrides;
     bool has_network;
     enum experiment_network network;
     bool json, quiet;

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/unit/chaos/experiment/round_trip.h"
@@ -18,8 +19,40 @@ const char *__lsan_default_suppressions(void)
     return "leak:libfyaml";
 }
 
+/* The text after a NUL is the value of a --set. The assignments that an experiment records must
+ * select the same values again, as the `again:` line does. */
+static void try_overrides(const char *data, size_t size)
+{
+    size_t length = strnlen(data, size);
+    char *assignment = length < size ? strndup(data + length + 1, size - length - 1) : NULL;
+    struct experiment_overrides overrides = {{assignment}, .assignment_count = assignment != NULL};
+    struct experiment first, chosen, again;
+    struct error error = {0};
+    if (experiment_parse_with(data, length, "f", &overrides, NULL, &first, &error) < 0) {
+        assert(error.message[0] && error.place[0]);
+        free(assignment);
+        return;
+    }
+    assert(first.combination_count > 0 && first.combination_count <= EXPERIMENT_COMBINATIONS_MAX);
+    overrides.combination = size % first.combination_count;
+    if (experiment_parse_with(data, length, "f", &overrides, NULL, &chosen, NULL) == 0) {
+        overrides = (struct experiment_overrides){.assignment_count = chosen.assignments.count};
+        for (size_t i = 0; i < chosen.assignments.count; i++)
+            overrides.assignments[i] = chosen.assignments.items[i];
+        int result = experiment_parse_with(data, length, "f", &overrides, NULL, &again, NULL);
+        assert(result == 0 && strcmp(again.name, chosen.name) == 0);
+        assert(again.cluster.node_count == chosen.cluster.node_count);
+        experiment_free(&again);
+        experiment_free(&chosen);
+    }
+    experiment_free(&first);
+    free(assignment);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    if (memmem(data, size, "{var.", 5))
+        try_overrides((const char *)data, size);
     struct experiment experiment;
     struct error error = {0};
     int result = experiment_parse((const char *)data, size, "f", &experiment, &error);

@@ -1,0 +1,24 @@
+/* An experiment can declare variables with the keys `vars` and `matrix`, and refer to them as
+ * {var.NAME}. They are replaced in the parsed document, before any section is read, so a value
+ * can't change the document's structure. A file with neither key is left as it is. */
+#ifndef SEVER_CHAOS_EXPERIMENT_VARIABLES_H
+#define SEVER_CHAOS_EXPERIMENT_VARIABLES_H
+
+#include "chaos/experiment/experiment.h"
+
+struct document;
+struct reader;
+
+/* Replaces the document's root with a tree in which the variables and the duration have their final
+ * values, and which has no `vars` or `matrix`. Sets the assignments, the number of combinations and
+ * duration_given in reader->experiment. Returns 0 or -EINVAL. */
+int variables_apply(const struct reader *reader, const struct experiment_overrides *overrides,
+                    struct document *document);
+/* Does the same with the values that the experiment, which was read from this document, has got. */
+int variables_restore(const struct experiment *experiment, struct document *document,
+                      struct error *error);
+
+/* Returns true if the document has a variable for this "NAME=VALUE". */
+bool variables_declare(const struct document *document, const char *assignment);
+
+#endif

@@ -1,0 +1,181 @@
+/* These tests cover `vars`, `matrix`, the overrides from the command line, and the keys for suites. */
+#include "tests/unit/chaos/experiment/refusals.h"
+
+#include "proxy/base/monotonic.h"
+
+#define HEAD                                                                                       \
+    "name: test\nduration: 10s\nworkload: {kind: register, clients: 2}\nexpect: [linearizable]\n"
+#define CLUSTER(keys) "cluster: {nodes: 1, ports: {client: 1}, " keys "}\n"
+
+static const char good[] = "vars: {size: 3, flag: slow}\n"
+                           "name: test {var.size}\n"
+                           "duration: 10s\n"
+                           "cluster:\n"
+                           "  nodes: \"{var.size}\"\n"
+                           "  command: db --mode={var.flag} {port.client}\n"
+                           "  ports: {client: 6379}\n"
+                           "workload: {kind: register, clients: 2}\n"
+                           "timeline: [{at: 2s, isolate: \"n{var.size}\"}]\n"
+                           "expect: [linearizable]\n";
+
+static int parse_with(const char *text, struct experiment_overrides overrides,
+                      struct experiment *experiment, struct error *error)
+{
+    return experiment_parse_with(text, strlen(text), "f.yaml", &overrides, NULL, experiment, error);
+}
+
+static void assert_words(const struct experiment_words *words, const char *expected)
+{
+    struct text joined = {0};
+    for (size_t i = 0; i < words->count; i++)
+        text_append(&joined, "<%s>", words->items[i]);
+    assert_string_equal(text_get(&joined), expected);
+    text_free(&joined);
+}
+
+static void assert_command(const char *text, const char *assignment, const char *expected)
+{
+    struct experiment experiment;
+    struct error error = {0};
+    if (parse_with(text,
+                   (struct experiment_overrides){{assignment}, .assignment_count = !!assignment},
+                   &experiment, &error))
+        fail_msg("%s: %s", error.place, error.message);
+    assert_words(&experiment.cluster.launches[0].command, expected);
+    experiment_free(&experiment);
+}
+
+static void the_command_line_overrides_the_file(void **state)
+{
+    (void)state;
+    struct experiment experiment;
+    struct error error = {0};
+    struct experiment_overrides overrides = {
+        {"size=4", "size=5"}, .assignment_count = 2, .duration_ns = 3 * NS_PER_S};
+    assert_command(good, NULL, "<db><--mode=slow><{port.client}>");
+    assert_int_equal(parse_with(good, overrides, &experiment, &error), 0);
+    assert_string_equal(experiment.name, "test 5");
+    assert_int_equal(experiment.cluster.node_count, 5);
+    assert_string_equal(experiment.steps[0].groups[0].members[0].name, "n5");
+    assert_int_equal(experiment.duration_ns, 3 * NS_PER_S);
+    assert_words(&experiment.assignments, "<size=5>");
+    experiment_free(&experiment);
+
+    overrides.duration_ns = NS_PER_S; /* The step would come after the end. */
+    assert_int_equal(parse_with(good, overrides, &experiment, &error), -EINVAL);
+    assert_string_equal(error.place, "f.yaml:9:17");
+    static const char *const wrong[] = {"sise=3", "size", "=3", "flag=\xff"};
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+        overrides = (struct experiment_overrides){{wrong[i]}, .assignment_count = 1};
+        assert_int_equal(parse_with(good, overrides, &experiment, &error), -EINVAL);
+        assert_string_equal(error.place, "--set");
+    }
+}
+
+static void a_value_stays_text(void **state)
+{
+    (void)state;
+    assert_command(good, "flag=a b, c: [d] # 'e $f\n- *g",
+                   "<db><--mode=a b, c: [d] # 'e $f\n- *g><{port.client}>");
+    assert_command(good, "flag={var.size}", "<db><--mode={var.size}><{port.client}>");
+    assert_command(HEAD "vars: {x: 1}\n" CLUSTER("command: \"sh -c 'db {var.x}' {var.x}\""),
+                   "x=a; b", "<sh><-c><db 'a; b'><a; b>");
+    struct experiment experiment;
+    assert_int_equal(parse(HEAD "vars: {x: a b}\nrequires: [\"test -e {var.x}\"]\n" CLUSTER(
+                               "command: db, environment: {run: \"{var.x}\"}, system: client, "
+                               "client: {read: \"get {var.x}\", write: \"put {value}\", cas: "
+                               "\"cas {from} {to}\"}"),
+                           &experiment, NULL),
+                     0);
+    assert_string_equal(experiment.cluster.client.requests[EXPERIMENT_REQUEST_READ].command,
+                        "get 'a b'");
+    assert_string_equal(experiment.cluster.environment[0].value, "a b");
+    assert_words(&experiment.requirements, "<test -e 'a b'>");
+    experiment_free(&experiment);
+}
+
+static void other_braces_and_dollars_keep_their_meaning(void **state)
+{
+    (void)state;
+    assert_command(HEAD CLUSTER("command: [db, \"{var.x}\"]"), NULL, "<db><{var.x}>");
+    assert_command(HEAD "vars: {x: 1}\n" CLUSTER(
+                       "command: [db, \"$x ${x} ${var.x} {{var.x}} {name} {a:{var.x}}\"]"),
+                   NULL, "<db><$x ${x} ${var.x} {{var.x}} {name} {a:1}>");
+    assert_command(HEAD "vars: {x: 1}\n" CLUSTER("command: [db, &a \"{var.x}\", *a]"), "x={var.x}!",
+                   "<db><{var.x}!><{var.x}!>");
+}
+
+static void assert_combinations(const char *text, const char *const *expected, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct experiment experiment;
+        assert_int_equal(
+            parse_with(text, (struct experiment_overrides){.combination = i}, &experiment, NULL),
+            0);
+        assert_int_equal(experiment.combination_count, count);
+        assert_words(&experiment.assignments, expected[i]);
+        experiment_free(&experiment);
+    }
+}
+
+static void a_matrix_has_every_combination(void **state)
+{
+    (void)state;
+#define USES CLUSTER("command: \"db {var.a} {var.b}\"")
+    assert_combinations(HEAD USES "matrix: {a: [1, 2], b: [x, y, z]}",
+                        (const char *[]){"<a=1><b=x>", "<a=2><b=x>", "<a=1><b=y>", "<a=2><b=y>",
+                                         "<a=1><b=z>", "<a=2><b=z>"},
+                        6);
+    assert_combinations(HEAD USES "vars: {a: 1, b: x}\nmatrix: [{}, {a: 2}, {b: y}]",
+                        (const char *[]){"<a=1><b=x>", "<a=2><b=x>", "<a=1><b=y>"}, 3);
+}
+
+static void mistakes_are_refused_with_their_place(void **state)
+{
+    (void)state;
+#define TEN "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"
+    static const struct refusal refusals[] = {
+        {"{var.flag}", "{var.flog}",
+         "6:12: unknown variable 'flog': the file declares the variables size, flag"},
+        {"{var.flag}", "x",
+         "1:17: the variable 'flag' is never used: write {var.flag} in a value, or remove the "
+         "variable"},
+        {"test {var.size}", "test {var.size",
+         "2:7: '{var.size' is not a reference: write {var.NAME}"},
+        {"\"{var.size}\"", "{var.size}",
+         "5:11: a variable can't be used as a key; a value that begins with '{' needs quotes, as "
+         "in "
+         "\"{var.NAME}\""},
+        {"size: 3", "size: 64",
+         "5:10: '64' is not a valid number of nodes: write a whole number from 1 to 63"},
+        {"slow", "[a, b]", "1:23: a variable needs a single value, such as 3, fast or \"\""},
+        {"slow", "\"{var.size}\"", "1:23: a variable can't refer to another variable"},
+        {"flag: slow", "a.b: 1",
+         "1:17: a variable's name must have 1 to 63 letters, digits, '_' or '-'"},
+        {"{size: 3, flag: slow}", "[]", "1:7: vars must be a map, such as {nodes: 3}"},
+        {"name:", "matrix: {size: [3]}\nname:",
+         "2:10: 'size' is in both 'vars' and 'matrix': keep one of them"},
+        {"name:", "matrix: {a: []}\nname:",
+         "2:13: a variable of the matrix has 0 entries, but must have 1 to 256"},
+        {"name:", "matrix: {a: " TEN ", b: " TEN ", c: " TEN "}\nname:",
+         "2:9: the matrix has more than 256 combinations"},
+        {"name:", "matrix: [{}, {a: 1}]\nname:",
+         "2:15: unknown variable 'a': the file declares the variables size, flag"},
+        {"name:", "expected: unknown\nname:",
+         "2:11: unknown expected verdict 'unknown': write pass or fail"},
+    };
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+        assert_refused(good, &refusals[i]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_command_line_overrides_the_file),
+        cmocka_unit_test(a_value_stays_text),
+        cmocka_unit_test(other_braces_and_dollars_keep_their_meaning),
+        cmocka_unit_test(a_matrix_has_every_combination),
+        cmocka_unit_test(mistakes_are_refused_with_their_place),
+    };
+    return cmocka_run_group_tests_name("variables", tests, NULL, NULL);
+}
