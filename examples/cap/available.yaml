@@ -11,6 +11,7 @@
 name: the impossible wish, available
 seed: 1
 duration: 12s
+expected: fail
 cluster:
   system: apkv
   nodes: 3

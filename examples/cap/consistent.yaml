@@ -11,6 +11,7 @@
 name: the impossible wish, consistent
 seed: 1
 duration: 12s
+expected: fail
 cluster:
   nodes: 3
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",

@@ -12,6 +12,7 @@
 name: the bank that always pays
 seed: 1
 duration: 12s
+expected: fail
 cluster:
   system: apkv
   nodes: 3

@@ -12,6 +12,8 @@
 name: the old picture
 seed: 1
 duration: 8s
+requires: [test -x /usr/bin/python3]
+expected: fail
 cluster:
   nodes: 3
   system: client

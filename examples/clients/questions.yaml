@@ -1,6 +1,7 @@
 # This tests the cluster of raftkv.yaml without a client program. Each operation is a shell command.
 name: shell client
 duration: 8s
+requires: [command -v redis-cli]
 cluster:
   nodes: 3
   system: client

@@ -2,6 +2,7 @@
 # driver.sh are the same raftkv client in three languages. Run this with `sever run raftkv.yaml`.
 name: client program
 duration: 8s
+requires: [test -x /usr/bin/python3]
 cluster:
   nodes: 3
   system: client

@@ -6,6 +6,7 @@
 # isolated node then returns a stale value, and the run fails with that read.
 name: HTTP client
 duration: 20s
+requires: [command -v curl, "etcd --help 2>&1 | grep -q enable-v2"]
 cluster:
   network: lab
   system: client

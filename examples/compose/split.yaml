@@ -10,6 +10,9 @@
 # However a run ends, it leaves the containers running and connected. Each run uses its own keys.
 name: split brain in containers
 duration: 16s
+requires: # `sever test` skips this file unless the containers are running.
+  - docker ps -q -f label=com.docker.compose.project=shop | grep -q . ||
+    podman ps -q -f label=com.docker.compose.project=shop | grep -q .
 cluster:
   adopt: shop               # the compose project; its services are the nodes
   system: raftkv

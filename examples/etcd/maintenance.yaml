@@ -8,6 +8,7 @@
 name: etcd, maintenance
 seed: 1
 duration: 42s
+requires: [command -v etcdctl]
 cluster:
   network: lab
   system: etcd

@@ -20,6 +20,7 @@
 name: galera, node isolated
 seed: 1
 duration: 30s
+requires: [command -v mariadb, command -v rsync]
 cluster:
   network: lab
   system: client

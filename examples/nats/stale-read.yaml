@@ -13,6 +13,8 @@
 name: nats, stale read
 seed: 1
 duration: 25s
+requires: [test -x /usr/bin/python3]
+expected: fail
 cluster:
   network: lab
   system: client

@@ -7,7 +7,7 @@
 # With synchronous_mode, the old primary acknowledges no commit in those seconds. A commit is
 # acknowledged only when a standby has it, and only that standby may be promoted.
 #
-# To see data loss, set synchronous_mode=false below, which is Patroni's default. The old primary
+# To see data loss, add --set synchronous=false, which is Patroni's default. The old primary
 # then acknowledges commits until it steps down, and the new primary never receives them. After the
 # partition heals, the old primary is rewound to the new one's history. "no acknowledged write lost"
 # fails, with about a hundred lost writes.
@@ -16,6 +16,7 @@
 name: patroni, failover
 seed: 1
 duration: 60s
+vars: {synchronous: true}
 cluster:
   network: lab
   system: postgres
@@ -32,7 +33,7 @@ cluster:
            --initial-cluster, "{peers}"]
   peers: "{name}=http://{address}:2380"
   once: [patronictl, -c, "{dir}/patroni.yml", edit-config, --force,
-         --set, synchronous_mode=true]
+         --set, "synchronous_mode={var.synchronous}"]
   ports: {client: 5432}
   leader: "role:primary"
   ready: {within: 90s}

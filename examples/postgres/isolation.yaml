@@ -11,6 +11,7 @@
 name: postgres, isolation levels
 seed: 1
 duration: 5s
+expected: fail
 cluster:
   network: lab
   system: postgres

@@ -11,7 +11,7 @@
 # message is delivered again. Delivery is at least once, so the experiment does not expect "messages
 # arrive once".
 #
-# Set QUEUE: mirrored below to test the older mirrored queues. Each side then continues with its own
+# Add --set queue=mirrored to test the older mirrored queues. Each side then continues with its own
 # replica, which is a split brain. n1 delivers messages that n2 and n3 also deliver, and
 # acknowledges messages that they never see. After the partition heals, RabbitMQ keeps one side's
 # replica (autoheal) and discards the other. About two hundred of a thousand acknowledged messages
@@ -23,12 +23,14 @@
 name: rabbitmq, partition
 seed: 1
 duration: 60s
+vars: {queue: quorum}
+requires: [/usr/bin/python3 -c 'import pika']
 cluster:
   network: lab
   system: client
   client:
     command: [./client.py, "{address}"]
-    environment: {QUEUE: quorum}  # or mirrored, which loses messages
+    environment: {QUEUE: "{var.queue}"}
     answers: [ready, setup]
   nodes: 3
   files: [rabbitmq.conf]

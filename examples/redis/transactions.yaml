@@ -13,6 +13,7 @@
 name: redis, transactions
 seed: 1
 duration: 12s
+expected: fail
 cluster:
   network: lab
   system: redis

@@ -16,6 +16,7 @@
 name: the storm
 seed: 1
 duration: 16s
+expected: fail
 cluster:
   nodes: [db]
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}", --data, "{dir}",

@@ -7,20 +7,22 @@
 # Their writes block, because all writes go through the leader. Their reads do not, because every
 # server serves reads from its own memory. That makes ZooKeeper fast, but a read can be stale. A
 # client that needs the latest value calls `sync` first, which contacts the leader. During a
-# partition it then gets no response instead of a stale one. client.py does this. Set SYNC: "0"
-# below to skip the sync. "linearizable" then fails, and the report shows a read that missed an
+# partition it then gets no response instead of a stale one. client.py does this. Add --set sync=0
+# to skip the sync. "linearizable" then fails, and the report shows a read that missed an
 # earlier write.
 #
 # This example needs the Debian packages zookeeper and python3-kazoo.
 name: zookeeper, stale read
 seed: 1
 duration: 25s
+vars: {sync: 1}
+requires: [test -e /usr/share/java/zookeeper.jar, /usr/bin/python3 -c 'import kazoo']
 cluster:
   network: lab
   system: client
   client:
     command: [./client.py, "{address}:2181"]
-    environment: {SYNC: "1"}      # "0" allows stale reads
+    environment: {SYNC: "{var.sync}"}
     answers: [role]
     shared: true                  # one process for all clients of a server, as Python starts slowly
   nodes: 3

@@ -1,4 +1,4 @@
-/* These tests cover `vars`, `matrix`, the overrides from the command line, and the keys for suites. */
+/* These tests cover `vars`, `matrix`, --set, --duration, and the keys for suites. */
 #include "tests/unit/chaos/experiment/refusals.h"
 
 #include "proxy/base/monotonic.h"

@@ -1,0 +1,316 @@
+/* Every format takes a test's result from suite_test_result and its explanation from
+ * append_details, so the formats can't disagree. */
+#include "chaos/report/suite.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/report/html/html.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+static const struct {
+    const char *name;
+    enum report_outcome outcome;
+    const char *junit_element;
+} results[SUITE_RESULTS] = {
+    [SUITE_IGNORED] = {"ignored", REPORT_PASS, NULL},
+    [SUITE_SKIPPED] = {"skipped", REPORT_PASS, "skipped"},
+    [SUITE_PASS] = {"pass", REPORT_PASS, NULL},
+    [SUITE_EXPECTED_FAIL] = {"expected fail", REPORT_PASS, NULL},
+    [SUITE_UNKNOWN] = {"unknown", REPORT_UNKNOWN, "error"},
+    [SUITE_CANNOT_RUN] = {"cannot run", REPORT_CANNOT_RUN, "error"},
+    [SUITE_UNEXPECTED_PASS] = {"unexpected pass", REPORT_FAIL, "failure"},
+    [SUITE_FAIL] = {"fail", REPORT_FAIL, "failure"},
+};
+
+/* ---- verdicts -------------------------------------------------------------------------------- */
+
+static enum suite_result run_result(const struct suite_test *test, const struct suite_run *run)
+{
+    if (!run->verdict || run->outcome == REPORT_CANNOT_RUN)
+        return SUITE_CANNOT_RUN;
+    if (run->outcome == REPORT_FAIL)
+        return test->expected_to_fail ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
+    return run->outcome == REPORT_PASS ? SUITE_PASS : SUITE_UNKNOWN;
+}
+
+enum suite_result suite_test_result(const struct suite_test *test)
+{
+    enum suite_result worst = test->run_count ? SUITE_PASS : test->result;
+    for (size_t i = 0; i < test->run_count; i++)
+        if (run_result(test, &test->runs[i]) > worst)
+            worst = run_result(test, &test->runs[i]);
+    return worst == SUITE_PASS && test->expected_to_fail ? SUITE_UNEXPECTED_PASS : worst;
+}
+
+static size_t count_result(const struct suite *suite, enum suite_result result)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < suite->count; i++)
+        count += suite_test_result(&suite->tests[i]) == result;
+    return count;
+}
+
+/* Returns what keeps the suite from passing even if no test went wrong, or NULL. */
+static const char *find_obstacle(const struct suite *suite)
+{
+    size_t skipped = count_result(suite, SUITE_SKIPPED);
+    if (suite->error[0])
+        return suite->error;
+    if (skipped + count_result(suite, SUITE_IGNORED) == suite->count)
+        return "no experiment was run";
+    return skipped && suite->forbids_skips ? "--no-skips forbids skipped experiments" : NULL;
+}
+
+enum report_outcome suite_decide(const struct suite *suite)
+{
+    enum suite_result worst = find_obstacle(suite) ? SUITE_CANNOT_RUN : SUITE_PASS;
+    for (size_t i = 0; i < suite->count; i++)
+        if (suite_test_result(&suite->tests[i]) > worst)
+            worst = suite_test_result(&suite->tests[i]);
+    return results[worst].outcome;
+}
+
+/* ---- text ------------------------------------------------------------------------------------ */
+
+static void __attribute__((format(printf, 2, 3)))
+append_line(struct text *out, const char *format, ...)
+{
+    struct text line = {0};
+    va_list args;
+    va_start(args, format);
+    text_append_va(&line, format, args);
+    va_end(args);
+    plain_append(out, text_get(&line), line.length, PLAIN_LINE);
+    text_append(out, "\n");
+    text_free(&line);
+}
+
+static const char *string_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+static void append_run(const struct suite_run *run, const char *indent, struct text *out)
+{
+    const json_t *expectation;
+    size_t i;
+    json_array_foreach(json_object_get(run->verdict, "expectations"), i, expectation)
+    {
+        if (strcmp(string_of(expectation, "verdict"), report_outcome_name(run->outcome)) == 0)
+            append_line(out, "%s%s: %s", indent, string_of(expectation, "expectation"),
+                        string_of(expectation, "summary"));
+    }
+    if (*string_of(run->verdict, "obstacle"))
+        append_line(out, "%s%s", indent, string_of(run->verdict, "obstacle"));
+    else if (run->outcome == REPORT_CANNOT_RUN)
+        append_line(out, "%sa fault had no effect", indent);
+    if (*string_of(run->verdict, "again"))
+        append_line(out, "%sagain: %s", indent, string_of(run->verdict, "again"));
+}
+
+/* Explains a test that did not pass, with the first of the runs that decided its result. */
+static void append_details(const struct suite_test *test, const char *indent, struct text *out)
+{
+    enum suite_result result = suite_test_result(test);
+    const struct suite_run *first = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < test->run_count; i++)
+        if (run_result(test, &test->runs[i]) == result && count++ == 0)
+            first = &test->runs[i];
+    if (test->reason)
+        append_line(out, "%s%s", indent, test->reason);
+    if (result == SUITE_UNEXPECTED_PASS)
+        append_line(out, "%sthe file says 'expected: fail', but every run passed", indent);
+    if (!first || result == SUITE_PASS)
+        return;
+    if (test->run_count > 1)
+        append_line(out, "%s%zu of %zu seeds had this result", indent, count, test->run_count);
+    if (first->verdict)
+        append_run(first, indent, out);
+    else
+        append_line(out, "%sthe suite was interrupted", indent);
+}
+
+static double seconds_of(const struct suite_test *test)
+{
+    uint64_t sum_ns = 0;
+    for (size_t i = 0; i < test->run_count; i++)
+        sum_ns += test->runs[i].took_ns;
+    return (double)sum_ns / (double)NS_PER_S;
+}
+
+static void append_summary(const struct suite *suite, struct text *out)
+{
+    size_t listed = 0;
+    if (find_obstacle(suite))
+        append_line(out, "CANNOT RUN  %s", find_obstacle(suite));
+    text_append(out, "verdict: %s", report_outcome_name(suite_decide(suite)));
+    for (enum suite_result result = SUITE_RESULTS; result-- > 0;)
+        if (count_result(suite, result))
+            text_append(out, "%s%zu %s", listed++ ? ", " : " (", count_result(suite, result),
+                        results[result].name);
+    text_append(out, "%s\n", listed ? ")" : "");
+}
+
+void suite_append_table(const struct suite *suite, struct text *out)
+{
+    append_line(out, "%-15s %5s %8s  experiment", "result", "seeds", "time");
+    for (size_t i = 0; i < suite->count; i++) {
+        const struct suite_test *test = &suite->tests[i];
+        enum suite_result result = suite_test_result(test);
+        for (const char *at = results[result].name; *at; at++)
+            text_append(out, "%c", toupper((unsigned char)*at));
+        append_line(out, "%*zu %7.1fs  %s", 21 - (int)strlen(results[result].name), test->run_count,
+                    seconds_of(test), test->label);
+        if (result != SUITE_EXPECTED_FAIL)
+            append_details(test, "    ", out);
+    }
+    text_append(out, "\n");
+    append_summary(suite, out);
+    append_line(out, "files:   %s", suite->directory);
+    if (!suite->error[0])
+        append_line(out, "page:    %s/index.html", suite->directory);
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+static json_t *encode_text(const char *text)
+{
+    char *plain = text ? plain_copy(text, PLAIN_LINE) : NULL;
+    json_t *string = plain ? json_string(plain) : json_null();
+    free(plain);
+    return string;
+}
+
+void suite_append_json(const struct suite *suite, struct text *out)
+{
+    json_t *tests = json_array();
+    for (size_t i = 0; i < suite->count; i++) {
+        const struct suite_test *test = &suite->tests[i];
+        json_t *runs = json_array();
+        for (size_t k = 0; k < test->run_count; k++)
+            if (test->runs[k].verdict)
+                json_array_append(runs, test->runs[k].verdict);
+        json_array_append_new(tests,
+                              json_pack("{s:o, s:o, s:s, s:o, s:o}", "test",
+                                        encode_text(test->label), "file", encode_text(test->file),
+                                        "result", results[suite_test_result(test)].name, "reason",
+                                        encode_text(test->reason), "runs", runs));
+    }
+    json_t *all =
+        json_pack("{s:s, s:o, s:o, s:o}", "verdict", report_outcome_name(suite_decide(suite)),
+                  "obstacle", encode_text(find_obstacle(suite)), "directory",
+                  encode_text(suite->directory), "tests", tests);
+    char *json = memory_must(json_dumps(all, JSON_INDENT(2)));
+    text_append(out, "%s\n", json);
+    free(json);
+    json_decref(all);
+}
+
+static void append_case(const char *name, double seconds, enum suite_result result,
+                        const char *details, struct text *out)
+{
+    const char *element = results[result].junit_element;
+    text_append(out, "  <testcase classname=\"sever\" name=\"");
+    html_append_text(out, name);
+    text_append(out, "\" time=\"%.3f\">\n    <%s", seconds, element ? element : "system-out");
+    if (element)
+        text_append(out, " message=\"%s\"", results[result].name);
+    text_append(out, ">");
+    html_append_text(out, details);
+    text_append(out, "</%s>\n  </testcase>\n", element ? element : "system-out");
+}
+
+void suite_append_junit(const struct suite *suite, struct text *out)
+{
+    const char *obstacle = find_obstacle(suite);
+    text_append(out,
+                "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"sever\" "
+                "tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" skipped=\"%zu\">\n",
+                suite->count - count_result(suite, SUITE_IGNORED) + (obstacle != NULL),
+                count_result(suite, SUITE_FAIL) + count_result(suite, SUITE_UNEXPECTED_PASS),
+                count_result(suite, SUITE_UNKNOWN) + count_result(suite, SUITE_CANNOT_RUN) +
+                    (obstacle != NULL),
+                count_result(suite, SUITE_SKIPPED));
+    for (size_t i = 0; i < suite->count; i++) {
+        const struct suite_test *test = &suite->tests[i];
+        struct text details = {0};
+        append_details(test, "", &details);
+        if (suite_test_result(test) != SUITE_IGNORED)
+            append_case(test->label, seconds_of(test), suite_test_result(test), text_get(&details),
+                        out);
+        text_free(&details);
+    }
+    if (obstacle)
+        append_case("the suite was run", 0, SUITE_CANNOT_RUN, obstacle, out);
+    text_append(out, "</testsuite>\n");
+}
+
+static void append_row(const struct suite_test *test, struct text *out)
+{
+    enum suite_result result = suite_test_result(test);
+    const char *mark = result < SUITE_PASS ? "span" : "strong";
+    struct text details = {0};
+    append_details(test, "", &details);
+    text_append(out, "<tr><td class=\"%s\"><%s>%s</%s></td><td>",
+                results[result].outcome == REPORT_PASS ? "good" : "bad", mark, results[result].name,
+                mark);
+    html_append_text(out, test->label);
+    text_append(out, "<pre>");
+    html_append_text(out, text_get(&details));
+    text_append(out, "</pre></td><td>");
+    for (size_t i = 0; i < test->run_count; i++)
+        if (test->runs[i].report) /* The name has only characters that need no escaping. */
+            text_append(out, "<a href=\"%s\">seed %llu: %s</a><br>\n", test->runs[i].report,
+                        (unsigned long long)(test->first_seed + i),
+                        report_outcome_name(test->runs[i].outcome));
+    text_append(out, "</td></tr>\n");
+    text_free(&details);
+}
+
+void suite_append_index(const struct suite *suite, struct text *out)
+{
+    struct text summary = {0};
+    append_summary(suite, &summary);
+    text_append(
+        out,
+        "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
+        "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
+        "<title>%s: sever test</title>\n<style>\n"
+        "body { margin: 0 auto; max-width: 62rem; padding: 1rem; "
+        "font: 16px/1.45 system-ui, sans-serif; }\n"
+        "table { border-collapse: collapse; width: 100%%; }\n"
+        "td, th { text-align: left; vertical-align: top; padding: .3rem .6rem .3rem 0; "
+        "border-bottom: 1px solid #8886; overflow-wrap: anywhere; }\n"
+        "pre { margin: 0; white-space: pre-wrap; } a, .good, .bad { white-space: nowrap; }\n"
+        ".good strong { color: #1a7f37; } .bad { color: #cf222e; }\n"
+        "</style></head>\n<body>\n<h1>Test results</h1>\n<pre>",
+        report_outcome_name(suite_decide(suite)));
+    html_append_text(out, text_get(&summary));
+    text_append(out,
+                "</pre>\n<table>\n<tr><th>Result</th><th>Experiment</th><th>Reports</th></tr>\n");
+    for (size_t i = 0; i < suite->count; i++)
+        append_row(&suite->tests[i], out);
+    text_append(out, "</table>\n</body></html>\n");
+    text_free(&summary);
+}
+
+void suite_free(struct suite *suite)
+{
+    for (size_t i = 0; i < suite->count; i++) {
+        struct suite_test *test = &suite->tests[i];
+        for (size_t k = 0; k < test->run_count; k++) {
+            json_decref(test->runs[k].verdict);
+            free(test->runs[k].report);
+        }
+        free(test->runs);
+        free(test->file);
+        free(test->label);
+        free(test->reason);
+    }
+    free(suite->tests);
+}

@@ -1,0 +1,60 @@
+/* Holds the results of `sever test`, decides their verdict, and writes them as a table, as JSON, as
+ * JUnit XML and as an HTML index. */
+#ifndef SEVER_CHAOS_REPORT_SUITE_H
+#define SEVER_CHAOS_REPORT_SUITE_H
+
+#include "chaos/report/report.h"
+
+/* Of two results, the later one in this list is the worse one. */
+enum suite_result {
+    SUITE_IGNORED, /* The file is not an experiment. */
+    SUITE_SKIPPED,
+    SUITE_PASS,
+    SUITE_EXPECTED_FAIL,
+    SUITE_UNKNOWN,
+    SUITE_CANNOT_RUN,
+    SUITE_UNEXPECTED_PASS,
+    SUITE_FAIL,
+    SUITE_RESULTS,
+};
+
+struct suite_run {
+    json_t *verdict; /* what `sever run --json` prints; NULL if the run has not been completed */
+    enum report_outcome outcome;
+    uint64_t took_ns;
+    char *report; /* the path of report.html below the suite's directory; NULL if there is none */
+};
+
+/* A test is one file with one combination of its matrix. It owns its strings and runs. */
+struct suite_test {
+    char *file;
+    char *label; /* the file, followed by the values of its variables */
+    struct experiment_overrides overrides;
+    uint64_t first_seed;
+    bool expected_to_fail;
+    bool exclusive;         /* It adopts a running cluster, which other tests might use too. */
+    struct suite_run *runs; /* one for each seed */
+    size_t run_count;       /* If this is 0, the next two members say why. */
+    enum suite_result result;
+    char *reason;
+};
+
+struct suite {
+    struct suite_test *tests;
+    size_t count;
+    bool forbids_skips;
+    const char *directory; /* as it is printed */
+    int directory_fd;
+    char error[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX]; /* why the results could not be written */
+};
+void suite_free(struct suite *suite);
+
+enum suite_result suite_test_result(const struct suite_test *test);
+enum report_outcome suite_decide(const struct suite *suite);
+
+void suite_append_table(const struct suite *suite, struct text *out);
+void suite_append_json(const struct suite *suite, struct text *out);
+void suite_append_junit(const struct suite *suite, struct text *out);
+void suite_append_index(const struct suite *suite, struct text *out);
+
+#endif

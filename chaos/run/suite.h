@@ -1,0 +1,31 @@
+/* `sever test` runs all experiments in some files and directories, and gives them one verdict. */
+#ifndef SEVER_CHAOS_RUN_SUITE_H
+#define SEVER_CHAOS_RUN_SUITE_H
+
+#include "chaos/report/suite.h"
+#include "chaos/run/run.h"
+
+enum { SUITE_SEEDS_MAX = 1000 };
+
+struct suite_options {      /* The strings are borrowed. */
+    struct run_options run; /* Every run starts from these. `out` is the suite's directory. */
+    char **paths;
+    size_t path_count;
+    uint64_t seeds;
+    uint64_t jobs; /* 0 selects a number that suits the cores. */
+    bool forbids_skips;
+};
+
+/* Runs the suite, writes its files, and prints its results. */
+enum report_outcome suite_run(const struct suite_options *options);
+
+/* Finds the tests, and decides which of them will be run. A file that can't be read becomes a test
+ * with that result. Returns -EINVAL if --set names a variable that no file has. */
+int suite_plan(const struct suite_options *options, struct suite *suite, struct error *error);
+
+/* Returns 0 if this machine has the experiment's programs and meets its `requires`, or -ENOENT
+ * with the reason. Returns another code if that could not be determined. */
+int suite_check_requirements(const struct experiment *experiment, const char *file,
+                             struct error *error);
+
+#endif

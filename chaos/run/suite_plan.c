@@ -1,0 +1,251 @@
+/* This file turns paths into tests. A file that is named on the command line must be an experiment.
+ * A YAML file in a directory is one if it has an experiment's keys, so a mistake elsewhere in it is
+ * reported and can't make the test disappear. */
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/experiment/document.h"
+#include "chaos/experiment/variables.h"
+#include "chaos/run/account.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/signals.h"
+#include "chaos/run/suite.h"
+#include "chaos/sim/sim.h"
+#include "proxy/base/array.h"
+#include "proxy/base/text_file.h"
+
+struct plan {
+    const struct suite_options *options;
+    struct suite *suite;
+    struct stat *seen; /* the files and directories that have been visited */
+    size_t seen_count;
+    bool declared[EXPERIMENT_VARS_MAX]; /* Some file has a variable for this --set. */
+};
+
+/* Adds a test that will not be run. */
+static void add_unrun(struct plan *plan, struct suite_test test, enum suite_result result,
+                      const struct error *why)
+{
+    char reason[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+    test.result = result;
+    test.reason = memory_copy_text(error_text(why, reason, sizeof(reason)));
+    ARRAY_APPEND(plan->suite->tests, plan->suite->count, test);
+}
+
+static void add_path_result(struct plan *plan, const char *path, enum suite_result result,
+                            const struct error *why)
+{
+    struct suite_test test = {.file = memory_copy_text(path), .label = memory_copy_text(path)};
+    add_unrun(plan, test, result, why);
+}
+
+/* Returns SUITE_PASS if the experiment can be run here, and otherwise the result that it gets. */
+static enum suite_result check(const struct plan *plan, const struct account *account,
+                               struct error *error)
+{
+    const struct run_options *options = &account->options;
+    const struct experiment *experiment = &account->experiment;
+    if (account_check(account, NULL, error) < 0)
+        return SUITE_CANNOT_RUN;
+    if (experiment->seed > INT64_MAX - (plan->options->seeds - 1)) {
+        error_set(error, -EINVAL, "the seeds exceed the largest seed: use a lower --seed");
+        return SUITE_CANNOT_RUN;
+    }
+    int code = options->simulated ? sim_check(&(struct sim_setup){.experiment = experiment}, error)
+                                  : suite_check_requirements(experiment, options->file, error);
+    if (code == 0)
+        return SUITE_PASS;
+    return code == (options->simulated ? -EOPNOTSUPP : -ENOENT) ? SUITE_SKIPPED : SUITE_CANNOT_RUN;
+}
+
+static void add_test(struct plan *plan, const struct account *account, size_t first_of_file)
+{
+    const struct experiment *experiment = &account->experiment;
+    struct suite *suite = plan->suite;
+    struct text label = {0};
+    struct error error = {0};
+    text_append(&label, "%s", account->options.file);
+    for (size_t i = 0; i < experiment->assignments.count; i++) {
+        text_append(&label, " ");
+        report_append_shell_word(&label, experiment->assignments.items[i]);
+    }
+    for (size_t i = first_of_file; i < suite->count; i++) {
+        if (strcmp(suite->tests[i].label, label.data) == 0) { /* --set has made them equal. */
+            text_free(&label);
+            return;
+        }
+    }
+    struct suite_test test = {.file = memory_copy_text(account->options.file),
+                              .label = label.data,
+                              .overrides = account->options.overrides,
+                              .first_seed = experiment->seed,
+                              .expected_to_fail = experiment->expected_to_fail,
+                              .exclusive = experiment->cluster.network == EXPERIMENT_ADOPT};
+    enum suite_result result = check(plan, account, &error);
+    if (result != SUITE_PASS) {
+        add_unrun(plan, test, result, &error);
+        return;
+    }
+    test.run_count = plan->options->seeds;
+    test.runs = memory_allocate_zeroed(test.run_count, sizeof(*test.runs));
+    ARRAY_APPEND(suite->tests, suite->count, test);
+}
+
+/* Adds a test for each combination of the matrix, with the --set options that apply to the file. */
+static void add_experiment(struct plan *plan, const char *path, const struct text *text,
+                           const struct document *document)
+{
+    const struct experiment_overrides *given = &plan->options->run.overrides;
+    struct account account = {.options = plan->options->run};
+    struct experiment_overrides *own = &account.options.overrides;
+    account.options.file = path;
+    own->assignment_count = 0;
+    for (size_t i = 0; i < given->assignment_count; i++) {
+        if (!variables_declare(document, given->assignments[i]))
+            continue;
+        own->assignments[own->assignment_count++] = given->assignments[i];
+        plan->declared[i] = true;
+    }
+    for (size_t count = 1, first = plan->suite->count; own->combination < count;
+         own->combination++) {
+        struct error error = {0};
+        if (experiment_parse_with(text_get(text), text->length, path, own, NULL,
+                                  &account.experiment, &error) < 0) {
+            add_path_result(plan, path, SUITE_CANNOT_RUN, &error);
+            continue;
+        }
+        count = account.experiment.combination_count;
+        if (account.options.has_seed)
+            account.experiment.seed = account.options.seed;
+        add_test(plan, &account, first);
+        experiment_free(&account.experiment);
+    }
+}
+
+/* Looks for a top-level key. A text that is not valid YAML has no tree, so it is searched for the
+ * key at the start of a line, or anywhere if the text also mentions a cluster. */
+static bool has_key(const struct document *document, const struct text *text, const char *key)
+{
+    if (document->root)
+        return document_get(document->root, key) != NULL;
+    const char *begin = text_get(text), *end = begin + text->length;
+    bool anywhere = strcmp(key, "expect") == 0 && memmem(begin, text->length, "cluster", 7);
+    for (const char *at = begin; (at = memmem(at, (size_t)(end - at), key, strlen(key))); at++) {
+        const char *after = at + strlen(key);
+        if (after[strspn(after, "\"' ")] == ':' && (anywhere || at == begin || at[-1] == '\n'))
+            return true;
+    }
+    return false;
+}
+
+static void add_file(struct plan *plan, const char *path, bool named)
+{
+    struct text text = {0};
+    struct document document = {0};
+    struct error error = {0};
+    if (text_file_read(path, EXPERIMENT_TEXT_MAX, &text, &error) < 0) {
+        add_path_result(plan, path, SUITE_CANNOT_RUN, &error);
+        text_free(&text);
+        return;
+    }
+    document_parse(text_get(&text), text.length, path, &document, &error);
+    if (named || has_key(&document, &text, "workload") || has_key(&document, &text, "expect") ||
+        has_key(&document, &text, "timeline") || has_key(&document, &text, "nemesis") ||
+        (has_key(&document, &text, "cluster") && has_key(&document, &text, "duration"))) {
+        add_experiment(plan, path, &text, &document);
+    } else {
+        error_set(&error, -EINVAL, "this file is not an experiment");
+        add_path_result(plan, path, SUITE_IGNORED, &error);
+    }
+    document_free(&document);
+    text_free(&text);
+}
+
+static bool is_first_visit(struct plan *plan, const struct stat *status)
+{
+    for (size_t i = 0; i < plan->seen_count; i++)
+        if (plan->seen[i].st_dev == status->st_dev && plan->seen[i].st_ino == status->st_ino)
+            return false;
+    ARRAY_APPEND(plan->seen, plan->seen_count, *status);
+    return true;
+}
+
+static bool holds(const char *directory, const char *name)
+{
+    struct text path = {0};
+    text_append(&path, "%s/%s", directory, name);
+    bool found = access(text_get(&path), F_OK) == 0;
+    text_free(&path);
+    return found;
+}
+
+/* Other tools write some of these files too, so one of them alone is not enough. */
+static bool holds_results(const char *directory)
+{
+    return holds(directory, "junit.xml") &&
+           (holds(directory, "journal.json") || holds(directory, "suite.json"));
+}
+
+static int is_candidate(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+    return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, ".git") != 0 &&
+           strcmp(name, DIRECTORY_FRESH + 2) != 0;
+}
+
+/* `name` is the path's last part, or NULL for a path from the command line. */
+/* NOLINTNEXTLINE(misc-no-recursion): The length of a path limits the depth. */
+static void add_path(struct plan *plan, const char *path, const char *name)
+{
+    const char *dot = name ? strrchr(name, '.') : NULL;
+    bool wanted = !name || (dot && (strcmp(dot, ".yaml") == 0 || strcmp(dot, ".yml") == 0));
+    struct dirent **entries = NULL;
+    struct error error = {0};
+    struct stat status;
+    int count = 0;
+    if ((wanted ? stat(path, &status) : lstat(path, &status)) < 0) {
+        error_set(&error, -errno, "%s", strerror(errno));
+    } else if (S_ISDIR(status.st_mode)) {
+        if (is_first_visit(plan, &status) && !(name && holds_results(path)) &&
+            (count = scandir(path, &entries, is_candidate, alphasort)) < 0)
+            error_set(&error, -errno, "%s", strerror(errno));
+    } else if (wanted && !S_ISREG(status.st_mode)) {
+        error_set(&error, -EINVAL, "this is not a regular file");
+    } else if (wanted && is_first_visit(plan, &status)) {
+        add_file(plan, path, !name || (dot - name == 10 && strncmp(name, "experiment", 10) == 0));
+    }
+    if (error.code)
+        add_path_result(plan, path, SUITE_CANNOT_RUN, &error);
+    for (int i = 0; i < count; i++) {
+        struct text below = {0};
+        text_append(&below, "%s%s%s", path, path[strlen(path) - 1] == '/' ? "" : "/",
+                    entries[i]->d_name);
+        if (!signals_count())
+            add_path(plan, text_get(&below), entries[i]->d_name);
+        text_free(&below);
+        free(entries[i]);
+    }
+    free(entries);
+}
+
+int suite_plan(const struct suite_options *options, struct suite *suite, struct error *error)
+{
+    const struct experiment_overrides *given = &options->run.overrides;
+    struct plan plan = {.options = options, .suite = suite};
+    for (size_t i = 0; i < options->path_count; i++)
+        add_path(&plan, options->paths[i], NULL);
+    free(plan.seen);
+    if (signals_count())
+        return error_set(error, -ECANCELED, "interrupted before any experiment was run");
+    for (size_t i = 0; i < given->assignment_count; i++)
+        if (!plan.declared[i])
+            return error_set_at(error, -EINVAL, "--set",
+                                "no readable experiment has a variable for '%.60s': write "
+                                "NAME=VALUE with a name from 'vars' or 'matrix'",
+                                given->assignments[i]);
+    return 0;
+}

@@ -1,0 +1,111 @@
+/* This file finds out whether the machine has what an experiment needs. The work is done in a child
+ * process, because it changes PATH and the working directory, and because a command may hang. */
+#include <errno.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/process/postgres_path.h"
+#include "chaos/cluster/process/process.h"
+#include "chaos/run/children.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/suite.h"
+#include "proxy/base/monotonic.h"
+
+#define TIMEOUT_NS (60 * NS_PER_S)
+
+struct needs {
+    const struct experiment *experiment;
+    char *directory;
+};
+
+/* A relative path names one of the project's own files. If that is missing, the run reports it. */
+static bool has_program(const struct experiment_words *command, struct error *error)
+{
+    const char *name = command->count ? command->items[0] : NULL;
+    if (!name || strchr(name, '{') || (name[0] != '/' && strchr(name, '/')))
+        return true;
+    char *path = process_find_program(name, error);
+    bool found = path != NULL;
+    free(path);
+    return found;
+}
+
+static bool has_programs(const struct experiment_cluster *cluster, struct error *error)
+{
+    if (cluster->system == EXPERIMENT_POSTGRES)
+        postgres_path_add("/usr");
+    bool found = true;
+    for (size_t i = 0; found && cluster->launches && i < cluster->node_count; i++) {
+        const struct experiment_launch *launch = &cluster->launches[i];
+        found = has_program(&launch->command, error) && has_program(&launch->init, error);
+        for (size_t k = 0; found && k < launch->also_count; k++)
+            found = has_program(&launch->also[k].command, error);
+    }
+    return found && has_program(&cluster->once, error) &&
+           has_program(&cluster->client.command, error);
+}
+
+static bool succeeds(char *command, char *directory, struct error *error)
+{
+    char shell[] = "/bin/sh", option[] = "-c";
+    char script[] = "cd \"$1\" && eval \"$2\" </dev/null >/dev/null";
+    char *arguments[] = {shell, option, script, shell, directory, command, NULL};
+    posix_spawn_file_actions_t actions;
+    pid_t pid;
+    int status = -1;
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
+    if (posix_spawn(&pid, shell, &actions, NULL, arguments, environ) == 0)
+        waitpid(pid, &status, 0);
+    posix_spawn_file_actions_destroy(&actions);
+    if (status != 0)
+        error_set(error, -ENOENT, "a command in 'requires' failed: %s", command);
+    return status == 0;
+}
+
+/* The child leads its own process group, so this ends it together with its command. */
+static void end_group(int signal)
+{
+    (void)signal;
+    kill(-getpid(), SIGKILL);
+}
+
+static json_t *check_in_child(void *context, uint64_t tag)
+{
+    const struct needs *needs = context;
+    const struct experiment_words *requirements = &needs->experiment->requirements;
+    struct error error = {0};
+    (void)tag;
+    sigaction(SIGTERM, &(struct sigaction){.sa_handler = end_group}, NULL);
+    bool met = has_programs(&needs->experiment->cluster, &error);
+    for (size_t i = 0; met && i < requirements->count; i++)
+        met = succeeds(requirements->items[i], needs->directory, &error);
+    return json_pack("{s:s, s:s}", "verdict", met ? "pass" : "fail", "obstacle", error.message);
+}
+
+int suite_check_requirements(const struct experiment *experiment, const char *file,
+                             struct error *error)
+{
+    struct needs needs = {.experiment = experiment};
+    struct children children = {0};
+    struct child_result result = {0};
+    int code = directory_of_file(file, &needs.directory, error);
+    if (code < 0)
+        return -EIO;
+    children_start(
+        &children,
+        &(struct child_job){.work = check_in_child, .context = &needs, .timeout_ns = TIMEOUT_NS});
+    children_wait(&children, UINT64_MAX, &result);
+    const char *why = json_string_value(json_object_get(result.verdict, "obstacle"));
+    if (result.outcome == REPORT_FAIL)
+        code = error_set(error, -ENOENT, "%s", why);
+    else if (result.outcome != REPORT_PASS)
+        code = error_set_at(error, -EIO, "requires", "%s", why);
+    child_result_free(&result);
+    free(needs.directory);
+    return code;
+}
