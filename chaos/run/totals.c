@@ -27,7 +27,8 @@ static uint64_t number_of(const json_t *object, const char *key)
 
 static void increase(json_t *object, const char *key, uint64_t amount)
 {
-    json_object_set_new(object, key, json_integer((json_int_t)(number_of(object, key) + amount)));
+    uint64_t sum = number_of(object, key) + amount;
+    json_object_set_new(object, key, json_integer((json_int_t)sum));
 }
 
 /* ---- one run --------------------------------------------------------------------------------- */

@@ -38,7 +38,7 @@ static json_t *simulate(void *context, uint64_t seed)
     char letter = seed - FIRST < strlen(script) ? script[seed - FIRST] : (char)'.';
     if (letter == 'k')
         raise(SIGKILL);
-    while (letter == 'h')
+    if (letter == 'h') /* It has no signal handlers, so this does not return. */
         pause();
     if (letter == 'A') /* Higher seeds are likely to end first, which must not matter. */
         monotonic_sleep_until(monotonic_now_ns() + 50 * NS_PER_MS);
