@@ -11,6 +11,7 @@
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
+#include "chaos/run/replay_file.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/totals.h"
 #include "chaos/run/verdicts.h"
@@ -129,8 +130,23 @@ static int check_step(const struct account *account, const struct real_cluster *
                         ruleset_fault_type_name(step->fault.type), lab ? " here" : "", why);
 }
 
-int account_check(const struct account *account, const struct real_cluster *lab,
-                  struct error *error)
+struct kind_check {
+    const struct account *account;
+    const struct real_cluster *cluster;
+};
+
+static int check_kind(const void *context, const struct experiment_step *step, struct error *error)
+{
+    const struct kind_check *check = context;
+    if (check->cluster && step->action == EXPERIMENT_CLOCK &&
+        !cluster_can_shift_clocks(check->cluster))
+        return error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
+                            "'clock' can't be injected here: severd's clock library is missing "
+                            "(see severctl doctor)");
+    return check_step(check->account, check->cluster, step, error);
+}
+
+int account_check(struct account *account, const struct real_cluster *lab, struct error *error)
 {
     const struct experiment *experiment = &account->experiment;
     int code = 0;
@@ -138,7 +154,8 @@ int account_check(const struct account *account, const struct real_cluster *lab,
         code = check_model(account, &experiment->expectations[i], error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
         code = check_step(account, lab, &experiment->steps[i], error);
-    return code;
+    struct kind_check check = {account, lab};
+    return code < 0 ? code : nemesis_check_kinds(&account->experiment, check_kind, &check, error);
 }
 
 int account_make_directory(struct account *account, struct error *error)
@@ -229,6 +246,7 @@ static void write_before_judging(struct account *account)
         snprintf(report->run_error, sizeof(report->run_error), "%s", unfinished);
     int small = report_write_files(report, text_get(&account->event_log.told), NULL);
     int history = report_write_history(report, &error);
+    history = history < 0 ? history : replay_file_write(account, &error);
     if (through)
         report->run_error[0] = '\0';
     if (history < 0) {

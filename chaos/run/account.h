@@ -32,8 +32,7 @@ int account_adopt(struct account *account, const struct experiment_adoption *ado
                   struct error *error);
 /* Refuses what the file may say, but no run can do on this kind of network; and, once severd is
  * there, what it can't do on this machine, though on another it may. lab: NULL before. */
-int account_check(const struct account *account, const struct real_cluster *lab,
-                  struct error *error);
+int account_check(struct account *account, const struct real_cluster *lab, struct error *error);
 int account_make_directory(struct account *account, struct error *error);
 /* The report begins: its history and what else is known by then come later. */
 void account_begin(struct account *account);

@@ -219,7 +219,8 @@ static int bring_up(struct run *run, struct error *error)
         .experiment = experiment,
         .directory = run->account.absolute,
         .directory_fd = run->account.folder,
-        .file_directory = run->file_directory,
+        .file_directory =
+            experiment->file_directory ? experiment->file_directory : run->file_directory,
         .seed = experiment->seed,
         .extra_arguments = run->account.options.extra,
         .extra_count = run->account.options.extra_count,
