@@ -458,7 +458,7 @@ static void what_is_known_is_written_before_the_checks(void **state)
         }
     close(fd);
     assert_string_equal(text_get(&order),
-                        "junit.xml report.txt journal.json history.jsonl logs.json "
+                        "junit.xml report.txt journal.json history.jsonl logs.json replay.yaml "
                         "junit.xml report.txt journal.json report.html ");
     text_free(&order);
     text_free(&output);
