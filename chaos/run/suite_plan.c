@@ -18,6 +18,9 @@
 #include "proxy/base/array.h"
 #include "proxy/base/text_file.h"
 
+/* Files that are not experiments, such as lock files, may be larger than an experiment. */
+enum { OTHER_YAML_MAX = 64 * EXPERIMENT_TEXT_MAX };
+
 struct plan {
     const struct suite_options *options;
     struct suite *suite;
@@ -44,7 +47,7 @@ static void add_path_result(struct plan *plan, const char *path, enum suite_resu
 }
 
 /* Returns SUITE_PASS if the experiment can be run here, and otherwise the result that it gets. */
-static enum suite_result check(const struct plan *plan, const struct account *account,
+static enum suite_result check(const struct plan *plan, struct account *account,
                                struct error *error)
 {
     const struct run_options *options = &account->options;
@@ -62,7 +65,7 @@ static enum suite_result check(const struct plan *plan, const struct account *ac
     return code == (options->simulated ? -EOPNOTSUPP : -ENOENT) ? SUITE_SKIPPED : SUITE_CANNOT_RUN;
 }
 
-static void add_test(struct plan *plan, const struct account *account, size_t first_of_file)
+static void add_test(struct plan *plan, struct account *account, size_t first_of_file)
 {
     const struct experiment *experiment = &account->experiment;
     struct suite *suite = plan->suite;
@@ -126,8 +129,8 @@ static void add_experiment(struct plan *plan, const char *path, const struct tex
     }
 }
 
-/* Looks for a top-level key. A text that is not valid YAML has no tree, so it is searched for the
- * key at the start of a line, or anywhere if the text also mentions a cluster. */
+/* Looks for a top-level key. A text that can't be parsed has no tree, so it is searched for the key
+ * at the start of a line. `expect` may be anywhere if the text also mentions a cluster. */
 static bool has_key(const struct document *document, const struct text *text, const char *key)
 {
     if (document->root)
@@ -147,12 +150,13 @@ static void add_file(struct plan *plan, const char *path, bool named)
     struct text text = {0};
     struct document document = {0};
     struct error error = {0};
-    if (text_file_read(path, EXPERIMENT_TEXT_MAX, &text, &error) < 0) {
+    if (text_file_read(path, OTHER_YAML_MAX, &text, &error) < 0) {
         add_path_result(plan, path, SUITE_CANNOT_RUN, &error);
         text_free(&text);
         return;
     }
-    document_parse(text_get(&text), text.length, path, &document, &error);
+    if (text.length <= EXPERIMENT_TEXT_MAX)
+        document_parse(text_get(&text), text.length, path, &document, &error);
     if (named || has_key(&document, &text, "workload") || has_key(&document, &text, "expect") ||
         has_key(&document, &text, "timeline") || has_key(&document, &text, "nemesis") ||
         (has_key(&document, &text, "cluster") && has_key(&document, &text, "duration"))) {
