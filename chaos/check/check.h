@@ -92,6 +92,10 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
     /* faulty for no other reason than that nodes which were started again do not answer yet */
     bool only_restarting;
     bool restarting[RULESET_NODES_MAX]; /* those nodes; they are not alive */
+    bool degraded; /* a link fault or a clock offset is active, or a node is being stopped */
+    /* Nothing is degraded, and a majority of the nodes is alive and fully connected. Every link
+     * between them and another live node is cut in both directions. */
+    bool undisturbed;
     bool changing; /* an engine is stopping a node: what the next period has begins somewhen here */
 };
 /* The role that a node reported from this moment on. */
@@ -101,6 +105,22 @@ struct check_role {
     bool leads;
     uint64_t term; /* 0: it has none */
 };
+/* A node, or one of its processes, has exited although it was not allowed to. */
+struct check_crash {
+    uint64_t at_ns;
+    size_t node;
+    const char *what; /* For example, "ended by itself, exit status 1". */
+};
+/* What a search of the nodes' logs has found. */
+struct check_log_search {
+    size_t lines, matches;
+    struct text first; /* the place and the text of the first match */
+    struct text gap;   /* It says why some lines could not be searched. */
+};
+/* The machine did not let Sever run during this time. */
+struct check_stall {
+    uint64_t begin_ns, end_ns;
+};
 struct check_timeline {
     struct check_period *periods; /* contiguous, from the start of the workload to its end */
     size_t count;
@@ -108,7 +128,12 @@ struct check_timeline {
     size_t node_count;
     const struct check_role *roles; /* in time order; the first ones may be before the workload */
     size_t role_count;
-    uint64_t stalled_ns; /* for how long, in total, the machine did not let Sever run */
+    const struct check_crash *crashes; /* in time order */
+    size_t crash_count;
+    const struct check_log_search *log_search; /* for "logs never match"; NULL without logs */
+    uint64_t start_ns;                         /* Summaries show this time as 0. */
+    const struct check_stall *stalls;          /* in time order */
+    size_t stall_count;
 };
 
 /* ---- sets, queues ------------------------------------------------------------------------------
@@ -153,11 +178,17 @@ struct check_counter {
 void check_counter(const struct history *history, uint64_t from_ns, uint64_t until_ns,
                    uint64_t within_ns, struct check_counter *result);
 
+/* The report of a failure shows what this node had logged by this time, unless the time is 0. */
+struct check_log_place {
+    size_t node;
+    uint64_t at_ns;
+};
 struct check_result {
     enum check_verdict verdict;
     char summary[256];   /* "minority stopped 0.61 s after the split (2 s allowed)" */
     size_t evidence[16]; /* operations that show it */
     size_t evidence_count;
+    struct check_log_place log;
 };
 /* ---- logs, identifiers and echoes -------------------------------------------------------------
  * These need no timeline. collections.h has the same for sets, queues, counters and banks. */
@@ -172,28 +203,10 @@ void check_echoes(const struct history *history, struct check_result *result);
  * CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
 void check_sides(const bool *cut, const bool *alive, size_t count, uint8_t *side);
 
-/* Judges one expectation other than linearizable. An operation belongs to the node that it asked
- * and to the period in which it was begun; ok and a cas that found another value count as answered.
- *   minority stops  counts from when a node came to be on a side without majority, whatever else
- *                   changed meanwhile; an answer that came only after the heal is no violation
- *   recovers        counts from the end of the last faulty period, a restart from its request: each
- *                   node that is alive, or coming up, at the end must serve, and not be asked in
- *                   vain for longer than that again
- *   availability    before faults: begun before the first fault; during: in a faulty period; after:
- *                   begun after the last; of majority, minority: while on such a side. What was due
- *                   and never begun (history_missed) is not answered either, but it is neither a
- *                   read nor a write yet. For "at most" an answer counts that came while phase and
- *                   side still were what is asked for
- *   leader steps down, new leader  count from when a node that led came to be on a side without
- *                   majority; for a new leader also from when it died or was paused
- *   terms rise      against the term of who led when the phase began (of several the highest; of
- *                   all nodes when nobody did)
- *   lost            see check_set; an unexpected element fails it in any case
- *   seen            a read of a set has each element that was acknowledged so long before it began,
- *                   and none whose removal was; after faults both count from their end at least
- *   writes wait     counts from when the first link was cut to when none is
- * An expectation that nothing in the run puts to the test (no partition happened; no operation fell
- * in the phase) is CHECK_UNKNOWN, never a pass. */
+/* Checks one expectation that needs no search, as EXPERIMENTS.md defines it. An operation belongs
+ * to the node that it asked and to the period in which it began. An expectation that nothing in the
+ * run has tested is unknown, and so is a missed deadline that a stall of the machine may
+ * explain. */
 void check_expectation(const struct experiment_expectation *expectation,
                        const struct history *history, const struct check_timeline *timeline,
                        struct check_result *result);

@@ -12,13 +12,25 @@ struct checker {
     struct check_result *result;
     bool faults; /* one was in force at some time, first at begin_ns, last until end_ns */
     uint64_t begin_ns, end_ns;
-    size_t examples; /* that were offered, */
-    unsigned halved; /* and how often every second one was dropped */
+    bool excuses_stalls; /* It ignores violations that a stall of the machine may explain. */
+    size_t examples;     /* that were offered, */
+    unsigned halved;     /* and how often every second one was dropped */
 };
 
 static inline double checker_seconds(uint64_t ns)
 {
     return (double)ns / (double)NS_PER_S;
+}
+
+/* Returns a time as reports show it, in seconds from the start of the workload. */
+static inline double checker_time(const struct checker *checker, uint64_t at_ns)
+{
+    return checker_seconds(at_ns) - checker_seconds(checker->timeline->start_ns);
+}
+
+static inline void checker_show_log(struct checker *checker, size_t node, uint64_t at_ns)
+{
+    checker->result->log = (struct check_log_place){node, at_ns};
 }
 
 /* A comparison that found another value is an answer, too. */

@@ -113,7 +113,9 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
                                   before);
     }
     size_t at = 0;
-    bool outage = next_fault(checker->timeline, true, &at, &fault);
+    /* Random faults may follow each other without a gap, so they are taken as a whole. */
+    bool outage =
+        !checker->expectation->random_faults && next_fault(checker->timeline, true, &at, &fault);
     const char *gap = NULL;
     for (at = 0; next_fault(checker->timeline, outage, &at, &fault);) {
         struct answers answers = count_answers(coverage, &fault);
@@ -310,4 +312,46 @@ bool coverage_terms_were_reported(struct coverage *coverage)
                                     timeline->nodes[node]);
     }
     return coverage_met(coverage, "%zu node%s reported terms", nodes, plural(nodes));
+}
+
+bool coverage_election_was_held(struct coverage *coverage)
+{
+    const struct check_timeline *timeline = coverage->checker.timeline;
+    uint64_t highest = 0;
+    size_t terms = 0;
+    for (size_t i = 0; i < timeline->role_count; i++) {
+        if (timeline->roles[i].leads && timeline->roles[i].term > highest) {
+            highest = timeline->roles[i].term;
+            terms++;
+        }
+    }
+    if (terms < 2)
+        return coverage_missing(coverage, "no leader was elected during the run; add 'isolate: "
+                                          "leader', and make it last until another node leads");
+    return coverage_met(coverage, "%zu terms had a leader", terms);
+}
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+bool coverage_node_was_restarted(struct coverage *coverage)
+{
+    const struct check_timeline *timeline = coverage->checker.timeline;
+    size_t restarts = 0;
+    for (size_t i = 1; i < timeline->count; i++)
+        for (size_t node = 0; node < timeline->node_count; node++)
+            restarts +=
+                timeline->periods[i - 1].restarting[node] && timeline->periods[i].alive[node];
+    if (restarts == 0)
+        return coverage_missing(coverage, "no node was restarted; add a 'restart' step");
+    return coverage_met(coverage, "nodes responded again after %zu restart%s", restarts,
+                        plural(restarts));
+}
+
+bool coverage_logs_have_lines(struct coverage *coverage)
+{
+    const struct check_log_search *search = coverage->checker.timeline->log_search;
+    if (!search || search->lines == 0)
+        return coverage_missing(coverage, "the logs are empty; make the nodes log to standard "
+                                          "output or standard error");
+    return coverage_met(coverage, "the logs have %zu line%s", search->lines, plural(search->lines));
 }

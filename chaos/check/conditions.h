@@ -40,6 +40,12 @@ coverage_condition coverage_write_was_held;
 coverage_condition coverage_leader_was_lost;
 /* Every node that was running reported its term. */
 coverage_condition coverage_terms_were_reported;
+/* Nodes reported that they led in at least two terms. */
+coverage_condition coverage_election_was_held;
+/* A node was restarted. */
+coverage_condition coverage_node_was_restarted;
+/* The nodes logged something. */
+coverage_condition coverage_logs_have_lines;
 
 /* ---- conditions_minority.c ----
  * These apply to every node that was on a side without a majority. */

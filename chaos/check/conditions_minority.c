@@ -5,11 +5,15 @@
  * together, and each long window must have been used by itself. A node that was in the minority
  * only for an instant, between two steps of the timeline, is ignored if another stayed longer.
  *
+ * Random faults leave many stays that are too short for a request. There it is enough that the
+ * minority has clients, or for an expectation about the minority, that one of its nodes was asked.
+ *
  * A read counts if it began within the window. A write also counts if it was still waiting when the
  * window opened, because the node could have acknowledged it there. */
 #include <string.h>
 
 #include "chaos/check/conditions.h"
+#include "chaos/check/owed.h"
 #include "chaos/experiment/type.h"
 
 #define INSTANT_NS (100 * NS_PER_MS)
@@ -26,24 +30,6 @@ struct sent {
     size_t reads, writes, waiting_writes;
     uint64_t window_ns;
 };
-
-struct stay {
-    uint64_t from_ns, until_ns;
-    size_t next; /* the period from which the search goes on; 0 at first */
-};
-
-static bool next_stay(const struct check_timeline *timeline, size_t node, struct stay *stay)
-{
-    for (size_t i = stay->next; i < timeline->count; i++) {
-        size_t end = checker_end_of_stay(timeline, node, i);
-        if (end > i) {
-            *stay = (struct stay){timeline->periods[i].begin_ns, timeline->periods[end - 1].end_ns,
-                                  end};
-            return true;
-        }
-    }
-    return false;
-}
 
 static void add_sent(struct sent *sum, const struct sent *more)
 {
@@ -89,10 +75,10 @@ static struct sent count_windows(const struct checker *checker, const struct dem
 {
     uint64_t deadline_ns = demand->after_deadline ? checker->expectation->within_ns : 0;
     struct sent sum = {0};
-    for (struct stay stay = {0}; next_stay(checker->timeline, node, &stay);) {
-        if (stay.until_ns - stay.from_ns <= deadline_ns)
+    for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);) {
+        if (stay.end_ns - stay.begin_ns <= deadline_ns)
             continue;
-        struct sent sent = count_sent(checker, node, stay.from_ns + deadline_ns, stay.until_ns);
+        struct sent sent = count_sent(checker, node, stay.begin_ns + deadline_ns, stay.end_ns);
         if (sent.window_ns >= LONG_WINDOW_NS && !*unsent)
             *unsent = find_unsent(demand, &sent, true);
         add_sent(&sum, &sent);
@@ -132,9 +118,10 @@ static bool check_windows(struct coverage *coverage, const struct demand *demand
         if (sent[node].window_ns < shortest_ns)
             continue;
         const char *kind = unsent[node] ? unsent[node] : find_unsent(demand, &sent[node], false);
-        if (kind)
+        if (kind && (!checker->expectation->random_faults || node >= coverage->workload->clients))
             return report_unsent(coverage, demand, node, kind);
-        add_sent(sum, &sent[node]);
+        if (!kind)
+            add_sent(sum, &sent[node]);
     }
     return true;
 }
@@ -208,13 +195,15 @@ static bool stayed_current(const struct checker *checker, size_t node, uint64_t 
 bool coverage_reads_could_be_stale(struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
+    if (coverage->checker.expectation->random_faults)
+        return true;
     for (size_t node = 0; node < timeline->node_count; node++) {
         size_t stays = 0, current = 0;
-        for (struct stay stay = {0}; next_stay(timeline, node, &stay);) {
-            if (stay.until_ns - stay.from_ns < INSTANT_NS)
+        for (struct owed_window stay = {0}; owed_next_stay(&coverage->checker, node, &stay);) {
+            if (stay.end_ns - stay.begin_ns < INSTANT_NS)
                 continue;
             stays++;
-            current += stayed_current(&coverage->checker, node, stay.from_ns, stay.until_ns);
+            current += stayed_current(&coverage->checker, node, stay.begin_ns, stay.end_ns);
         }
         if (stays > 0 && current == stays)
             return coverage_missing(coverage,
@@ -229,11 +218,11 @@ bool coverage_reads_could_be_stale(struct coverage *coverage)
 /* ---- service before the partition ------------------------------------------------------------ */
 
 /* Returns when the node's last stay began, or HISTORY_NEVER if it had none. */
-static uint64_t last_stay_ns(const struct check_timeline *timeline, size_t node)
+static uint64_t last_stay_ns(const struct checker *checker, size_t node)
 {
     uint64_t begin_ns = HISTORY_NEVER;
-    for (struct stay stay = {0}; next_stay(timeline, node, &stay);)
-        begin_ns = stay.from_ns;
+    for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);)
+        begin_ns = stay.begin_ns;
     return begin_ns;
 }
 
@@ -255,7 +244,7 @@ static size_t count_serving(struct coverage *coverage)
     const struct check_timeline *timeline = coverage->checker.timeline;
     size_t serving = 0, idle = CHECKER_NO_NODE;
     for (size_t node = 0; node < timeline->node_count; node++) {
-        uint64_t stay_ns = last_stay_ns(timeline, node);
+        uint64_t stay_ns = last_stay_ns(&coverage->checker, node);
         if (stay_ns == HISTORY_NEVER)
             continue;
         uint64_t response_ns = first_response_ns(&coverage->checker, node);
@@ -264,7 +253,7 @@ static size_t count_serving(struct coverage *coverage)
             continue;
         }
         idle = node;
-        if (response_ns != HISTORY_NEVER) {
+        if (response_ns != HISTORY_NEVER && !coverage->checker.expectation->random_faults) {
             serving = 0;
             break;
         }

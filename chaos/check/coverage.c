@@ -64,6 +64,11 @@ static const struct row new_leader = {{coverage_leader_was_lost},
                                       "leave a majority, and " LONGER_FAULT};
 static const struct row terms = {{coverage_terms_were_reported},
                                  "add a fault, and leave time before and after it"};
+static const struct row no_crash = {{coverage_fault_was_exercised}, NULL};
+static const struct row come_back = {{coverage_node_was_restarted}, NULL};
+static const struct row one_leader = {{coverage_election_was_held, coverage_terms_were_reported},
+                                      NULL};
+static const struct row logs = {{coverage_logs_have_lines, coverage_fault_was_exercised}, NULL};
 
 #define ROW(NAME, name) [EXPECT_##NAME] = &name
 static const struct row *const rows[EXPERIMENT_EXPECTATIONS] = {EXPERIMENT_EXPECTATION_LIST(ROW)};
@@ -87,36 +92,6 @@ bool coverage_missing(struct coverage *coverage, const char *format, ...)
     return false;
 }
 
-/* An overloaded machine delays the nodes and the clients as much as it delays Sever. That can
- * explain a missed deadline, unless the stalls were short compared with it or a node crashed. */
-static bool stalls_explain(const struct experiment_expectation *expectation,
-                           const struct check_timeline *timeline)
-{
-    static const bool time_bound[EXPERIMENT_EXPECTATIONS] = {
-        [EXPECT_MINORITY_STOPS] = true, [EXPECT_SHUTS_DOWN] = true, [EXPECT_RECOVERS] = true,
-        [EXPECT_AVAILABILITY] = true,   [EXPECT_LATENCY] = true,    [EXPECT_STEPS_DOWN] = true,
-        [EXPECT_NEW_LEADER] = true,     [EXPECT_TERMS] = true};
-    for (size_t i = 0; i < timeline->count; i++) {
-        if (memchr(timeline->periods[i].exit, CHECK_EXIT_UNEXPECTED, timeline->node_count))
-            return false;
-    }
-    bool too_available = expectation->kind == EXPECT_AVAILABILITY && expectation->at_most;
-    return time_bound[expectation->kind] && !too_available &&
-           timeline->stalled_ns > expectation->within_ns / 10;
-}
-
-static enum check_verdict blame_machine(uint64_t stalled_ns, char *summary, size_t size)
-{
-    struct text reason = {0};
-    text_append(
-        &reason,
-        "the machine was overloaded and stalled Sever for %.2f s, which may explain this: %s",
-        (double)stalled_ns / 1e9, summary);
-    snprintf(summary, size, "%s", text_get(&reason));
-    text_free(&reason);
-    return CHECK_UNKNOWN;
-}
-
 enum check_verdict check_coverage(const struct experiment_expectation *expectation,
                                   const struct check_run *run, enum check_verdict verdict,
                                   char *summary, size_t size)
@@ -124,8 +99,6 @@ enum check_verdict check_coverage(const struct experiment_expectation *expectati
     static const char untested[] = "not tested";
     const struct row *row = rows[expectation->kind];
     assert(row->conditions[0]);
-    if (verdict == CHECK_FAIL && stalls_explain(expectation, run->timeline))
-        return blame_machine(run->timeline->stalled_ns, summary, size);
     bool needs_advice = verdict == CHECK_UNKNOWN && row->advice &&
                         strncmp(summary, untested, strlen(untested)) == 0;
     /* A cluster that never served cannot be blamed for not serving again. */

@@ -20,8 +20,7 @@ struct check_run {
  *   the summary.
  * - Any other pass becomes unknown. The summary then says what was missing and how to get it.
  * - An unknown verdict whose summary begins with "not tested" gets such advice, too.
- * - A failure stands, except that a cluster that never served has not failed to recover, and
- *   that a missed deadline is unknown if the machine stalled the run. */
+ * - A failure stands, except that a cluster that never served has not failed to recover. */
 enum check_verdict check_coverage(const struct experiment_expectation *expectation,
                                   const struct check_run *run, enum check_verdict verdict,
                                   char *summary, size_t size);

@@ -1,16 +1,36 @@
-/* Maps each expectation to its checker. */
-#include "chaos/check/checker.h"
+/* Maps each expectation to its checker.
+ *
+ * An overloaded machine delays the nodes and the clients as much as it delays Sever. If it has
+ * stalled, a failed expectation is checked a second time, without the violations that the stalls
+ * may explain. The failure stands if one remains, or if a node crashed. */
+#include "chaos/check/owed.h"
 
 #define ROW(NAME, name) [EXPECT_##NAME] = checker_##name
 static void (*const checkers[EXPERIMENT_EXPECTATIONS])(struct checker *checker) = {
     EXPERIMENT_EXPECTATION_LIST(ROW)};
 
+static void run_checker(struct checker checker, struct check_result *result)
+{
+    *result = (struct check_result){.verdict = CHECK_UNKNOWN};
+    checker.result = result;
+    checkers[checker.expectation->kind](&checker);
+}
+
 void check_expectation(const struct experiment_expectation *expectation,
                        const struct history *history, const struct check_timeline *timeline,
                        struct check_result *result)
 {
-    *result = (struct check_result){.verdict = CHECK_UNKNOWN};
     struct checker checker = checker_begin(expectation, history, timeline);
+    run_checker(checker, result);
+    if (result->verdict != CHECK_FAIL || timeline->stall_count == 0 || timeline->crash_count > 0)
+        return;
+    struct check_result first = *result;
+    checker.excuses_stalls = true;
+    run_checker(checker, result);
     checker.result = result;
-    checkers[expectation->kind](&checker);
+    if (result->verdict != CHECK_FAIL)
+        checker_conclude(
+            &checker, CHECK_UNKNOWN,
+            "the machine was overloaded and stalled Sever for %.2f s, which may explain this: %s",
+            checker_seconds(owed_stalled_ns(timeline, 0, UINT64_MAX)), first.summary);
 }

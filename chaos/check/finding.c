@@ -44,6 +44,7 @@ static void add_evidence(struct check_finding *finding, size_t operation)
 static void take_result(const struct check_result *result, struct check_finding *finding)
 {
     finding->verdict = result->verdict;
+    finding->log = result->log;
     text_append(&finding->summary, "%s", result->summary);
     text_append(&finding->reason, "%s", result->summary);
     for (size_t i = 0; i < result->evidence_count; i++)
@@ -326,6 +327,12 @@ static void evaluate_transactions(const struct history *history, struct check_se
                  finding->models.length ? text_get(&finding->models) : "no consistency model");
 }
 
+static bool needs_periods(const struct experiment_expectation *expectation)
+{
+    return expectation->kind != EXPECT_NO_CRASH && expectation->kind != EXPECT_ONE_LEADER &&
+           expectation->kind != EXPECT_LOGS;
+}
+
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
                     enum check_run_state state, const struct check_settings *settings,
                     struct check_finding *finding)
@@ -337,7 +344,7 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
         evaluate_linearizable(run, settings, finding, summary);
     } else if (HAS_ALL_CHECKERS && expectation->kind == EXPECT_TRANSACTIONS) {
         evaluate_transactions(run->history, *settings, expectation->model, finding, summary);
-    } else if (state != CHECK_RUN_ABORTED) {
+    } else if (state != CHECK_RUN_ABORTED || !needs_periods(expectation)) {
         check_expectation(expectation, run->history, run->timeline, &result);
         take_result(&result, finding);
     }

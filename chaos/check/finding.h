@@ -33,6 +33,7 @@ struct check_finding {
     struct text models;      /* The strongest models that the transactions satisfy. */
     size_t *evidence;        /* The indexes of the operations that show a failure. */
     size_t evidence_count;
+    struct check_log_place log;
     bool explained;      /* The evidence belongs together and is what the explanation describes. */
     bool tested;         /* A history of registers or strings could have shown a violation. */
     const char *counted; /* "operations" or "transactions" */
@@ -53,7 +54,7 @@ void check_history(enum history_kind kind, struct history_part *part,
 enum check_run_state {
     CHECK_RUN_COMPLETE, /* An expectation passes only if the run exercised it (coverage.h). */
     CHECK_RUN_ONGOING,  /* A pass means that there has been no violation so far. */
-    CHECK_RUN_ABORTED,  /* The timeline is unknown, so only the history itself can fail. */
+    CHECK_RUN_ABORTED, /* The timeline is unknown, so only the history, crashes, roles and logs can fail. */
 };
 /* Checks one expectation of a run, and overwrites *finding. */
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,

@@ -1,8 +1,12 @@
-/* Theory of operation. Sever queries the nodes for their roles throughout the run, and the timeline
- * records each change. A node's role at a given time is the last one that it reported. A leader is
- * lost when it is on a side without a majority or is not alive. The interval during which that
- * lasts is an *episode*. */
-#include "chaos/check/checker.h"
+/* The expectations about leaders and terms.
+ *
+ * Sever queries the nodes for their roles throughout the run, and the timeline records each change.
+ * A node's role at a given time is the last one that it reported. A leader is lost when it is on a
+ * side without a majority or is not alive. The interval during which that lasts is an episode.
+ *
+ * Under random faults, the episodes are the windows of owed.h instead. A window that ends before
+ * the deadline without a result is ignored. */
+#include "chaos/check/owed.h"
 
 struct episode {
     size_t node;
@@ -147,9 +151,9 @@ static bool is_election_due(const struct checker *checker, const struct episode 
 struct slowest {
     size_t episodes, excused; /* An episode is excused if no election was due. */
     size_t node;
-    uint64_t took_ns;   /* the longest */
-    uint64_t doubt_ns;  /* of an episode that it leaves undecided */
-    bool failed, early; /* not within the time; the episode ended before that */
+    uint64_t begin_ns, took_ns; /* of the longest */
+    uint64_t doubt_ns;          /* of an episode that it leaves undecided */
+    bool failed, early;         /* not within the time; the episode ended before that */
 };
 
 static void look_at_episode(const struct checker *checker, const struct episode *episode,
@@ -158,6 +162,9 @@ static void look_at_episode(const struct checker *checker, const struct episode 
     uint64_t within_ns = checker->expectation->within_ns;
     bool never = at_ns == HISTORY_NEVER;
     uint64_t took_ns = (never ? episode->end_ns : at_ns) - episode->begin_ns;
+    if (owed_stalls_explain(checker, episode->begin_ns, episode->begin_ns + took_ns) ||
+        (checker->expectation->random_faults && never && took_ns < within_ns + OWED_MARGIN_NS))
+        return;
     slowest->episodes++;
     slowest->early |= never && took_ns < within_ns;
     uint64_t surely_ns = within_ns + episode->doubt_ns;
@@ -165,14 +172,59 @@ static void look_at_episode(const struct checker *checker, const struct episode 
     if (took_ns > within_ns || (never && took_ns == within_ns))
         slowest->doubt_ns = episode->doubt_ns;
     if (took_ns >= slowest->took_ns) {
+        slowest->begin_ns = episode->begin_ns;
         slowest->took_ns = took_ns;
         slowest->node = episode->node;
     }
 }
 
+/* Returns the first moment of the window at which a node of its majority leads, or
+ * HISTORY_NEVER. */
+static uint64_t find_leader(const struct checker *checker, const struct owed_window *window)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    for (size_t node = 0; node < timeline->node_count; node++)
+        if (owed_is_in_majority(window->first, node) && leads_at(checker, node, window->begin_ns))
+            return window->begin_ns;
+    for (size_t i = 0; i < timeline->role_count; i++) {
+        const struct check_role *role = &timeline->roles[i];
+        if (role->leads && role->at_ns > window->begin_ns && role->at_ns < window->end_ns &&
+            owed_is_in_majority(window->first, role->node))
+            return role->at_ns;
+    }
+    return HISTORY_NEVER;
+}
+
+static struct slowest find_slowest_window(const struct checker *checker, bool election)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    struct slowest slowest = {0};
+    for (struct owed_window window = {0}; election && owed_next_majority(timeline, &window);) {
+        struct episode episode = {.begin_ns = window.begin_ns, .end_ns = window.end_ns};
+        uint64_t at_ns = find_leader(checker, &window);
+        for (size_t i = 0; i < timeline->role_count && timeline->roles[i].at_ns <= window.begin_ns;
+             i++)
+            episode.node = timeline->roles[i].leads ? timeline->roles[i].node : episode.node;
+        /* The first leader may be reported only after the workload has begun. */
+        if (at_ns > window.begin_ns && window.first != timeline->periods)
+            look_at_episode(checker, &episode, at_ns, &slowest);
+    }
+    for (size_t node = 0; !election && node < timeline->node_count; node++) {
+        for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);) {
+            struct episode episode = {node, stay.begin_ns, stay.end_ns, .minority = true};
+            if (leads_at(checker, node, stay.begin_ns))
+                look_at_episode(checker, &episode, find_role(checker, &episode, is_resignation),
+                                &slowest);
+        }
+    }
+    return slowest;
+}
+
 static struct slowest find_slowest(const struct checker *checker, bool election)
 {
     struct slowest slowest = {0};
+    if (checker->expectation->random_faults)
+        return find_slowest_window(checker, election);
     for (size_t node = 0; node < checker->timeline->node_count; node++) {
         struct episode episode;
         for (size_t at = 0; next_episode(checker, node, &at, &episode);) {
@@ -196,7 +248,16 @@ static void check_slowest(struct checker *checker, bool election)
     const char *lost = checker->timeline->nodes[slowest.node];
     double took = checker_seconds(slowest.took_ns);
     double allowed = checker_seconds(checker->expectation->within_ns);
-    if (slowest.episodes == 0 && slowest.excused)
+    bool random = checker->expectation->random_faults;
+    if (random && slowest.episodes == 0)
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: other faults interrupted every %s",
+                         election ? "election" : "leader without a majority, or there was none");
+    else if (random && slowest.failed)
+        checker_conclude(checker, CHECK_FAIL, "%s %s for %.2f s from %.2f s on (%.3g s allowed)",
+                         election ? "a connected majority" : lost,
+                         election ? "had no leader" : "kept leading without a majority", took,
+                         checker_time(checker, slowest.begin_ns), allowed);
+    else if (slowest.episodes == 0 && slowest.excused)
         checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: when a leader was lost, the other nodes had no majority or "
                          "had already replaced it");
@@ -246,6 +307,27 @@ void checker_new_leader(struct checker *checker)
     check_slowest(checker, true);
 }
 
+void checker_one_leader(struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    for (size_t i = 0; i < timeline->role_count; i++) {
+        const struct check_role *second = &timeline->roles[i];
+        for (size_t k = 0; second->leads && second->term > 0 && k < i; k++) {
+            const struct check_role *first = &timeline->roles[k];
+            if (!first->leads || first->term != second->term || first->node == second->node)
+                continue;
+            checker_show_log(checker, second->node, second->at_ns);
+            checker_conclude(checker, CHECK_FAIL,
+                             "term %llu had two leaders: %s from %.2f s and %s from %.2f s",
+                             (unsigned long long)first->term, timeline->nodes[first->node],
+                             checker_time(checker, first->at_ns), timeline->nodes[second->node],
+                             checker_time(checker, second->at_ns));
+            return;
+        }
+    }
+    checker_conclude(checker, CHECK_PASS, "no two nodes reported that they led the same term");
+}
+
 /* ---- terms ------------------------------------------------------------------------------------
  */
 
@@ -263,17 +345,62 @@ static uint64_t highest_term(const struct checker *checker, uint64_t at_ns, bool
     return all || leaders == 0 ? anybody : leaders;
 }
 
-/* Returns the highest term that any node reported from begin_ns to end_ns, including its last
- * report before that interval. */
-static uint64_t peak_term(const struct checker *checker, uint64_t begin_ns, uint64_t end_ns)
+struct rise {
+    uint64_t from, to, by;
+};
+
+/* Finds the highest term that any node reported from begin_ns to end_ns, including its last report
+ * before that interval. */
+static struct rise find_rise(const struct checker *checker, uint64_t from, uint64_t begin_ns,
+                             uint64_t end_ns)
 {
-    uint64_t peak = highest_term(checker, begin_ns, true);
+    struct rise rise = {.from = from, .to = highest_term(checker, begin_ns, true)};
+    if (rise.to > from && !owed_meets_stall(checker, begin_ns, begin_ns))
+        rise.by = rise.to - from;
     for (size_t i = 0; i < checker->timeline->role_count; i++) {
         const struct check_role *role = &checker->timeline->roles[i];
-        if (role->at_ns > begin_ns && role->at_ns <= end_ns && role->term > peak)
-            peak = role->term;
+        if (role->at_ns <= begin_ns || role->at_ns > end_ns || role->term <= rise.to)
+            continue;
+        if (role->term > from && !owed_meets_stall(checker, role->at_ns, role->at_ns))
+            rise.by += role->term - (rise.to > from ? rise.to : from);
+        rise.to = role->term;
     }
-    return peak;
+    return rise;
+}
+
+/* Random faults cause any number of elections. The limit therefore applies to each window of the
+ * majority by itself, from the moment at which that majority has a leader. */
+static void check_terms_of_windows(struct checker *checker)
+{
+    const struct experiment_expectation *expectation = checker->expectation;
+    struct rise worst = {0};
+    uint64_t worst_ns = 0;
+    size_t tested = 0;
+    for (struct owed_window window = {0}; owed_next_majority(checker->timeline, &window);) {
+        bool during = window.first->faulty && !window.first->only_restarting;
+        uint64_t led_ns = find_leader(checker, &window);
+        if (!checker->faults || window.begin_ns < checker->begin_ns || led_ns == HISTORY_NEVER ||
+            expectation->phase == (during ? EXPERIMENT_PHASE_AFTER : EXPERIMENT_PHASE_DURING))
+            continue;
+        struct rise rise =
+            find_rise(checker, highest_term(checker, led_ns, true), led_ns, window.end_ns);
+        tested += window.end_ns - led_ns >= NS_PER_S;
+        if (worst_ns == 0 || rise.by > worst.by) {
+            worst = rise;
+            worst_ns = led_ns;
+        }
+    }
+    if (worst.by <= expectation->count && (tested == 0 || worst.from == 0))
+        checker_conclude(
+            checker, CHECK_UNKNOWN,
+            "not tested: no leader with a term was left alone for a second in that phase");
+    else
+        checker_conclude(checker, worst.by <= expectation->count ? CHECK_PASS : CHECK_FAIL,
+                         "from %llu to %llu, by %llu (%llu allowed), while a connected majority "
+                         "that had a leader at %.2f s stayed the same",
+                         (unsigned long long)worst.from, (unsigned long long)worst.to,
+                         (unsigned long long)worst.by, (unsigned long long)expectation->count,
+                         checker_time(checker, worst_ns));
 }
 
 /* The term from which a rise is counted. The nodes are polled, so the first report may come a
@@ -296,6 +423,10 @@ void checker_terms(struct checker *checker)
     const struct check_timeline *timeline = checker->timeline;
     uint64_t begin_ns = timeline->count ? timeline->periods[0].begin_ns : 0;
     uint64_t end_ns = timeline->count ? timeline->periods[timeline->count - 1].end_ns : 0;
+    if (expectation->random_faults && expectation->phase != EXPERIMENT_PHASE_BEFORE) {
+        check_terms_of_windows(checker);
+        return;
+    }
     if (expectation->phase == EXPERIMENT_PHASE_BEFORE)
         end_ns = checker->begin_ns;
     if (expectation->phase == EXPERIMENT_PHASE_DURING) {
@@ -304,17 +435,16 @@ void checker_terms(struct checker *checker)
     }
     if (expectation->phase == EXPERIMENT_PHASE_AFTER)
         begin_ns = checker->end_ns;
-    uint64_t before = initial_term(checker, begin_ns);
-    uint64_t after = peak_term(checker, begin_ns, end_ns);
-    unsigned long long rise = after > before ? after - before : 0;
+    struct rise rise = find_rise(checker, initial_term(checker, begin_ns), begin_ns, end_ns);
     if (expectation->phase != EXPERIMENT_PHASE_ALL && !checker->faults)
         checker_conclude(checker, CHECK_UNKNOWN, "not tested: no fault was ever active");
-    else if (before == 0)
+    else if (rise.from == 0)
         checker_conclude(checker, CHECK_UNKNOWN, "not tested: no node reported its term in time");
     else if (begin_ns >= end_ns)
         checker_conclude(checker, CHECK_UNKNOWN, "not tested: there was no such phase");
     else
-        checker_conclude(checker, rise <= expectation->count ? CHECK_PASS : CHECK_FAIL,
-                         "from %llu to %llu, by %llu (%llu allowed)", (unsigned long long)before,
-                         (unsigned long long)after, rise, (unsigned long long)expectation->count);
+        checker_conclude(checker, rise.by <= expectation->count ? CHECK_PASS : CHECK_FAIL,
+                         "from %llu to %llu, by %llu (%llu allowed)", (unsigned long long)rise.from,
+                         (unsigned long long)rise.to, (unsigned long long)rise.by,
+                         (unsigned long long)expectation->count);
 }

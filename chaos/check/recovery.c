@@ -7,13 +7,18 @@
  * Writes can also be rare. A node that was sent none in time, and let none fail or hang, is
  * treated like a replica.
  *
+ * The cluster has to recover after every heal that leaves no fault active. The last heal decides
+ * whether the expectation was tested. An earlier one can only fail, and only if the next fault
+ * came later than the deadline.
+ *
  * The cluster is blamed only for operations that were sent to it. If the deadline passed while no
  * operation was in flight, for example while a client's program restarted, the verdict is unknown.
  */
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/check/checker.h"
+#include "chaos/check/collections.h"
+#include "chaos/check/owed.h"
 
 enum { REPLICA_REFUSALS_MIN = 3 };
 
@@ -22,10 +27,17 @@ struct service {      /* what is expected to recover */
     bool writes;      /* otherwise any answer counts */
 };
 
+struct calm { /* a time without faults that follows a heal */
+    uint64_t healed_ns, end_ns;
+    const struct check_period *last;
+    bool is_final;
+    char name[40]; /* such as "the last heal" */
+};
+
 struct recovery {
     struct service service;
-    size_t failed;     /* operations after the last heal that did not succeed */
-    size_t tried;      /* operations that began after the last heal */
+    size_t failed;     /* operations after the heal that did not succeed */
+    size_t tried;      /* operations that began after the heal */
     uint64_t first_ns; /* when the first one succeeded, or HISTORY_NEVER */
     uint64_t last_ns;  /* when the latest one did */
     uint64_t failing_from_ns,
@@ -74,15 +86,20 @@ static void note_failure(struct recovery *recovery, const struct history_operati
 }
 
 static struct recovery find_recovery(const struct checker *checker, struct service service,
-                                     uint64_t healed_ns, uint64_t end_ns)
+                                     const struct calm *calm)
 {
+    uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
     uint64_t within_ns = checker->expectation->within_ns, deadline_ns = healed_ns + within_ns;
     struct recovery recovery = {.service = service, .first_ns = HISTORY_NEVER};
     for (size_t i = 0; i < checker->history->count; i++) {
         const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns < healed_ns || !is_attempt(checker, service, operation))
             continue;
-        bool succeeded = checker_is_answered(operation);
+        /* The next fault may have hit the operation, unless it had already waited for long. */
+        bool is_cut_short = !calm->is_final && operation->settled_ns > end_ns;
+        if (is_cut_short && operation->invoke_ns + within_ns / 2 > end_ns)
+            continue;
+        bool succeeded = checker_is_answered(operation) && !is_cut_short;
         recovery.tried++;
         recovery.overdue |= operation->invoke_ns < recovery.first_ns &&
                             operation->settled_ns > deadline_ns &&
@@ -109,10 +126,10 @@ struct node_writes {
 
 /* Returns how many services it filled in: one for each live node, and perhaps one for the cluster.
  */
-static size_t list_services(const struct checker *checker, struct service *services, size_t *live)
+static size_t list_services(const struct checker *checker, const struct check_period *last,
+                            struct service *services, size_t *live)
 {
     const struct check_timeline *timeline = checker->timeline;
-    const struct check_period *last = &timeline->periods[timeline->count - 1];
     struct node_writes nodes[EXPERIMENT_NODES_MAX] = {0};
     bool has_replica = false;
     for (size_t i = 0; i < checker->history->count; i++) {
@@ -177,31 +194,34 @@ static void add_failures(struct checker *checker, struct service service, uint64
 }
 
 /* Concludes with a failure and returns true if the run proves one. */
-static bool blame(struct checker *checker, const struct recovery *recovery, uint64_t healed_ns,
-                  uint64_t end_ns)
+static bool blame(struct checker *checker, const struct recovery *recovery, const struct calm *calm)
 {
     uint64_t within_ns = checker->expectation->within_ns;
-    bool writes = recovery->service.writes;
+    uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
+    bool writes = recovery->service.writes, never = recovery->first_ns == HISTORY_NEVER;
+    bool overdue = recovery->overdue &&
+                   !owed_stalls_explain(checker, healed_ns, never ? end_ns : recovery->first_ns);
     const char *served = writes ? "acknowledged writes" : "served";
-    if (recovery->overdue && recovery->first_ns == HISTORY_NEVER) {
+    if (overdue && never) {
         add_failures(checker, recovery->service, healed_ns, end_ns - healed_ns);
-        checker_conclude(checker, CHECK_FAIL, "%s %s in the %.2f s after the last heal",
-                         name_of(recovery), writes ? "acknowledged no write" : "served nothing",
-                         checker_seconds(end_ns - healed_ns));
-    } else if (recovery->overdue && recovery->first_ns - healed_ns > within_ns) {
+        checker_conclude(checker, CHECK_FAIL, "%s %s in the %.2f s after %s", name_of(recovery),
+                         writes ? "acknowledged no write" : "served nothing",
+                         checker_seconds(end_ns - healed_ns), calm->name);
+    } else if (overdue && recovery->first_ns - healed_ns > within_ns) {
         add_failures(checker, recovery->service, healed_ns, recovery->first_ns - healed_ns);
-        checker_conclude(checker, CHECK_FAIL,
-                         "%s %s again %.2f s after the last heal (%.3g s allowed)",
+        checker_conclude(checker, CHECK_FAIL, "%s %s again %.2f s after %s (%.3g s allowed)",
                          name_of(recovery), served, checker_seconds(recovery->first_ns - healed_ns),
-                         checker_seconds(within_ns));
-    } else if (recovery->gap_proven) {
+                         calm->name, checker_seconds(within_ns));
+    } else if (recovery->gap_proven &&
+               !owed_stalls_explain(checker, recovery->gap_from_ns,
+                                    recovery->gap_from_ns + recovery->gap_ns)) {
         add_failures(checker, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
         checker_conclude(
             checker, CHECK_FAIL,
-            "%s %s again, but then stopped for %.2f s, beginning %.2f s after the last "
-            "heal (%.3g s allowed)",
+            "%s %s again, but then stopped for %.2f s, beginning %.2f s after %s (%.3g s allowed)",
             name_of(recovery), served, checker_seconds(recovery->gap_ns),
-            checker_seconds(recovery->gap_from_ns - healed_ns), checker_seconds(within_ns));
+            checker_seconds(recovery->gap_from_ns - healed_ns), calm->name,
+            checker_seconds(within_ns));
     }
     return checker->result->verdict == CHECK_FAIL;
 }
@@ -257,30 +277,31 @@ static void name_absent_nodes(struct checker *checker)
     text_free(&names);
 }
 
-static void check_services(struct checker *checker, uint64_t healed_ns, uint64_t end_ns)
+static void check_services(struct checker *checker, const struct calm *calm)
 {
+    uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
     struct service services[EXPERIMENT_NODES_MAX + 1];
     struct recovery recoveries[EXPERIMENT_NODES_MAX + 1] = {0};
-    size_t live, count = list_services(checker, services, &live), slowest = 0;
+    size_t live, count = list_services(checker, calm->last, services, &live), slowest = 0;
     if (live == 0) {
         checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no node was running at the end; add a 'restart' step");
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        recoveries[i] = find_recovery(checker, services[i], healed_ns, end_ns);
+        recoveries[i] = find_recovery(checker, services[i], calm);
         if (i < live && services[i].writes && had_rare_writes(checker, &recoveries[i], healed_ns)) {
             services[i].writes = false;
-            recoveries[i] = find_recovery(checker, services[i], healed_ns, end_ns);
+            recoveries[i] = find_recovery(checker, services[i], calm);
             count = live + 1; /* Some node must acknowledge a write instead. */
         }
         if (recoveries[i].first_ns >= recoveries[slowest].first_ns)
             slowest = i;
     }
-    if (blame(checker, &recoveries[slowest], healed_ns, end_ns))
+    if (blame(checker, &recoveries[slowest], calm))
         return;
     for (size_t i = 0; i < count; i++)
-        if (blame(checker, &recoveries[i], healed_ns, end_ns))
+        if (blame(checker, &recoveries[i], calm))
             return;
     for (size_t i = 0; i < count; i++)
         if (doubt(checker, &recoveries[i], healed_ns, end_ns))
@@ -292,31 +313,82 @@ static void check_services(struct checker *checker, uint64_t healed_ns, uint64_t
                      checker_seconds(checker->expectation->within_ns));
 }
 
+static bool is_calm(const struct check_period *period)
+{
+    return !period->faulty || period->only_restarting;
+}
+
 uint64_t checker_last_heal_ns(const struct checker *checker)
 {
     const struct check_timeline *timeline = checker->timeline;
     size_t after = timeline->count; /* the first period after the last faulty one */
-    while (after > 0 &&
-           (!timeline->periods[after - 1].faulty || timeline->periods[after - 1].only_restarting))
+    while (after > 0 && is_calm(&timeline->periods[after - 1]))
         after--;
     return after == 0                 ? 0
            : after == timeline->count ? HISTORY_NEVER
                                       : timeline->periods[after].begin_ns;
 }
 
+/* A cluster that has not served yet has nothing to recover. */
+static uint64_t first_service_ns(const struct checker *checker)
+{
+    uint64_t answered_ns = HISTORY_NEVER;
+    bool has_writes = false;
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
+        if (checker_is_acknowledged_write(checker, operation))
+            return operation->return_ns;
+        has_writes |= !checker_reads(checker, operation);
+        if (checker_is_answered(operation) && answered_ns == HISTORY_NEVER)
+            answered_ns = operation->return_ns;
+    }
+    return has_writes ? HISTORY_NEVER : answered_ns;
+}
+
+/* Stops at the first failure. Returns how often the cluster had recovered in time until then. */
+static size_t check_earlier_heals(struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    uint64_t served_ns = first_service_ns(checker), healed_ns = 0;
+    size_t recoveries = 0;
+    for (size_t i = 1; i < timeline->count && checker->result->verdict != CHECK_FAIL; i++) {
+        const struct check_period *period = &timeline->periods[i], *before = period - 1;
+        if (is_calm(period) && !is_calm(before))
+            healed_ns = period->begin_ns;
+        if (is_calm(period) || !is_calm(before) || healed_ns <= served_ns ||
+            period->begin_ns <= healed_ns + checker->expectation->within_ns + OWED_MARGIN_NS)
+            continue;
+        struct calm calm = {healed_ns, period->begin_ns - OWED_MARGIN_NS, .last = before};
+        snprintf(calm.name, sizeof(calm.name), "the heal at %.2f s",
+                 checker_time(checker, healed_ns));
+        check_services(checker, &calm);
+        recoveries += checker->result->verdict == CHECK_PASS;
+    }
+    return recoveries;
+}
+
 void checker_recovers(struct checker *checker)
 {
+    struct check_result *result = checker->result;
     uint64_t healed_ns = checker_last_heal_ns(checker);
-    if (healed_ns == 0)
+    size_t earlier = check_earlier_heals(checker);
+    if (result->verdict == CHECK_FAIL)
+        return;
+    if (healed_ns == 0) {
         checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: the run had no fault; add one to the timeline");
-    else if (healed_ns == HISTORY_NEVER)
+    } else if (healed_ns == HISTORY_NEVER) {
         checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: faults were active until the end of the run; end them with "
                          "'heal', 'clear', 'resume' or 'restart'");
-    else
-        check_services(checker, healed_ns,
-                       checker->timeline->periods[checker->timeline->count - 1].end_ns);
-    if (healed_ns != 0 && healed_ns != HISTORY_NEVER)
+    } else {
+        const struct check_period *last = &checker->timeline->periods[checker->timeline->count - 1];
+        check_services(checker,
+                       &(struct calm){healed_ns, last->end_ns, last, true, "the last heal"});
         name_absent_nodes(checker);
+    }
+    size_t length = strlen(result->summary);
+    if (result->verdict == CHECK_PASS && earlier > 0)
+        snprintf(result->summary + length, sizeof(result->summary) - length,
+                 "; they also recovered after %zu earlier heal%s", CHECK_PLURAL(earlier));
 }

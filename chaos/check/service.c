@@ -1,7 +1,8 @@
-/* Theory of operation. The timeline cuts the run into periods in which nothing changes: who is
- * alive, who can talk to whom. An operation belongs to the period in which it was *begun*, at the
- * node that it asked. An operation is answered when it came back ok, or as a cas that found another
- * value: a refusal in the name of the register's content is service, too.
+/* The expectations "minority stops", availability and latency.
+ *
+ * The timeline divides the run into periods in which the same nodes are alive and connected. An
+ * operation belongs to the node that it asked, and to the period in which it began. It is answered
+ * if it succeeded, or if it was a cas that found another value.
  *
  * These checkers look for violations. Whether a run without one proves anything is decided in
  * coverage.c. */
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/checker.h"
+#include "chaos/check/owed.h"
 #include "proxy/base/random.h"
 #include "proxy/base/sorted.h"
 
@@ -62,7 +63,7 @@ static void check_episode(struct checker *checker, size_t node, size_t first, ui
         }
         if (since_ns > within_ns)
             minority->doubt_ns = doubt_ns;
-        if (late) {
+        if (late && !owed_stalls_explain(checker, begin_ns, operation->invoke_ns)) {
             minority->violations++;
             checker_add_example(checker, i);
         }
@@ -75,12 +76,9 @@ void checker_minority_stops(struct checker *checker)
     double allowed = checker_seconds(checker->expectation->within_ns);
     struct minority minority = {0};
     for (size_t node = 0; node < timeline->node_count; node++) {
-        for (size_t i = 0; i < timeline->count;) {
-            size_t end = checker_end_of_stay(timeline, node, i);
-            if (end > i)
-                check_episode(checker, node, i, timeline->periods[end - 1].end_ns, &minority);
-            i = end > i ? end : i + 1;
-        }
+        for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);)
+            check_episode(checker, node, (size_t)(stay.first - timeline->periods), stay.end_ns,
+                          &minority);
     }
     if (minority.splits == 0)
         checker_conclude(checker, CHECK_UNKNOWN,
@@ -132,10 +130,44 @@ static bool is_counted(const struct checker *checker, const char *name, uint64_t
     case EXPERIMENT_PHASE_DURING:
         return period->faulty;
     case EXPERIMENT_PHASE_AFTER:
-        return checker->faults && !period->faulty && begun_ns >= checker->end_ns;
+        return checker->faults && !period->faulty &&
+               begun_ns >= (expectation->random_faults ? checker->begin_ns : checker->end_ns);
     default:
         return true;
     }
+}
+
+/* Returns whether the result of an operation with these times is the cluster's responsibility. */
+static bool is_owed(const struct checker *checker, const char *name, uint64_t begun_ns,
+                    uint64_t settled_ns)
+{
+    const struct experiment_expectation *expectation = checker->expectation;
+    bool minority = expectation->side == EXPERIMENT_SIDE_MINORITY;
+    if (!expectation->at_most && owed_meets_stall(checker, begun_ns, settled_ns))
+        return false;
+    if (!expectation->random_faults || expectation->phase == EXPERIMENT_PHASE_BEFORE ||
+        (expectation->at_most && !minority))
+        return true;
+    size_t node = checker_node_index(checker, name);
+    if (node == CHECKER_NO_NODE || expectation->at_most)
+        return node != CHECKER_NO_NODE &&
+               owed_throughout(checker->timeline, node, true, begun_ns, begun_ns);
+    return owed_throughout(checker->timeline, node, minority,
+                           begun_ns > OWED_SETTLING_NS ? begun_ns - OWED_SETTLING_NS : 0,
+                           settled_ns == HISTORY_NEVER ? settled_ns : settled_ns + OWED_MARGIN_NS);
+}
+
+static size_t count_missed(const struct checker *checker)
+{
+    const struct history *history = checker->history;
+    size_t count = 0;
+    for (size_t i = 0;
+         checker->expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count; i++) {
+        const char *node = history->missed[i].node;
+        uint64_t due_ns = history->missed[i].due_ns;
+        count += is_counted(checker, node, due_ns) && is_owed(checker, node, due_ns, due_ns);
+    }
+    return count;
 }
 
 /* "At most" is about what a side gives while it is one: an answer that came only after the heal was
@@ -168,7 +200,8 @@ bool checker_is_in_share(const struct checker *checker, const struct history_ope
     const struct experiment_expectation *expectation = checker->expectation;
     bool probe = expectation->clients && operation->client >= expectation->clients;
     return (!probe || expectation->at_most) && is_part(checker, operation) &&
-           is_counted(checker, operation->node, operation->invoke_ns);
+           is_counted(checker, operation->node, operation->invoke_ns) &&
+           is_owed(checker, operation->node, operation->invoke_ns, operation->settled_ns);
 }
 
 /* How long all who asked were sent away, from the first of them to the last, within a period. */
@@ -192,7 +225,7 @@ void checker_availability(struct checker *checker)
     const struct experiment_expectation *expectation = checker->expectation;
     const struct history *history = checker->history;
     static const char *const names[] = {"operations", "reads", "writes"};
-    uint64_t counted = 0, answered = 0, missed = 0;
+    uint64_t counted = 0, answered = 0, missed = count_missed(checker);
     struct silence silence = {0};
     char never[96] = "", none[48] = "";
     for (size_t i = 0; i < history->count; i++) {
@@ -207,8 +240,6 @@ void checker_availability(struct checker *checker)
         if (given == expectation->at_most)
             checker_add_example(checker, i);
     }
-    for (size_t i = 0; expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count; i++)
-        missed += is_counted(checker, history->missed[i].node, history->missed[i].due_ns);
     if (missed > 0)
         snprintf(never, sizeof(never),
                  " (%" PRIu64 " of them never started because their client was still waiting)",
@@ -250,10 +281,8 @@ static uint64_t *collect_latencies(const struct checker *checker, size_t *count)
                                         ? operation->return_ns - operation->invoke_ns
                                         : HISTORY_NEVER;
     }
-    for (size_t i = 0;
-         checker->expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count; i++)
-        if (is_counted(checker, history->missed[i].node, history->missed[i].due_ns))
-            latencies[(*count)++] = HISTORY_NEVER;
+    for (size_t missed = count_missed(checker); missed > 0; missed--)
+        latencies[(*count)++] = HISTORY_NEVER;
     qsort(latencies, *count, sizeof(*latencies), sorted_compare_uint64);
     return latencies;
 }

@@ -222,22 +222,30 @@ static int read_http(const struct reader *reader, const struct document_node *no
                               : result;
 }
 
+int reader_check_regex(const struct reader *reader, const struct document_node *node,
+                       const char *text)
+{
+    char why[100];
+    regex_t compiled;
+    int code = regcomp(&compiled, text, REG_EXTENDED | REG_NEWLINE);
+    if (code == 0) {
+        regfree(&compiled);
+        return 0;
+    }
+    regerror(code, &compiled, why, sizeof(why));
+    return reader_refuse(reader, node, "'%.60s' is not a valid extended regular expression: %s",
+                         text, why);
+}
+
 static int read_pattern(const struct reader *reader, const struct document_node *node,
                         enum experiment_pattern which)
 {
     const char *text;
-    char why[100];
-    regex_t compiled;
     int result = reader_line(reader, node, patterns[which], READER_ARGUMENT_MAX, &text);
+    if (!result)
+        result = reader_check_regex(reader, node, text);
     if (result)
         return result;
-    int code = regcomp(&compiled, text, REG_EXTENDED | REG_NEWLINE);
-    if (code) {
-        regerror(code, &compiled, why, sizeof(why));
-        return reader_refuse(reader, node, "'%.60s' is not a valid extended regular expression: %s",
-                             text, why);
-    }
-    regfree(&compiled);
     reader->experiment->cluster.client.patterns[which] = memory_copy_text(text);
     return 0;
 }

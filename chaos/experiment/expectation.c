@@ -21,6 +21,7 @@ struct sentence {
     char copy[SENTENCE_MAX + 1];
     const char *words[WORDS_MAX];
     size_t count, next;
+    const char *quoted; /* the text from the first quotation mark on, or NULL */
 };
 
 enum { BEGINNINGS_MAX = 2 };
@@ -191,6 +192,13 @@ static int take_terms(struct sentence *sentence, struct experiment_expectation *
     return result ? result : take_phase(sentence, expectation);
 }
 
+static int take_come_back(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    if (!(take(sentence, "nodes") && take(sentence, "come") && take(sentence, "back")))
+        return refuse(sentence, "'nodes come back'");
+    return take(sentence, "within") ? take_duration(sentence, expectation) : 0;
+}
+
 static int take_lost(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (strcmp(sentence->words[0], "no") == 0) {
@@ -312,7 +320,7 @@ static const struct expectation_type recovers = {
 };
 
 static const struct expectation_type availability = {
-    .beginnings = {{"availability", " of majority during faults at least 80%"}},
+    .beginnings = {{"availability", " at least 80%"}},
     .take = take_availability,
 };
 
@@ -329,7 +337,7 @@ static const struct expectation_type new_leader = {
 };
 
 static const struct expectation_type terms = {
-    .beginnings = {{"terms", " rise by at most 2 after faults"}},
+    .beginnings = {{"terms", " rise by at most 2"}},
     .needs_terms = true,
     .take = take_terms,
 };
@@ -357,7 +365,7 @@ static const struct expectation_type transactions = {
 };
 
 static const struct expectation_type latency = {
-    .beginnings = {{"99%", " of reads within 50ms during faults"}},
+    .beginnings = {{"99%", " of reads within 50ms"}},
     .share = true,
     .take = take_latency,
 };
@@ -426,6 +434,36 @@ static const struct expectation_type behind = {
     .take = take_behind,
 };
 
+static const struct expectation_type no_crash = {
+    .beginnings = {{"no", " node crashes"}},
+    .whole = true,
+};
+
+static const struct expectation_type come_back = {
+    .beginnings = {{"all", " nodes come back"}},
+    .take = take_come_back,
+};
+
+static const struct expectation_type one_leader = {
+    .beginnings = {{"one", " leader per term"}},
+    .whole = true,
+    .needs_leader = true,
+    .needs_terms = true,
+};
+
+static int take_logs(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    (void)expectation;
+    return take(sentence, "never") && take(sentence, "match") && sentence->quoted
+               ? 0
+               : refuse(sentence, "'never match' and a regular expression in quotes");
+}
+
+static const struct expectation_type logs = {
+    .beginnings = {{"logs", " never match \"panic\""}},
+    .take = take_logs,
+};
+
 #define ROW(NAME, name) [EXPECT_##NAME] = &name
 static const struct expectation_type *const types[EXPERIMENT_EXPECTATIONS] = {
     EXPERIMENT_EXPECTATION_LIST(ROW)};
@@ -439,17 +477,17 @@ static bool suits(const struct sentence *sentence, const struct expectation_type
 /* "WRONG: write 'linearizable', ... or 'writes wait within 1s'" */
 static int refuse_form(const struct sentence *sentence, const char *wrong)
 {
-    char examples[EXPERIMENT_EXPECTATIONS * BEGINNINGS_MAX][EXAMPLE_MAX];
-    const char *choice[EXPERIMENT_EXPECTATIONS * BEGINNINGS_MAX];
+    char examples[EXPERIMENT_EXPECTATIONS][EXAMPLE_MAX];
+    const char *choice[EXPERIMENT_EXPECTATIONS];
     size_t count = 0;
-    for (size_t i = 0; i < EXPERIMENT_EXPECTATIONS; i++)
-        for (size_t j = 0;
-             j < BEGINNINGS_MAX && types[i]->beginnings[j].word && suits(sentence, types[i]); j++) {
-            snprintf(examples[count], EXAMPLE_MAX, "'%s%s'", types[i]->beginnings[j].word,
-                     types[i]->beginnings[j].rest);
-            choice[count] = examples[count];
-            count++;
-        }
+    for (size_t i = 0; i < EXPERIMENT_EXPECTATIONS; i++) {
+        if (!suits(sentence, types[i]))
+            continue;
+        snprintf(examples[count], EXAMPLE_MAX, "'%s%s'", types[i]->beginnings[0].word,
+                 types[i]->beginnings[0].rest);
+        choice[count] = examples[count];
+        count++;
+    }
     struct text list = {0};
     int result = reader_refuse(sentence->reader, sentence->node, "%s: write %s", wrong,
                                reader_append_choice(&list, choice, count));
@@ -531,7 +569,10 @@ static int take_whole(struct sentence *sentence, const char *rest)
 
 static int take_expectation(struct sentence *sentence, struct experiment_expectation *expectation)
 {
-    unsigned kind = 0;
+    /* Two kinds begin with "no". The second word selects the kind. */
+    bool of_node = sentence->count > 1 && strcmp(sentence->words[0], "no") == 0 &&
+                   strncmp(sentence->words[1], "node", 4) == 0;
+    unsigned kind = of_node ? EXPECT_NO_CRASH : 0;
     while (kind < EXPERIMENT_EXPECTATIONS && !take_beginning(sentence, types[kind]))
         kind++;
     if (kind == EXPERIMENT_EXPECTATIONS)
@@ -561,11 +602,13 @@ static bool keeps_case(const struct sentence *sentence, const char *word)
 }
 
 /* Splits a copy of the text into lower-case words, without the commas that end a phrase and without
- * a final period. */
+ * a final period. A regular expression in quotes is not part of the words. */
 static int split_words(struct sentence *sentence, const char *text)
 {
     char *p = sentence->copy;
-    snprintf(p, sizeof(sentence->copy), "%s", text);
+    sentence->quoted = strncasecmp(text, "logs ", 5) == 0 ? strpbrk(text, "\"'") : NULL;
+    snprintf(p, sizeof(sentence->copy), "%.*s",
+             sentence->quoted ? (int)(sentence->quoted - text) : SENTENCE_MAX, text);
     for (size_t i = 0; p[i]; i++)
         if ((p[i] == ',' && p[i + 1] == ' ') || (p[i] == '.' && !p[i + 1]))
             p[i] = ' ';
@@ -615,12 +658,32 @@ static int take_in_any_order(const struct sentence *sentence,
     struct reader silent = *sentence->reader;
     struct error ignored;
     silent.error = &ignored;
-    struct attempt attempt = {{.reader = &silent, .node = sentence->node}, expectation};
+    struct attempt attempt = {
+        {.reader = &silent, .node = sentence->node, .quoted = sentence->quoted}, expectation};
     if (accept_words(&attempt, sentence->words, sentence->count) ||
         phrases_try_orders(sentence->words, sentence->count, accept_words, &attempt))
         return 0;
     attempt.sentence.reader = sentence->reader;
     return accept_words(&attempt, sentence->words, sentence->count) ? 0 : -EINVAL;
+}
+
+/* The expression extends to the last quotation mark, so it needs no escapes of its own. */
+static int read_pattern(const struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    const char *quoted = sentence->quoted;
+    size_t length = strlen(quoted);
+    if (length < 3 || quoted[length - 1] != quoted[0])
+        return reader_refuse(sentence->reader, sentence->node,
+                             "'%.80s' must end with a regular expression between two quotes",
+                             sentence->node->text);
+    expectation->pattern = memory_copy_text(quoted + 1);
+    expectation->pattern[length - 2] = '\0';
+    int result = reader_check_regex(sentence->reader, sentence->node, expectation->pattern);
+    if (!result && sentence->reader->experiment->cluster.network == EXPERIMENT_ADOPT)
+        return reader_refuse(sentence->reader, sentence->node,
+                             "Sever does not have the logs of adopted nodes: remove this "
+                             "expectation");
+    return result;
 }
 
 static int read_expectation(const struct reader *reader, const struct document_node *node,
@@ -633,13 +696,24 @@ static int read_expectation(const struct reader *reader, const struct document_n
         result = split_words(&sentence, text);
     if (!result)
         result = take_in_any_order(&sentence, expectation);
+    if (!result && expectation->kind == EXPECT_LOGS)
+        result = read_pattern(&sentence, expectation);
     if (result)
         return result;
     expectation->text = memory_copy_text(text);
     expectation->clients = reader->experiment->workload.clients;
+    expectation->random_faults = reader->experiment->random_faults;
     expectation->line = node->line;
     expectation->column = node->column;
     return 0;
+}
+
+bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind)
+{
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (experiment->expectations[i].kind == kind)
+            return true;
+    return false;
 }
 
 int reader_read_expectations(const struct reader *reader, const struct document_node *node)
@@ -649,7 +723,7 @@ int reader_read_expectations(const struct reader *reader, const struct document_
     if (result)
         return result;
     experiment->expectations =
-        memory_allocate_zeroed(node->count, sizeof(experiment->expectations[0]));
+        memory_allocate_zeroed(node->count + 1, sizeof(experiment->expectations[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         struct experiment_expectation *here = &experiment->expectations[i];
         experiment->expectation_count++;
@@ -660,5 +734,10 @@ int reader_read_expectations(const struct reader *reader, const struct document_
                                        "duplicate expectation '%s' (first on line %u): remove one",
                                        here->text, experiment->expectations[j].line);
     }
+    if (!result && experiment->random_faults && !experiment_expects(experiment, EXPECT_NO_CRASH))
+        experiment->expectations[experiment->expectation_count++] =
+            (struct experiment_expectation){.kind = EXPECT_NO_CRASH,
+                                            .text = memory_copy_text("no node crashes"),
+                                            .random_faults = true};
     return result;
 }

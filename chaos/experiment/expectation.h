@@ -18,7 +18,9 @@
         EXPECTATION(ADDS_UP, adds_up), EXPECTATION(BALANCES, balances), EXPECTATION(SEEN, seen),   \
         EXPECTATION(ONCE, once), EXPECTATION(OFFSETS, offsets), EXPECTATION(UNIQUE, unique),       \
         EXPECTATION(ECHOES, echoes), EXPECTATION(ORDER, order), EXPECTATION(BEHIND, behind),       \
-        EXPECTATION(SHUTS_DOWN, shuts_down)
+        EXPECTATION(SHUTS_DOWN, shuts_down), EXPECTATION(NO_CRASH, no_crash),                      \
+        EXPECTATION(COME_BACK, come_back), EXPECTATION(ONE_LEADER, one_leader),                    \
+        EXPECTATION(LOGS, logs)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),
@@ -54,7 +56,9 @@ struct experiment_expectation {
     uint32_t share_ppb;
     uint64_t count;               /* terms, writes lost */
     char model[RULESET_NAME_MAX]; /* of transactions */
-    unsigned clients; /* of the workload: higher client numbers are probers. 0: there are none */
+    unsigned clients;   /* of the workload: higher client numbers are probers. 0: there are none */
+    bool random_faults; /* as in the experiment */
+    char *pattern;      /* the regular expression of "logs never match" */
     unsigned line, column;
 };
 

@@ -263,8 +263,10 @@ void experiment_free(struct experiment *experiment)
     free(cluster->leader_line);
     for (size_t i = 0; i < experiment->step_count; i++)
         experiment_free_step(&experiment->steps[i]);
-    for (size_t i = 0; i < experiment->expectation_count; i++)
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
         free(experiment->expectations[i].text);
+        free(experiment->expectations[i].pattern);
+    }
     free_words(&experiment->requirements);
     free_words(&experiment->assignments);
     free(experiment->steps);

@@ -267,6 +267,8 @@ struct experiment {
     bool random_faults;
 };
 
+bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
+
 /* text: length bytes, need not be NUL-terminated. file: the name to show in places.
  * -EINVAL with *error; *experiment is then empty. */
 int experiment_parse(const char *text, size_t length, const char *file,

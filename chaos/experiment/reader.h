@@ -75,6 +75,8 @@ int reader_read_launches(const struct reader *reader, const struct document_node
 /* The client of `system: client`, whose cluster is known but for this; and whether it can do what
  * the workload, which is read, wants of it. */
 int reader_read_client(const struct reader *reader, const struct document_node *cluster);
+int reader_check_regex(const struct reader *reader, const struct document_node *node,
+                       const char *text);
 int reader_check_client(const struct reader *reader, const struct document_node *workload);
 void experiment_free_client(struct experiment_client *client);
 int reader_read_workload(const struct reader *reader, const struct document_node *node);

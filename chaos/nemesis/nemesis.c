@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "chaos/nemesis/generator.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
 #define PROOF_INTERVAL_NS (200 * NS_PER_MS)
@@ -127,6 +128,19 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
 
 /* ---- nodes that end by themselves ------------------------------------------------------------ */
 
+/* Random faults can also take the majority from a node by stopping or slowing its peers. */
+static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
+{
+    const struct periods *periods = &nemesis->periods;
+    for (size_t i = periods->count; nemesis->setup.experiment->random_faults && i-- > 0;) {
+        if (!periods->items[i].undisturbed)
+            return true;
+        if (periods->items[i].begin_ns + EXIT_GRACE_NS < at_ns)
+            break;
+    }
+    return false;
+}
+
 /* A node without a majority may shut down, but it may not crash. Shutting down can take a moment,
  * and the heal may come first. */
 static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit *exit)
@@ -134,7 +148,7 @@ static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit 
     uint64_t since_ns = nemesis->nodes[exit->node].minority_ns;
     bool in_minority = nemesis->side[exit->node] == CHECK_SIDE_MINORITY ||
                        (since_ns && exit->at_ns <= since_ns + EXIT_GRACE_NS);
-    return in_minority && !exit->node_survives &&
+    return (in_minority || was_disturbed(nemesis, exit->at_ns)) && !exit->node_survives &&
            nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->status);
 }
 
@@ -163,6 +177,8 @@ void nemesis_note_exits(struct nemesis *nemesis)
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error)
 {
     nemesis_note_exits(nemesis);
+    if (experiment_expects(nemesis->setup.experiment, EXPECT_NO_CRASH))
+        return 0;
     for (size_t i = 0; i < nemesis->exit_count; i++) {
         const struct nemesis_exit *found = &nemesis->exits[i];
         if (!found->excused)
@@ -181,6 +197,8 @@ void nemesis_note_stall(struct nemesis *nemesis, uint64_t expected_ns)
     if (now_ns < expected_ns + STALL_NS || nemesis->finished)
         return;
     nemesis->periods.stalled_ns += now_ns - expected_ns;
+    ARRAY_APPEND(nemesis->periods.stalls, nemesis->periods.stall_count,
+                 (struct check_stall){expected_ns, now_ns});
     if (events->on_stall)
         events->on_stall(events->context, now_ns, now_ns - expected_ns);
 }

@@ -50,7 +50,7 @@ int nemesis_play(struct nemesis *nemesis, struct error *error);
 /* Settles the proofs that are still pending, and removes all partitions and faults. */
 int nemesis_finish(struct nemesis *nemesis, struct error *error);
 /* Returns -ECHILD if a node has ended by itself without an excuse. The run has then tested
- * something other than its timeline. */
+ * something other than its timeline. If "no node crashes" is expected, that fails instead. */
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error);
 
 /* The records are in the order in which their steps were played. Unplayed steps come last. */

@@ -43,18 +43,37 @@ static void find_cut_off(const struct periods_state *state, bool *cut_off)
         cut_off[i] = side[i] == CHECK_SIDE_MINORITY;
 }
 
+static bool is_undisturbed(const struct periods_state *state, const struct check_period *period)
+{
+    size_t count = state->count, members = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (!state->alive[i] || period->side[i] == CHECK_SIDE_MINORITY)
+            continue;
+        members++;
+        for (size_t k = 0; k < count; k++) {
+            bool outside = period->side[k] == CHECK_SIDE_MINORITY || period->cut_off[k];
+            if (k != i && (state->alive[k] || state->restarting[k]) &&
+                (state->cut[i * count + k] != outside || state->cut[k * count + i] != outside))
+                return false;
+        }
+    }
+    return !period->degraded && 2 * members > count;
+}
+
 static struct check_period describe(uint64_t at_ns, const struct periods_state *state)
 {
     struct check_period period = {.begin_ns = at_ns, .end_ns = at_ns};
     period.partitioned = is_partitioned(state);
     period.changing = state->changing;
-    period.faulty = period.partitioned || state->faults > 0 || state->changing;
+    period.degraded = state->faults > 0 || state->changing;
+    period.faulty = period.partitioned || period.degraded;
     bool restarting = false, otherwise = period.faulty;
     for (size_t i = 0; i < state->count; i++) {
         period.alive[i] = state->alive[i];
         period.restarting[i] = state->restarting[i] && !state->alive[i];
         restarting |= period.restarting[i];
         period.exit[i] = state->exit[i];
+        period.degraded |= state->shifted[i];
         bool down = !state->alive[i] && !state->restarting[i];
         otherwise |= (down && state->exit[i] != CHECK_EXIT_SHUTDOWN) || state->shifted[i];
     }
@@ -63,13 +82,15 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
     periods_state_sides(state, period.side);
     if (period.partitioned)
         find_cut_off(state, period.cut_off);
+    period.undisturbed = is_undisturbed(state, &period);
     return period;
 }
 
 static bool looks_the_same(const struct check_period *a, const struct check_period *b)
 {
     return a->faulty == b->faulty && a->only_restarting == b->only_restarting &&
-           a->changing == b->changing &&
+           a->changing == b->changing && a->degraded == b->degraded &&
+           a->undisturbed == b->undisturbed &&
            memcmp(a->restarting, b->restarting, sizeof(a->restarting)) == 0 &&
            a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
            memcmp(a->alive, b->alive, sizeof(a->alive)) == 0 &&
@@ -133,5 +154,6 @@ void periods_free(struct periods *periods)
         free(periods->cuts[i].cut);
     free(periods->items);
     free(periods->cuts);
+    free(periods->stalls);
     *periods = (struct periods){0};
 }

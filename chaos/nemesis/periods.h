@@ -39,6 +39,8 @@ struct periods {
     size_t count;
     struct periods_cuts *cuts; /* each change, which need not be one of sides */
     size_t cut_count;
+    struct check_stall *stalls;
+    size_t stall_count;
     uint64_t stalled_ns; /* for how long, in total, the machine did not let the nemesis run */
 };
 

@@ -22,6 +22,18 @@ struct check_role *verdict_roles(const struct experiment_cluster *cluster,
     return roles;
 }
 
+struct check_crash *verdict_crashes(const struct nemesis_exit *exits, size_t exit_count,
+                                    size_t *count)
+{
+    struct check_crash *crashes = memory_allocate_zeroed(exit_count + 1, sizeof(*crashes));
+    *count = 0;
+    for (size_t i = 0; i < exit_count; i++)
+        if (!exits[i].excused)
+            crashes[(*count)++] =
+                (struct check_crash){exits[i].at_ns, exits[i].node, exits[i].what};
+    return crashes;
+}
+
 struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
                                        const struct periods *periods,
                                        const struct check_role *roles, size_t role_count)
@@ -33,6 +45,8 @@ struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
         .node_count = cluster->node_count,
         .roles = roles,
         .role_count = role_count,
-        .stalled_ns = periods ? periods->stalled_ns : 0,
+        .start_ns = periods && periods->count ? periods->items[0].begin_ns : 0,
+        .stalls = periods ? periods->stalls : NULL,
+        .stall_count = periods ? periods->stall_count : 0,
     };
 }

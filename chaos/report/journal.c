@@ -40,6 +40,8 @@ static json_t *encode_expectations(const struct report *report)
                             result ? json_string(check_verdict_name(result->verdict))
                                    : json_null());
         json_object_set_new(item, "summary", clean_string(result ? result->summary : ""));
+        if (result && result->log.length)
+            json_object_set_new(item, "log", clean_string(text_get(&result->log)));
         if (result && result->evidence_count) {
             json_t *evidence = json_array();
             for (size_t k = 0; k < result->evidence_count; k++)
@@ -66,6 +68,9 @@ static json_t *encode_steps(const struct report *report)
         json_object_set_new(item, "became",
                             record->became ? clean_string(record->became) : json_null());
         json_object_set_new(item, "proof", json_string(nemesis_proof_name(record->proof)));
+        if (record->proof == NEMESIS_UNPROVED)
+            json_object_set_new(item, "tolerated",
+                                json_boolean(!report_step_obstructs(report, record)));
         json_object_set_new(item, "proved_ns", since_start(report, record->proved_ns));
         json_object_set_new(item, "evidence",
                             record->evidence ? clean_string(record->evidence) : json_null());

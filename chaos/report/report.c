@@ -1,6 +1,4 @@
-/* Theory of operation
- *
- * A run fills one struct report. The text, the journal, the XML and the outcome are all derived
+/* A run fills in one struct report. The text, the journal, the XML and the outcome are all derived
  * from it, so they cannot disagree. */
 #include "chaos/report/report.h"
 
@@ -25,6 +23,8 @@ void report_free(struct report *report)
     json_decref(report->search_details);
     text_free(&report->search_summary);
     free(report->roles);
+    for (size_t i = 0; i < report->result_count; i++)
+        text_free(&report->results[i].log);
     free(report->results);
     text_free(&report->explanation);
     text_free(&report->clients);
@@ -55,6 +55,24 @@ size_t report_count_unproved(const struct report *report)
     return count;
 }
 
+/* Among random faults, some are bound to meet idle links or dead nodes. A command that failed, and
+ * a node that never responded again, are still not acceptable. */
+bool report_step_obstructs(const struct report *report, const struct nemesis_record *record)
+{
+    const struct periods *periods = report->periods;
+    enum experiment_action action = record->step->action;
+    if (record->proof != NEMESIS_UNPROVED)
+        return false;
+    if (!report->experiment->random_faults || action == EXPERIMENT_RUN || action == EXPERIMENT_STOP)
+        return true;
+    if (action != EXPERIMENT_RESTART || !periods || periods->count == 0)
+        return false;
+    for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
+        if (record->nodes[i] && periods->items[periods->count - 1].restarting[i])
+            return true;
+    return false;
+}
+
 enum report_outcome report_decide(const struct report *report)
 {
     enum check_verdict worst = report->results ? CHECK_PASS : CHECK_UNKNOWN;
@@ -62,8 +80,11 @@ enum report_outcome report_decide(const struct report *report)
         worst = check_worse(worst, report->results[i].verdict);
     if (worst == CHECK_FAIL)
         return REPORT_FAIL;
-    if (report->run_error[0] || report_count_unproved(report) > 0 || !report->results)
+    if (report->run_error[0] || !report->results)
         return REPORT_CANNOT_RUN;
+    for (size_t i = 0; i < report->record_count; i++)
+        if (report_step_obstructs(report, &report->records[i]))
+            return REPORT_CANNOT_RUN;
     return worst == CHECK_PASS ? REPORT_PASS : REPORT_UNKNOWN;
 }
 
@@ -151,11 +172,24 @@ static void append_unproved(const struct report *report, struct text *out)
 {
     for (size_t i = 0; i < report->record_count; i++) {
         const struct nemesis_record *record = &report->records[i];
-        if (record->proof == NEMESIS_UNPROVED)
+        if (report_step_obstructs(report, record))
             append_line(out, "%s  line %u, %s: %s", nemesis_proof_word(record), record->step->line,
                         record->step->text,
                         record->evidence ? record->evidence : "no effect was observed");
     }
+}
+
+static void append_harmless(const struct report *report, struct text *out)
+{
+    size_t steps = 0, harmless = 0;
+    for (size_t i = 0; i < report->record_count; i++) {
+        const struct nemesis_record *record = &report->records[i];
+        steps += record->proof != NEMESIS_NOT_NEEDED;
+        harmless += record->proof == NEMESIS_UNPROVED && !report_step_obstructs(report, record);
+    }
+    if (harmless)
+        text_append(out, "%zu of %zu steps had no effect, which is normal for random faults\n",
+                    harmless, steps);
 }
 
 /* Says how many seeds were tried, and why this one is reported. */
@@ -193,9 +227,13 @@ void report_append_verdict(const struct report *report, struct text *out)
     static const char *const marks[] = {"PASS   ", "FAIL   ", "UNKNOWN"};
     enum report_outcome outcome = report_decide(report);
     append_counts(report, out);
-    for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++)
-        append_line(out, "%s  %s: %s", marks[report->results[i].verdict],
-                    report->experiment->expectations[i].text, report->results[i].summary);
+    append_harmless(report, out);
+    for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++) {
+        const struct report_result *result = &report->results[i];
+        append_line(out, "%s  %s: %s", marks[result->verdict],
+                    report->experiment->expectations[i].text, result->summary);
+        plain_append(out, text_get(&result->log), result->log.length, PLAIN_LINES);
+    }
     if (report->explanation.length) {
         text_append(out, "\n");
         plain_append(out, text_get(&report->explanation), report->explanation.length, PLAIN_LINES);
@@ -271,7 +309,8 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
     static const char *const tags[] = {NULL, "failure", "error"};
     const struct report_result *result = &report->results[at];
     struct text body = {0};
-    text_append(&body, "%s%s%s", result->explained ? text_get(&report->explanation) : "",
+    text_append(&body, "%s%s%s%s", text_get(&result->log),
+                result->explained ? text_get(&report->explanation) : "",
                 result->explained ? "\n" : "", again);
     append_case(cases, name, tags[result->verdict], result->summary, text_get(&body));
     text_free(&body);

@@ -33,6 +33,7 @@ struct report_result { /* of one expectation */
     bool explained;                       /* by the report's explanation */
     size_t evidence[REPORT_EVIDENCE_MAX]; /* operations of the history that show a failure */
     size_t evidence_count;
+    struct text log; /* the last lines of the node that caused a failure */
 };
 void report_add_evidence(struct report_result *result, size_t operation); /* once */
 
@@ -60,10 +61,12 @@ struct report { /* all borrowed but what report_free says */
     size_t exit_count;
     const struct periods *periods;    /* NULL when the run did not get through */
     const struct nemesis_log *logs;   /* per node; NULL: nobody looked */
+    const struct text *log_texts;     /* per node, in a simulated run; NULL: the logs are files */
     struct report_role_change *roles; /* owned */
     size_t role_count;
     const struct history *history;
     struct report_result *results; /* per expectation, owned; NULL until they are checked */
+    size_t result_count;           /* so many of their logs are owned */
     struct text explanation;       /* of a failure, by a checker that explains; owned */
     struct text clients;           /* what programs that are no clients of ours said last; owned */
     struct text warnings;          /* one per line; they don't change the verdict; owned */
@@ -75,11 +78,14 @@ void report_free(struct report *report);
 
 /* The first reason stays. */
 void report_set_run_error(struct report *report, const struct error *error);
-/* A check that failed is a failure whatever else happened; then an obstacle or a fault without
- * effect means that nothing was shown; then unknown. */
+/* A failed expectation decides the outcome, whatever else happened. Otherwise a run error or an
+ * obstructing step means that the run has shown nothing. Only then does an unknown verdict
+ * count. */
 enum report_outcome report_decide(const struct report *report);
-/* Steps that should have had an effect and show none. */
+/* Counts the steps that should have had an effect and show none. */
 size_t report_count_unproved(const struct report *report);
+/* Returns whether the step prevents a pass, because it failed or had no effect. */
+bool report_step_obstructs(const struct report *report, const struct nemesis_record *record);
 /* The command that runs it again, quoted for a shell; and of a simulated one, for real. */
 void report_append_command(const struct report *report, struct text *out);
 void report_append_real_command(const struct report *report, struct text *out);

@@ -1,6 +1,7 @@
 /* Connects the simulator to the report and the checkers. */
 #include "chaos/run/sim_report.h"
 
+#include "chaos/run/sim_logs.h"
 #include "chaos/run/verdicts.h"
 
 void sim_report_play(const struct sim_setup *setup, struct sim_result *result,
@@ -25,13 +26,27 @@ void sim_report_play(const struct sim_setup *setup, struct sim_result *result,
         report_set_run_error(report, &error);
 }
 
+static void keep_line(void *context, size_t node, uint64_t at_ns, const char *line)
+{
+    sim_logs_add(context, node, at_ns, line);
+}
+
 enum report_outcome sim_report_check(const struct sim_setup *setup, struct sim_result *result,
                                      struct report *report)
 {
-    sim_report_play(setup, result, report);
+    struct sim_setup logging = *setup;
+    struct sim_logs logs = {0};
+    if (experiment_expects(setup->experiment, EXPECT_LOGS)) {
+        logging.log = keep_line;
+        logging.context = &logs;
+    }
+    sim_report_play(&logging, result, report);
+    report->log_texts = logs.lines;
     if (report->history) {
         check_clients(report);
         check_report(report, NULL, NULL);
     }
+    report->log_texts = NULL;
+    sim_logs_free(&logs);
     return report_decide(report);
 }

@@ -1,11 +1,13 @@
 /* Passes a run's report to the checkers, and adds the advice that depends on how it was run. */
 #include "chaos/run/verdicts.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "chaos/driver/driver.h"
 #include "chaos/nemesis/verdict.h"
+#include "chaos/run/node_logs.h"
 
 void check_clients(struct report *report)
 {
@@ -14,6 +16,42 @@ void check_clients(struct report *report)
                    ? driver_check_client(report->history, &error)
                    : driver_check_commands(report->history, &error);
     if (code < 0)
+        report_set_run_error(report, &error);
+}
+
+/* A single random fault may have no effect. But if a whole kind has none, the faults probably can't
+ * reach this cluster, and the run has not tested what it was asked to. */
+static void check_fault_kinds(struct report *report)
+{
+    const struct experiment_nemesis *nemesis = &report->experiment->nemesis;
+    size_t injected[NEMESIS_KINDS + 1] = {0}, proved[NEMESIS_KINDS + 1] = {0}, total = 0;
+    struct error error = {0};
+    if (!nemesis->is_random || !report->periods)
+        return;
+    for (size_t i = 0; i < report->record_count; i++) {
+        const struct nemesis_record *record = &report->records[i];
+        enum nemesis_kind kind =
+            record->is_automatic ? NEMESIS_KINDS : nemesis_kind_of(record->step);
+        injected[kind]++;
+        proved[kind] += record->proof == NEMESIS_PROVED;
+        total += kind != NEMESIS_KINDS;
+    }
+    for (enum nemesis_kind kind = 0; kind < NEMESIS_KINDS && !error.code; kind++) {
+        if (injected[kind] && !proved[kind])
+            error_set(
+                &error, -EINVAL,
+                "no fault of the kind '%s' had an effect (%zu injected): check that the nodes "
+                "use the links that Sever controls, or leave the kind out of 'faults'",
+                nemesis_kind_name(kind), injected[kind]);
+        else if (!injected[kind] && nemesis->kinds_are_listed && nemesis->kinds & 1U << kind)
+            error_set(&error, -EINVAL,
+                      "no fault of the kind '%s' was injected: make the 'duration' longer, or the "
+                      "'interval' shorter",
+                      nemesis_kind_name(kind));
+    }
+    if (total == 0 && !error.code)
+        error_set(&error, -EINVAL, "no fault was injected: make the 'duration' longer");
+    if (error.code)
         report_set_run_error(report, &error);
 }
 
@@ -56,6 +94,34 @@ static void explain(struct report *report, bool linearizable, const struct check
         blame_client(report, finding);
 }
 
+static void evaluate(struct report *report, size_t index, struct check_timeline timeline,
+                     const struct check_settings *settings)
+{
+    const struct experiment_expectation *expectation = &report->experiment->expectations[index];
+    const struct check_run run = {&report->experiment->workload, report->history, &timeline};
+    struct report_result *result = &report->results[index];
+    struct check_log_search search = {0};
+    struct check_finding finding;
+    if (expectation->kind == EXPECT_LOGS) {
+        node_logs_search(report, expectation->pattern, &search, &result->log);
+        timeline.log_search = &search;
+    }
+    check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
+                   settings, &finding);
+    result->verdict = finding.verdict;
+    result->explained = finding.explained;
+    snprintf(result->summary, sizeof(result->summary), "%s", text_get(&finding.summary));
+    for (size_t k = 0; k < finding.evidence_count; k++)
+        report_add_evidence(result, finding.evidence[k]);
+    if (finding.explanation.length && report->explanation.length == 0)
+        explain(report, expectation->kind == EXPECT_LINEARIZABLE, &finding);
+    if (finding.log.at_ns && settings->width)
+        node_logs_append_tail(report, finding.log.node, finding.log.at_ns, &result->log);
+    check_finding_free(&finding);
+    text_free(&search.first);
+    text_free(&search.gap);
+}
+
 static void check_expectations(void *argument, const struct check_settings *settings)
 {
     struct report *report = argument;
@@ -64,23 +130,16 @@ static void check_expectations(void *argument, const struct check_settings *sett
         verdict_roles(&experiment->cluster, report->roles, report->role_count);
     struct check_timeline timeline =
         verdict_timeline(&experiment->cluster, report->periods, roles, report->role_count);
-    const struct check_run run = {&experiment->workload, report->history, &timeline};
+    struct check_crash *crashes =
+        verdict_crashes(report->exits, report->exit_count, &timeline.crash_count);
+    timeline.crashes = crashes;
+    timeline.start_ns = report->start_ns;
     report->results =
         memory_allocate_zeroed(experiment->expectation_count, sizeof(*report->results));
-    for (size_t i = 0; i < experiment->expectation_count; i++) {
-        struct report_result *result = &report->results[i];
-        struct check_finding finding;
-        check_evaluate(&experiment->expectations[i], &run,
-                       report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
-                       &finding);
-        *result = (struct report_result){finding.verdict, .explained = finding.explained};
-        snprintf(result->summary, sizeof(result->summary), "%s", text_get(&finding.summary));
-        for (size_t k = 0; k < finding.evidence_count; k++)
-            report_add_evidence(result, finding.evidence[k]);
-        if (finding.explanation.length && report->explanation.length == 0)
-            explain(report, experiment->expectations[i].kind == EXPECT_LINEARIZABLE, &finding);
-        check_finding_free(&finding);
-    }
+    report->result_count = experiment->expectation_count;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        evaluate(report, i, timeline, settings);
+    free(crashes);
     free(roles);
 }
 
@@ -88,5 +147,6 @@ void check_report(struct report *report, command_progress_fn progress, void *con
 {
     struct check_settings settings = {.width = progress ? command_width() : 0,
                                       .origin_ns = report->start_ns};
+    check_fault_kinds(report);
     command_run_checks(check_expectations, report, settings, 0, progress, context);
 }

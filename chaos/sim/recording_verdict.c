@@ -129,6 +129,9 @@ void recording_write_verdict(const struct recording *recording, uint64_t at_ns, 
         .timeline =
             verdict_timeline(&experiment->cluster, &result->periods, roles, result->role_count),
     };
+    struct check_crash *crashes =
+        verdict_crashes(result->exits, result->exit_count, &moment.timeline.crash_count);
+    moment.timeline.crashes = crashes;
     forget_later(&moment, at_ns);
     sim_json_open(out, NULL, '[');
     for (size_t i = 0; i < experiment->expectation_count; i++)
@@ -136,5 +139,6 @@ void recording_write_verdict(const struct recording *recording, uint64_t at_ns, 
     sim_json_close(out, ']');
     free(moment.history.operations);
     free(moment.txns.txns);
+    free(crashes);
     free(roles);
 }

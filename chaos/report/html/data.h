@@ -77,6 +77,8 @@ void html_append_lanes(const struct html_report *html);   /* lanes.c */
 void html_append_proof(
     const struct html_report *html); /* proof.c: the operations that show a failure */
 void html_append_stages(const struct html_report *html); /* stages.c: who could reach whom */
+/* Returns whether a step of the journal is a `run` or a `stop`, which fail if they are unproved. */
+bool html_step_can_fail(const json_t *step);
 void html_append_events(const struct html_report *html); /* events.c */
 void html_append_logs(const struct html_report *html, const struct html_log *logs, size_t count);
 

@@ -24,6 +24,12 @@ static struct event *add_event(struct event **events, size_t *count, double at)
     return &(*events)[*count - 1];
 }
 
+bool html_step_can_fail(const json_t *step)
+{
+    const char *became = json_text_at(step, "became");
+    return strncmp(became, "run ", 4) == 0 || strncmp(became, "stop ", 5) == 0;
+}
+
 static struct event *collect_events(const struct html_report *html, size_t *count)
 {
     struct event *events = NULL;
@@ -35,8 +41,9 @@ static struct event *collect_events(const struct html_report *html, size_t *coun
         if (!became[0])
             continue;
         struct event *event = add_event(&events, count, html_seconds(item, "began_ns"));
-        bool can_fail = strncmp(became, "run ", 4) == 0 || strncmp(became, "stop ", 5) == 0;
-        const char *unproved = can_fail ? " (FAILED)" : " (NO EFFECT was observed)";
+        const char *unproved = html_step_can_fail(item) ? " (FAILED)" : " (NO EFFECT was observed)";
+        if (json_is_true(json_object_get(item, "tolerated")))
+            unproved = " (no effect)";
         text_append(&event->what, "%s%s%s%s", became, json_text_at(item, "evidence")[0] ? ": " : "",
                     json_text_at(item, "evidence"), strcmp(proof, "unproved") == 0 ? unproved : "");
     }

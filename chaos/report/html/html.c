@@ -36,7 +36,7 @@ static void append_first_with(const struct html_report *html, const char *verdic
     html_append_between(html->out, ": ", json_text_at(first, "summary"), ".");
 }
 
-/* Appends the run error, or else the first fault that had no effect. */
+/* Appends the run error, or else the first step that failed or had no effect. */
 static void append_run_error(const struct html_report *html, struct text *out)
 {
     const json_t *step;
@@ -44,8 +44,10 @@ static void append_run_error(const struct html_report *html, struct text *out)
     text_append(out, "%s", json_text_at(html->verdict, "obstacle"));
     json_array_foreach(json_object_get(html->journal, "timeline"), i, step)
     {
-        if (out->length == 0 && strcmp(json_text_at(step, "proof"), "unproved") == 0)
-            text_append(out, "'%s' had no effect: %s", json_text_at(step, "step"),
+        if (out->length == 0 && strcmp(json_text_at(step, "proof"), "unproved") == 0 &&
+            !json_is_true(json_object_get(step, "tolerated")))
+            text_append(out, "'%s' %s: %s", json_text_at(step, "step"),
+                        html_step_can_fail(step) ? "failed" : "had no effect",
                         json_text_at(step, "evidence"));
     }
 }
@@ -121,8 +123,10 @@ static void append_expectations(const struct html_report *html)
             mark = strcmp(marks[k][0], verdict) == 0 ? marks[k][1] : mark;
         text_append(html->out, "<tr><td>%s</td><td><b>", mark);
         html_append_text(html->out, json_text_at(expectation, "expectation"));
-        html_append_between(html->out, "</b><br>", json_text_at(expectation, "summary"),
-                            "</td></tr>\n");
+        html_append_between(html->out, "</b><br>", json_text_at(expectation, "summary"), "");
+        if (json_text_at(expectation, "log")[0])
+            html_append_between(html->out, "<pre>", json_text_at(expectation, "log"), "</pre>");
+        text_append(html->out, "</td></tr>\n");
     }
     text_append(html->out, "</table>\n");
     append_command(html, json_text_at(html->verdict, "again"));

@@ -328,10 +328,11 @@ static const struct refusal bad[] = {
      "23:5: unknown expectation 'linearisable': did you mean 'linearizable'?"},
     {"- linearizable", "- it works",
      "23:5: unknown expectation 'it works': write 'linearizable', 'minority stops within 2s', "
-     "'recovers within 5s', 'availability of majority during faults at least 80%', 'leader steps "
-     "down within 3s', 'new leader within 3s', 'terms rise by at most 2 after faults', 'writes "
-     "wait within 1s', 'transactions fit serializable', 'operations fit causal', '99% of reads "
-     "within 50ms during faults', 'reads at most 1s behind' or 'minority shuts down within 2s'"},
+     "'recovers within 5s', 'availability at least 80%', 'leader steps down within 3s', 'new "
+     "leader within 3s', 'terms rise by at most 2', 'writes wait within 1s', 'transactions fit "
+     "serializable', '99% of reads within 50ms', 'reads at most 1s behind', 'minority shuts down "
+     "within 2s', 'no node crashes', 'all nodes come back', 'one leader per term' or 'logs never "
+     "match \"panic\"'"},
     {"- linearizable", "- reads at most 1s",
      "23:5: 'reads at most 1s' is incomplete: 'behind' must follow"},
     {"- linearizable", "- reads at least 1s behind",

@@ -126,6 +126,15 @@ static const struct refusal bad[] = {
     {"- no acknowledged write lost", "- no write lost",
      "23:5: 'write' in 'no write lost' is not understood: write 'no acknowledged write lost' "
      "there"},
+    {"- no acknowledged write lost", "- logs never match \"a(b\"",
+     "23:5: 'a(b' is not a valid extended regular expression: Unmatched ( or \\("},
+    {"- no acknowledged write lost", "- logs never match panic",
+     "23:5: 'panic' in 'logs never match panic' is not understood: write 'never match' and a "
+     "regular expression in quotes there"},
+    {"- no acknowledged write lost", "- logs never match \"a\" twice",
+     "23:5: 'logs never match \"a\" twice' must end with a regular expression between two quotes"},
+    {"- no acknowledged write lost", "- no nodes crash",
+     "23:5: 'nodes' in 'no nodes crash' is not understood: write 'node crashes' there"},
     {"at least 5", "at least five",
      "24:5: 'five' is not a valid number: write a whole number from 0 to 9223372036854775807"},
     {"at least 5", "at 5",

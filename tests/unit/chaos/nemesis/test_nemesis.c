@@ -304,36 +304,17 @@ static void an_end_stays_behind_a_step_that_redefines_its_word(void **state)
                  "1000 kill n3; 5000 +a; 5500 kill n2; 6000 restart n2; 13000 -a", 13000);
 }
 
-static enum check_verdict judge_failure(enum experiment_expectation_kind kind, uint64_t within_s,
-                                        uint64_t stalled_ns, char *summary, size_t size)
-{
-    struct experiment_expectation expectation = {.kind = kind, .within_ns = within_s * NS_PER_S};
-    struct check_timeline timeline = {.stalled_ns = stalled_ns};
-    return check_coverage(&expectation, &(struct check_run){.timeline = &timeline}, CHECK_FAIL,
-                          summary, size);
-}
-
-static void a_stall_is_not_blamed_on_the_cluster(void **state)
+static void a_stall_is_recorded_with_its_time(void **state)
 {
     (void)state;
     struct fake fake = {.stall_at_ms = 500, .stall_ms = 1500};
-    char summary[200] = "too slow";
     assert_int_equal(play(&fake, "{at: 1s, isolate: n1, name: a, for: 500ms}"), 0);
     assert_string_equal(text_get(&fake.calls), "2000 +a; 2500 -a");
-    uint64_t stalled_ns = nemesis_periods(fake.nemesis)->stalled_ns;
-    assert_int_equal(stalled_ns, 1500 * NS_PER_MS);
-    assert_int_equal(judge_failure(EXPECT_LINEARIZABLE, 0, stalled_ns, summary, 200), CHECK_FAIL);
-    assert_int_equal(judge_failure(EXPECT_NEW_LEADER, 20, stalled_ns, summary, 200), CHECK_FAIL);
-    assert_int_equal(judge_failure(EXPECT_LATENCY, 1, 0, summary, 200), CHECK_FAIL);
-    assert_int_equal(judge_failure(EXPECT_NEW_LEADER, 2, stalled_ns, summary, 200), CHECK_UNKNOWN);
-    assert_string_equal(summary, "the machine was overloaded and stalled Sever for 1.50 s, which "
-                                 "may explain this: too slow");
-    struct check_period crash = {.exit = {[1] = CHECK_EXIT_UNEXPECTED}};
-    struct check_timeline crashed = {&crash, 1, .node_count = NODES, .stalled_ns = stalled_ns};
-    assert_int_equal(check_coverage(&(struct experiment_expectation){.kind = EXPECT_SHUTS_DOWN},
-                                    &(struct check_run){.timeline = &crashed}, CHECK_FAIL, summary,
-                                    sizeof(summary)),
-                     CHECK_FAIL);
+    const struct periods *periods = nemesis_periods(fake.nemesis);
+    assert_int_equal(periods->stalled_ns, 1500 * NS_PER_MS);
+    assert_int_equal(periods->stall_count, 1);
+    assert_int_equal(periods->stalls[0].begin_ns - periods->items[0].begin_ns, 500 * NS_PER_MS);
+    assert_int_equal(periods->stalls[0].end_ns - periods->items[0].begin_ns, 2000 * NS_PER_MS);
     forget(&fake);
 }
 
@@ -401,7 +382,7 @@ int main(void)
         cmocka_unit_test(a_late_step_keeps_the_length_of_its_fault),
         cmocka_unit_test(a_waiting_step_holds_back_no_end),
         cmocka_unit_test(an_end_stays_behind_a_step_that_redefines_its_word),
-        cmocka_unit_test(a_stall_is_not_blamed_on_the_cluster),
+        cmocka_unit_test(a_stall_is_recorded_with_its_time),
         cmocka_unit_test(steps_can_be_added_while_the_timeline_plays),
         cmocka_unit_test(a_fault_without_effect_is_unproved),
         cmocka_unit_test(a_step_that_cannot_be_played_ends_the_run),

@@ -1,0 +1,98 @@
+/* The expectations about the nodes themselves, which can fail although no client saw anything
+ * wrong: "no node crashes", "all nodes come back" and "logs never match". */
+#include <string.h>
+
+#include "chaos/check/collections.h"
+#include "chaos/check/owed.h"
+
+/* Without "within", a node that is still silent at the end must have had this much time. */
+#define COME_BACK_NS (3 * NS_PER_S)
+
+/* The description of a real node's exit ends with its log, which the report shows by itself. */
+static void blame_crash(struct checker *checker, const struct check_crash *crash, const char *more)
+{
+    static const char own[] = "ended by itself";
+    const char *log = strstr(crash->what, " (its log: ");
+    bool is_own = strncmp(crash->what, own, strlen(own)) == 0;
+    checker_show_log(checker, crash->node, crash->at_ns);
+    checker_conclude(checker, CHECK_FAIL, "%s crashed at %.2f s%s: %.*s",
+                     checker->timeline->nodes[crash->node], checker_time(checker, crash->at_ns),
+                     more, (int)(log && is_own ? (size_t)(log - crash->what) : strlen(crash->what)),
+                     crash->what);
+}
+
+void checker_no_crash(struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    struct text more = {0};
+    if (timeline->crash_count > 1)
+        text_append(&more, " (the first of %zu crashes)", timeline->crash_count);
+    if (timeline->crash_count > 0)
+        blame_crash(checker, &timeline->crashes[0], text_get(&more));
+    else
+        checker_conclude(checker, CHECK_PASS, "no node exited unexpectedly");
+    text_free(&more);
+}
+
+/* Fails if the node stayed silent for too long after a restart. The time counts only while no other
+ * fault is active, because a node may need its peers in order to start. */
+static bool blame_silence(struct checker *checker, size_t node)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    uint64_t within_ns = checker->expectation->within_ns, silent_ns = 0;
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        bool is_owed = period->only_restarting && period->restarting[node];
+        silent_ns = is_owed ? silent_ns + period->end_ns - period->begin_ns : 0;
+        if (within_ns ? silent_ns <= within_ns
+                      : i + 1 < timeline->count || silent_ns < COME_BACK_NS)
+            continue;
+        if (owed_stalls_explain(checker, period->end_ns - silent_ns, period->end_ns))
+            continue;
+        checker_show_log(checker, node, period->end_ns);
+        checker_conclude(checker, CHECK_FAIL,
+                         "%s was restarted, but did not respond from %.2f s to %.2f s",
+                         timeline->nodes[node], checker_time(checker, period->end_ns - silent_ns),
+                         checker_time(checker, period->end_ns));
+        return true;
+    }
+    return false;
+}
+
+void checker_come_back(struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    if (timeline->count == 0) {
+        checker_conclude(checker, CHECK_UNKNOWN, "not tested: the run had no fault");
+        return;
+    }
+    const struct check_period *last = &timeline->periods[timeline->count - 1];
+    for (size_t i = timeline->crash_count; i-- > 0;) {
+        if (last->exit[timeline->crashes[i].node] == CHECK_EXIT_UNEXPECTED) {
+            blame_crash(checker, &timeline->crashes[i], " and stayed down");
+            return;
+        }
+    }
+    checker_conclude(checker, CHECK_PASS, "every node was running at the end");
+    for (size_t node = 0; node < timeline->node_count && !blame_silence(checker, node); node++) {
+        if (!last->alive[node])
+            checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s %s", timeline->nodes[node],
+                             last->restarting[node]
+                                 ? "was still starting when the run ended; end all faults earlier"
+                                 : "was left down or paused; add a 'restart' or 'resume' step");
+    }
+}
+
+void checker_logs(struct checker *checker)
+{
+    const struct check_log_search *search = checker->timeline->log_search;
+    if (!search)
+        checker_conclude(checker, CHECK_UNKNOWN, "not checked: the logs are not available here");
+    else if (search->matches)
+        checker_conclude(checker, CHECK_FAIL, "%zu line%s matched, first %s",
+                         CHECK_PLURAL(search->matches), text_get(&search->first));
+    else if (search->gap.length)
+        checker_conclude(checker, CHECK_UNKNOWN, "not checked: %s", text_get(&search->gap));
+    else
+        checker_conclude(checker, CHECK_PASS, "no line matched");
+}

@@ -1,0 +1,119 @@
+/* Finds the windows in which a cluster owes progress, and matches stalls to failures. */
+#include "chaos/check/owed.h"
+
+#include "proxy/base/sorted.h"
+
+bool owed_is_in_majority(const struct check_period *period, size_t node)
+{
+    return period->undisturbed && period->alive[node] && period->side[node] != CHECK_SIDE_MINORITY;
+}
+
+/* A restarted node may complete a majority before Sever has seen it respond. */
+static bool is_in_minority(const struct check_period *period, size_t node)
+{
+    for (size_t i = 0; !period->cut_off[node] && i < EXPERIMENT_NODES_MAX; i++)
+        if (period->restarting[i])
+            return false;
+    return !period->degraded && period->alive[node] && period->side[node] == CHECK_SIDE_MINORITY;
+}
+
+static bool have_same_majority(const struct check_timeline *timeline, const struct check_period *a,
+                               const struct check_period *b)
+{
+    for (size_t node = 0; node < timeline->node_count; node++)
+        if (owed_is_in_majority(a, node) != owed_is_in_majority(b, node))
+            return false;
+    return true;
+}
+
+/* `node` is CHECKER_NO_NODE for the windows of the majority. */
+static bool next_window(const struct check_timeline *timeline, size_t node,
+                        struct owed_window *window)
+{
+    const struct check_period *first = NULL;
+    for (; window->next < timeline->count; window->next++) {
+        const struct check_period *period = &timeline->periods[window->next];
+        bool is_owed =
+            node != CHECKER_NO_NODE
+                ? is_in_minority(period, node)
+                : period->undisturbed && (!first || have_same_majority(timeline, first, period));
+        if (!is_owed && first)
+            break;
+        if (!is_owed)
+            continue;
+        first = first ? first : period;
+        *window = (struct owed_window){first, first->begin_ns, period->end_ns, window->next};
+    }
+    return first != NULL;
+}
+
+bool owed_next_majority(const struct check_timeline *timeline, struct owed_window *window)
+{
+    return next_window(timeline, CHECKER_NO_NODE, window);
+}
+
+bool owed_next_stay(const struct checker *checker, size_t node, struct owed_window *window)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    if (checker->expectation->random_faults)
+        return next_window(timeline, node, window);
+    for (size_t i = window->next; i < timeline->count; i++) {
+        const struct check_period *first = &timeline->periods[i];
+        size_t end = checker_end_of_stay(timeline, node, i);
+        if (end > i) {
+            *window = (struct owed_window){first, first->begin_ns,
+                                           timeline->periods[end - 1].end_ns, end};
+            return true;
+        }
+    }
+    return false;
+}
+
+bool owed_throughout(const struct check_timeline *timeline, size_t node, bool minority,
+                     uint64_t from_ns, uint64_t until_ns)
+{
+    const struct check_period *periods = timeline->periods;
+    size_t first = SORTED_SEARCH(at, 0, timeline->count, periods[at].end_ns <= from_ns);
+    for (size_t i = first; i < timeline->count && periods[i].begin_ns <= until_ns; i++) {
+        if (minority ? !is_in_minority(&periods[i], node)
+                     : !owed_is_in_majority(&periods[i], node) ||
+                           !have_same_majority(timeline, &periods[first], &periods[i]))
+            return false;
+    }
+    return first < timeline->count;
+}
+
+/* ---- stalls ---------------------------------------------------------------------------------- */
+
+uint64_t owed_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns, uint64_t until_ns)
+{
+    uint64_t stalled_ns = 0;
+    for (size_t i = 0; i < timeline->stall_count; i++) {
+        const struct check_stall *stall = &timeline->stalls[i];
+        uint64_t begin_ns = stall->begin_ns > from_ns ? stall->begin_ns : from_ns;
+        uint64_t end_ns = stall->end_ns < until_ns ? stall->end_ns : until_ns;
+        stalled_ns += end_ns > begin_ns ? end_ns - begin_ns : 0;
+    }
+    return stalled_ns;
+}
+
+bool owed_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    uint64_t within_ns = checker->expectation->within_ns;
+    if (!checker->excuses_stalls || owed_stalled_ns(timeline, from_ns, until_ns) <= within_ns / 10)
+        return false;
+    for (size_t i = 0; i < timeline->stall_count && timeline->stalls[i].begin_ns < until_ns; i++) {
+        if (timeline->stalls[i].begin_ns > from_ns + within_ns)
+            return false;
+        if (timeline->stalls[i].end_ns > from_ns)
+            from_ns = timeline->stalls[i].end_ns;
+    }
+    return until_ns <= from_ns + within_ns;
+}
+
+bool owed_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
+{
+    from_ns = from_ns > OWED_SETTLING_NS ? from_ns - OWED_SETTLING_NS : 0;
+    return checker->excuses_stalls && owed_stalled_ns(checker->timeline, from_ns, until_ns) > 0;
+}

@@ -1,0 +1,44 @@
+/* Decides when a cluster owes progress. Random faults overlap, and no system can be expected to
+ * make progress under all of them. An overloaded machine can also prevent it. */
+#ifndef SEVER_CHAOS_CHECK_OWED_H
+#define SEVER_CHAOS_CHECK_OWED_H
+
+#include "chaos/check/checker.h"
+
+/* A real fault may take effect this long before its period begins. */
+#define OWED_MARGIN_NS (100 * NS_PER_MS)
+/* A share of the operations is owed only when the cluster has had this long to elect a leader. */
+#define OWED_SETTLING_NS (2 * NS_PER_S)
+
+/* A window is a longest stretch of periods in which the same thing is owed. */
+struct owed_window {
+    const struct check_period *first;
+    uint64_t begin_ns, end_ns;
+    size_t next; /* the period at which the search goes on; 0 at first */
+};
+
+/* Returns whether the node belongs to a majority that can work undisturbed. */
+bool owed_is_in_majority(const struct check_period *period, size_t node);
+
+/* Finds the next window in which the same nodes form an undisturbed majority. */
+bool owed_next_majority(const struct check_timeline *timeline, struct owed_window *window);
+/* Finds the next time that the node spends without a majority (see checker_end_of_stay). Under
+ * random faults, only the time counts in which the node is running and nothing is degraded. */
+bool owed_next_stay(const struct checker *checker, size_t node, struct owed_window *window);
+/* Returns whether the whole interval lies in one window of the node on the given side. */
+bool owed_throughout(const struct check_timeline *timeline, size_t node, bool minority,
+                     uint64_t from_ns, uint64_t until_ns);
+
+/* Returns for how long the machine stalled within the interval. */
+uint64_t owed_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns,
+                         uint64_t until_ns);
+/* These two always return false unless checker->excuses_stalls is set.
+ *
+ * The first returns whether stalls may be the reason why the cluster was late throughout the
+ * interval. They are not if they were short compared with the deadline, or if the cluster had the
+ * whole deadline before, between or after them. */
+bool owed_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
+/* The second returns whether the interval overlaps a stall or the settling time after one. */
+bool owed_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
+
+#endif

@@ -1,0 +1,145 @@
+/* A simulated run has its logs in memory, and a real run has them in its directory. A file is read
+ * as a whole, because its size is limited (log_file.h). */
+#include "chaos/run/node_logs.h"
+
+#include <errno.h>
+#include <regex.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cluster/process/log_file.h"
+#include "chaos/nemesis/nemesis.h"
+#include "proxy/base/safe_path.h"
+
+enum { TAIL_LINES = 10, SHOWN_BYTES = 200, READ_BYTES = 32 * 1024 };
+
+struct log {
+    struct text name; /* relative to the run's directory */
+    struct text content;
+    struct text gap; /* It says why the content is incomplete. */
+};
+
+static void read_file(const struct report *report, struct log *log)
+{
+    char buffer[READ_BYTES];
+    const char *name = text_get(&log->name);
+    int fd = report->directory
+                 ? safe_path_open_beneath(report->directory_fd, report->directory, name, NULL)
+                 : -ENOENT;
+    ssize_t length = 0;
+    while (fd >= 0 && log->content.length <= LOG_FILE_MAX_BYTES &&
+           (length = read(fd, buffer, sizeof(buffer))) > 0)
+        text_append_bytes(&log->content, buffer, (size_t)length);
+    if (fd < 0 || length != 0)
+        text_append(&log->gap, "%s can't be read: %s", name,
+                    strerror(fd < 0       ? -fd
+                             : length < 0 ? errno
+                                          : EFBIG));
+    else
+        log_file_describe_loss(fd, name, &log->gap);
+    if (fd >= 0)
+        close(fd);
+}
+
+/* `process` is the name of a process beside the node, or NULL for the node itself. */
+static struct log read_log(const struct report *report, size_t node, const char *process)
+{
+    struct log log = {0};
+    text_append(&log.name, "%s/%s%slog", report->experiment->cluster.nodes[node],
+                process ? process : "", process ? "." : "");
+    if (report->log_texts)
+        text_append_bytes(&log.content, text_get(&report->log_texts[node]),
+                          report->log_texts[node].length);
+    else
+        read_file(report, &log);
+    /* A NUL byte would hide the rest of its line from regexec. */
+    for (size_t i = 0; i < log.content.length; i++)
+        if (log.content.data[i] == '\0')
+            log.content.data[i] = ' ';
+    return log;
+}
+
+static void free_log(struct log *log)
+{
+    text_free(&log->name);
+    text_free(&log->content);
+    text_free(&log->gap);
+}
+
+static void append_lines_before(const struct log *log, size_t end, struct text *out)
+{
+    const char *content = text_get(&log->content);
+    size_t at = end;
+    for (size_t lines = 0; at > 0 && lines < TAIL_LINES;) {
+        at--;
+        lines += at == 0 || content[at - 1] == '\n';
+    }
+    while (at < end) {
+        size_t length = strcspn(content + at, "\n");
+        text_append(out, "    %.*s%s\n", length > SHOWN_BYTES ? SHOWN_BYTES : (int)length,
+                    content + at, length > SHOWN_BYTES ? "..." : "");
+        at += length + 1;
+    }
+}
+
+void node_logs_append_tail(const struct report *report, size_t node, uint64_t at_ns,
+                           struct text *out)
+{
+    struct log log = read_log(report, node, NULL);
+    size_t end = log.content.length;
+    /* The length of a real log is noted only once in each tick. */
+    uint64_t until_ns = at_ns + (report->simulated ? 0 : NEMESIS_TICK_NS);
+    const struct nemesis_log *marks = report->logs && !log.gap.length ? &report->logs[node] : NULL;
+    for (size_t i = marks ? marks->count : 0; i > 1 && marks->marks[i - 1].at_ns > until_ns; i--)
+        if (marks->marks[i - 2].length < end)
+            end = (size_t)marks->marks[i - 2].length;
+    if (end > 0)
+        text_append(out, "  The last lines of %s at that time were:\n", text_get(&log.name));
+    append_lines_before(&log, end, out);
+    free_log(&log);
+}
+
+static void search_log(struct log *log, const regex_t *regex, struct check_log_search *search,
+                       struct text *excerpt)
+{
+    for (size_t at = 0, number = 1; at < log->content.length; number++) {
+        char *line = log->content.data + at;
+        size_t length = strcspn(line, "\n");
+        char after = line[length];
+        line[length] = '\0';
+        bool matches = regexec(regex, line, 0, NULL, 0) == 0;
+        line[length] = after;
+        at += length + (after == '\n');
+        search->lines++;
+        if (!matches || search->matches++ > 0)
+            continue;
+        text_append(&search->first, "%s:%zu: %.*s", text_get(&log->name), number,
+                    length > SHOWN_BYTES ? SHOWN_BYTES : (int)length, line);
+        text_append(excerpt, "  The last lines of %s up to the first match were:\n",
+                    text_get(&log->name));
+        append_lines_before(log, at, excerpt);
+    }
+    if (search->gap.length == 0)
+        text_append(&search->gap, "%s", text_get(&log->gap));
+}
+
+void node_logs_search(const struct report *report, const char *pattern,
+                      struct check_log_search *search, struct text *excerpt)
+{
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    regex_t regex;
+    if (regcomp(&regex, pattern, REG_EXTENDED | REG_NOSUB) != 0) {
+        text_append(&search->gap, "the regular expression could not be compiled");
+        return;
+    }
+    for (size_t node = 0; node < cluster->node_count; node++) {
+        const struct experiment_launch *launch =
+            cluster->launches ? &cluster->launches[node] : NULL;
+        for (size_t i = 0; i <= (launch ? launch->also_count : 0); i++) {
+            struct log log = read_log(report, node, i ? launch->also[i - 1].name : NULL);
+            search_log(&log, &regex, search, excerpt);
+            free_log(&log);
+        }
+    }
+    regfree(&regex);
+}

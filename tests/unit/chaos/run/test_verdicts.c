@@ -1,0 +1,310 @@
+/* Checks the verdicts of simulated runs in which nodes crash, log, or meet random faults. */
+#include "tests/unit/chaos/sim/sim_fixture.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/cluster/process/log_file.h"
+#include "chaos/run/node_logs.h"
+#include "chaos/run/sim_report.h"
+#include "chaos/run/verdicts.h"
+#include "tests/lib/files.h"
+
+#define FIXED RAFTKV "workload: {kind: register, clients: 3, keys: 2, rate: 100, timeout: 500ms}\n"
+#define REPLAY FIXED "replay: true\n"
+#define ISOLATE "timeline: [{at: 1s, isolate: leader, for: 3s}]\n"
+#define KILL_TWO "timeline: [{at: 1s, kill: 'n1,n2'}"
+
+struct trial {
+    const char *text;
+    char *arguments[2];
+    void (*change)(struct report *report); /* It edits the run before the check. */
+};
+
+static void expect(struct trial trial, enum report_outcome outcome, const char *words)
+{
+    struct experiment experiment;
+    struct error error = {0};
+    struct sim_result result = {0};
+    struct report report = {.file = "t.yaml"};
+    struct text text = {0};
+    if (experiment_parse(trial.text, strlen(trial.text), "t.yaml", &experiment, &error) < 0)
+        fail_msg("%s", error.message);
+    struct sim_setup setup = {.experiment = &experiment,
+                              .seed = 1,
+                              .arguments = trial.arguments,
+                              .argument_count = trial.arguments[0] ? 2 : 0};
+    if (trial.change) {
+        sim_report_play(&setup, &result, &report);
+        trial.change(&report);
+        check_report(&report, NULL, NULL);
+    } else {
+        sim_report_check(&setup, &result, &report);
+    }
+    report_append_verdict(&report, &text);
+    if (report_decide(&report) != outcome || !strstr(text_get(&text), words))
+        fail_msg("expected %s with '%s', got:\n%s", report_outcome_name(outcome), words,
+                 text_get(&text));
+    text_free(&text);
+    report_free(&report);
+    sim_result_free(&result);
+    experiment_free(&experiment);
+}
+
+#define EXPECT(outcome, words, ...) expect((struct trial){.text = __VA_ARGS__}, outcome, words)
+#define EXITS .arguments = {(char[]){"--on-minority"}, (char[]){"exit"}}
+#define BUG(name) .arguments = {(char[]){"--bug"}, (char[]){name}}
+
+static void a_crash_fails_only_if_it_is_expected_not_to_happen(void **state)
+{
+    (void)state;
+    EXPECT(REPORT_CANNOT_RUN, "no step of the timeline caused this: n3",
+           FIXED KILL_TWO "]\nexpect: [linearizable]", EXITS);
+    EXPECT(REPORT_FAIL, "FAIL     no node crashes: n3 crashed at ",
+           FIXED KILL_TWO "]\nexpect: [no node crashes]", EXITS);
+    EXPECT(REPORT_FAIL, "FAIL     no node crashes: n3 crashed at ",
+           FIXED KILL_TWO ", {at: 5s, pause: n3}]\nexpect: [no node crashes]", EXITS);
+    EXPECT(REPORT_FAIL, "and stayed down: ended by itself, exit status 3",
+           FIXED KILL_TWO "]\nexpect: [all nodes come back]", EXITS);
+    EXPECT(REPORT_PASS, "no node exited unexpectedly", FIXED ISOLATE "expect: [no node crashes]",
+           EXITS);
+}
+
+static void restarted_nodes_must_come_back(void **state)
+{
+    (void)state;
+#define BACK "expect: [all nodes come back]"
+    EXPECT(REPORT_PASS, "after 2 restarts",
+           FIXED "timeline: [{at: 1s, kill: 'n1,n2', for: 1s}]\n" BACK);
+    EXPECT(REPORT_UNKNOWN, "n2 was left down", FIXED KILL_TWO "]\n" BACK);
+    EXPECT(REPORT_UNKNOWN, "no node was restarted", FIXED ISOLATE BACK);
+    EXPECT(REPORT_FAIL, "n1 was restarted, but did not respond from 2.00 s to 2.02 s",
+           FIXED
+           "timeline: [{at: 1s, kill: n1, for: 1s}]\nexpect: [all nodes come back within 1ms]");
+}
+
+static void reuse_a_term(struct report *report)
+{
+    for (size_t i = 0; i < report->role_count; i++)
+        snprintf(report->roles[i].term, sizeof(report->roles[i].term), "7");
+}
+
+static void a_term_has_one_leader(void **state)
+{
+    (void)state;
+#define ONE "expect: [one leader per term]"
+    EXPECT(REPORT_PASS, "2 terms had a leader", FIXED ISOLATE ONE);
+    EXPECT(REPORT_UNKNOWN, "no leader was elected", FIXED ONE);
+    EXPECT(REPORT_FAIL, "term 7 had two leaders", FIXED ISOLATE ONE, .change = reuse_a_term);
+}
+
+static void logs_are_searched_line_by_line(void **state)
+{
+    (void)state;
+    EXPECT(REPORT_FAIL, "up to the first match were:\n",
+           FIXED ISOLATE "expect:\n- logs never match \"steps down in term [0-9]{1,2}\"");
+    EXPECT(REPORT_PASS, "no line matched; the logs have ",
+           FIXED ISOLATE "expect:\n- logs never match \"Steps down\"");
+}
+
+static void expect_search(const struct report *report, size_t matches, const char *gap)
+{
+    struct check_log_search search = {0};
+    struct text excerpt = {0};
+    node_logs_search(report, "panic$", &search, &excerpt);
+    assert_int_equal(search.matches, matches);
+    assert_string_equal(text_get(&search.first), matches ? "n1/log:2: a panic" : "");
+    assert_true(*gap ? strstr(text_get(&search.gap), gap) != NULL : search.gap.length == 0);
+    text_free(&search.first);
+    text_free(&search.gap);
+    text_free(&excerpt);
+}
+
+static void a_missing_or_shortened_log_is_noticed(void **state)
+{
+    (void)state;
+    char path[] = "/tmp/sever-verdicts-XXXXXX", names[1][RULESET_NAME_MAX] = {"n1"};
+    struct experiment experiment = {.cluster = {.nodes = names, .node_count = 1}};
+    struct nemesis_log marks = {(struct nemesis_log_mark[]){{1, 0}, {5, 4}, {9, 12}}, 3};
+    struct report report = {
+        .experiment = &experiment, .directory = path, .logs = &marks, .simulated = true};
+    struct text tail = {0};
+    assert_true(files_begin(path));
+    report.directory_fd = open(path, O_RDONLY | O_DIRECTORY);
+    expect_search(&report, 0, "n1/log can't be read");
+    assert_int_equal(mkdirat(report.directory_fd, "n1", 0755), 0);
+    int log = openat(report.directory_fd, "n1/log", O_RDWR | O_CREAT | O_APPEND, 0644);
+    log_file_append(log, "one\na\0panic\n", 12);
+    expect_search(&report, 1, "");
+    node_logs_append_tail(&report, 0, 6, &tail);
+    assert_string_equal(text_get(&tail),
+                        "  The last lines of n1/log at that time were:\n    one\n");
+    assert_int_equal(ftruncate(log, LOG_FILE_MAX_BYTES), 0);
+    log_file_append(log, "\n", 1);
+    expect_search(&report, 1, "n1/log exceeded the limit");
+    text_free(&tail);
+    close(log);
+    close(report.directory_fd);
+    assert_int_equal(files_end(path), 0);
+}
+
+static void crash_a_node(struct report *report)
+{
+    static struct nemesis_exit crash = {.node = 1, .what = "ended by itself, signal 11"};
+    crash.at_ns = report->start_ns + NS_PER_S;
+    report->exits = &crash;
+    report->exit_count = 1;
+}
+
+static void a_replay_tolerates_faults_without_effect_but_no_crash(void **state)
+{
+    (void)state;
+#define IDLE                                                                                       \
+    "timeline: [{at: 1s, kill: 'n1,n2', for: 2s}, {at: 2s, cut: n1->n2, for: 100ms}]\nexpect: "    \
+    "[linearizable]"
+    EXPECT(REPORT_CANNOT_RUN, "NO EFFECT", FIXED IDLE);
+    EXPECT(REPORT_PASS, "1 of 3 steps had no effect", REPLAY IDLE);
+    EXPECT(REPORT_FAIL, "no node crashes: n2 crashed at 1.00 s", REPLAY IDLE,
+           .change = crash_a_node);
+}
+
+static void void_the_losses(struct report *report)
+{
+    static struct nemesis_record records[512];
+    assert_in_range(report->record_count, 1, 512);
+    for (size_t i = 0; i < report->record_count; i++) {
+        records[i] = report->records[i];
+        if (nemesis_kind_of(records[i].step) == NEMESIS_LOSS)
+            records[i].proof = NEMESIS_UNPROVED;
+    }
+    report->records = records;
+}
+
+static void each_kind_of_random_fault_needs_an_effect(void **state)
+{
+    (void)state;
+#define RANDOM FIXED "nemesis: {faults: [kill, loss], quiet: 2s}\nexpect: [linearizable]"
+    EXPECT(REPORT_PASS, "PASS     no node crashes", RANDOM);
+    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'loss' had an effect", RANDOM,
+           .change = void_the_losses);
+}
+
+/* ---- liveness -------------------------------------------------------------------------------- */
+
+#define LOSSY "{at: 1s, loss: {link: '*<->*', by: 100%}, for: 3s}"
+
+static void liveness_is_checked_only_while_it_is_owed(void **state)
+{
+    (void)state;
+#define BOTH "timeline: [{at: 1s, isolate: leader, for: 3s}, " LOSSY "]\n"
+    EXPECT(REPORT_FAIL, "no other node led", FIXED BOTH "expect: [new leader within 2s]");
+    EXPECT(REPORT_PASS, "another node led", REPLAY BOTH "expect: [new leader within 2s]");
+    EXPECT(REPORT_UNKNOWN, "not tested", REPLAY BOTH "expect: [leader steps down within 2s]",
+           BUG("no-check-quorum"));
+    EXPECT(REPORT_UNKNOWN, "not tested", REPLAY BOTH "expect: [minority stops within 1s]");
+    EXPECT(REPORT_FAIL, "were answered", FIXED BOTH "expect: [availability at least 95%]");
+    EXPECT(REPORT_PASS, "were answered", REPLAY BOTH "expect: [availability at least 95%]");
+    EXPECT(REPORT_UNKNOWN, "not tested",
+           REPLAY
+           "timeline: [{at: 1s, isolate: leader, for: 100ms}]\nexpect: [new leader within 2s]");
+}
+
+static void defects_are_found_while_liveness_is_owed(void **state)
+{
+    (void)state;
+#define FOLLOWER                                                                                   \
+    "timeline: [{at: 1s, isolate: follower, for: 4s}]\nexpect: [terms rise by at most 2]"
+    EXPECT(REPORT_FAIL, "kept leading without a majority for 3.00 s from 1.00 s on",
+           REPLAY ISOLATE "expect: [leader steps down within 2s]", BUG("no-check-quorum"));
+    EXPECT(REPORT_FAIL, "terms rise", REPLAY FOLLOWER, BUG("no-pre-vote"));
+    EXPECT(REPORT_PASS, "by 0", REPLAY FOLLOWER);
+    EXPECT(REPORT_FAIL, "a connected majority had no leader",
+           REPLAY ISOLATE "expect: [new leader within 50ms]");
+    EXPECT(REPORT_FAIL, "without a majority", REPLAY ISOLATE "expect: [minority stops within 1s]",
+           BUG("half-quorum"));
+}
+
+/* Refuses everything from 1 s to 4 s. */
+static void recover_late(struct report *report)
+{
+    for (size_t i = 0; i < report->history->count; i++) {
+        struct history_operation *operation = &report->history->operations[i];
+        uint64_t at_ns = operation->invoke_ns - report->start_ns;
+        if (at_ns > NS_PER_S && at_ns < 4 * NS_PER_S)
+            operation->outcome = HISTORY_FAIL;
+    }
+}
+
+#define TWICE                                                                                      \
+    FIXED "timeline: [{at: 1s, pause: follower, for: 200ms}, {at: 4s, pause: follower, for: "      \
+          "200ms}]\n"
+
+static void the_cluster_must_recover_after_every_heal(void **state)
+{
+    (void)state;
+    EXPECT(REPORT_PASS, "after 1 earlier heal", TWICE "expect: [recovers within 1s]");
+    EXPECT(REPORT_FAIL, "no write in the 2.70 s after the heal at 1.20 s",
+           TWICE "expect: [recovers within 1s]", .change = recover_late);
+    EXPECT(REPORT_PASS, "(3 s allowed); ", TWICE "expect: [recovers within 3s]",
+           .change = recover_late);
+}
+
+static uint64_t stall_from_ms, stall_until_ms;
+
+static void recover_late_and_stall(struct report *report)
+{
+    static struct periods periods;
+    static struct check_stall stall;
+    stall = (struct check_stall){report->start_ns + stall_from_ms * NS_PER_MS,
+                                 report->start_ns + stall_until_ms * NS_PER_MS};
+    periods = *report->periods;
+    periods.stalls = &stall;
+    periods.stall_count = 1;
+    report->periods = &periods;
+    recover_late(report);
+}
+
+static void a_stall_explains_only_a_failure_at_its_time(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        uint64_t from_ms, until_ms;
+        enum report_outcome outcome;
+    } cases[] = {
+        {TWICE "expect: [recovers within 1s]", 1500, 3500, REPORT_UNKNOWN},
+        {TWICE "expect: [recovers within 1s]", 1500, 2000, REPORT_FAIL},
+        {TWICE "expect: [recovers within 1s]", 4500, 5900, REPORT_FAIL},
+        {TWICE "expect: [availability at least 90%]", 1000, 2500, REPORT_UNKNOWN},
+        {TWICE "expect: [availability at least 90%]", 4500, 5900, REPORT_FAIL},
+        {FIXED ISOLATE "expect: [new leader within 50ms]", 900, 3000, REPORT_UNKNOWN},
+        {FIXED ISOLATE "expect: [new leader within 50ms]", 100, 900, REPORT_FAIL},
+        {FIXED ISOLATE "expect: [terms rise by at most 0]", 500, 1000, REPORT_UNKNOWN},
+        {FIXED ISOLATE "expect: [terms rise by at most 0]", 4500, 5000, REPORT_FAIL},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        stall_from_ms = cases[i].from_ms;
+        stall_until_ms = cases[i].until_ms;
+        EXPECT(cases[i].outcome, cases[i].outcome == REPORT_FAIL ? "FAIL" : "was overloaded",
+               cases[i].text, .change = recover_late_and_stall);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_crash_fails_only_if_it_is_expected_not_to_happen),
+        cmocka_unit_test(restarted_nodes_must_come_back),
+        cmocka_unit_test(a_term_has_one_leader),
+        cmocka_unit_test(logs_are_searched_line_by_line),
+        cmocka_unit_test(a_missing_or_shortened_log_is_noticed),
+        cmocka_unit_test(a_replay_tolerates_faults_without_effect_but_no_crash),
+        cmocka_unit_test(each_kind_of_random_fault_needs_an_effect),
+        cmocka_unit_test(liveness_is_checked_only_while_it_is_owed),
+        cmocka_unit_test(defects_are_found_while_liveness_is_owed),
+        cmocka_unit_test(the_cluster_must_recover_after_every_heal),
+        cmocka_unit_test(a_stall_explains_only_a_failure_at_its_time),
+    };
+    return cmocka_run_group_tests_name("verdicts", tests, NULL, NULL);
+}
