@@ -275,8 +275,10 @@ static void append_case(struct cases *cases, const char *name, const char *tag, 
     const struct report *report = cases->report;
     struct text *out = cases->out;
     uint64_t all_ms = milliseconds(report);
-    uint64_t time_ms =
-        all_ms * (cases->written + 1) / cases->count - all_ms * cases->written / cases->count;
+    uint64_t time_ms = 0; /* The cases of other seeds come last, and have no share. */
+    if (cases->written < cases->count)
+        time_ms =
+            all_ms * (cases->written + 1) / cases->count - all_ms * cases->written / cases->count;
     cases->written++;
     text_append(out, "  <testcase classname=\"sever.");
     html_append_text(out, report->experiment->name);
@@ -316,12 +318,11 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
     text_free(&body);
 }
 
-/* Returns the number of causes that a search found in other seeds than the reported one, and adds a
- * case for each unless `cases` is NULL. A search that passes gets no such cases. */
-static size_t append_other_causes(const struct report *report, struct cases *cases)
+/* Unless a search passes, each cause that it found first in another seed gets a case. */
+static void append_other_causes(struct cases *cases)
 {
+    const struct report *report = cases->report;
     const json_t *causes = json_object_get(report->search_details, "causes");
-    size_t count = 0;
     for (size_t i = 0; report_decide(report) != REPORT_PASS && i < json_array_size(causes); i++) {
         const char *verdict, *cause, *summary;
         json_int_t seed;
@@ -332,13 +333,10 @@ static size_t append_other_causes(const struct report *report, struct cases *cas
         struct text name = {0};
         text_append(&name, "seed %lld: %s", seed, cause);
         bool failed = strcmp(verdict, report_outcome_name(REPORT_FAIL)) == 0;
-        if (cases)
-            append_case(cases, text_get(&name), failed ? "failure" : "error",
-                        *summary ? summary : cause, "");
+        append_case(cases, text_get(&name), failed ? "failure" : "error",
+                    *summary ? summary : cause, "");
         text_free(&name);
-        count++;
     }
-    return count;
 }
 
 static void append_cases(const struct report *report, struct text *out)
@@ -349,10 +347,8 @@ static void append_cases(const struct report *report, struct text *out)
     append_unproved(report, &unproved);
     bool stopped = report->run_error[0] && report->results; /* or each case has it */
     size_t count = report->experiment->expectation_count;
-    struct cases cases = {.report = report,
-                          .count = count + (unproved.length > 0) + stopped +
-                                   append_other_causes(report, NULL),
-                          .out = out};
+    struct cases cases = {
+        .report = report, .count = count + (unproved.length > 0) + stopped, .out = out};
     for (size_t i = 0; i < count; i++)
         append_expectation(&cases, i, text_get(&again));
     if (unproved.length)
@@ -360,7 +356,7 @@ static void append_cases(const struct report *report, struct text *out)
                     text_get(&unproved));
     if (stopped)
         append_case(&cases, "the run got through", "error", report->run_error, text_get(&again));
-    append_other_causes(report, &cases);
+    append_other_causes(&cases);
     text_free(&unproved);
     text_free(&again);
 }

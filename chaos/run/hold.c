@@ -16,6 +16,8 @@ bool hold_has_failed(const struct report *report)
     trial.explanation = (struct text){0};
     check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == REPORT_FAIL;
+    for (size_t i = 0; i < trial.result_count; i++)
+        text_free(&trial.results[i].log);
     free(trial.results);
     text_free(&trial.explanation);
     return failed;
