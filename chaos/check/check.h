@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/check/invariants.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
@@ -130,6 +131,7 @@ struct check_timeline {
     size_t role_count;
     const struct check_crash *crashes; /* in time order */
     size_t crash_count;
+    const struct check_invariants *invariants; /* NULL unless the run is simulated */
     const struct check_log_search *log_search; /* for "logs never match"; NULL without logs */
     uint64_t start_ns;                         /* Summaries show this time as 0. */
     const struct check_stall *stalls;          /* in time order */

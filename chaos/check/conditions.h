@@ -47,6 +47,9 @@ coverage_condition coverage_node_was_restarted;
 /* The nodes logged something. */
 coverage_condition coverage_logs_have_lines;
 
+/* At least one write was acknowledged. This condition is in invariants.c. */
+coverage_condition coverage_write_was_acknowledged;
+
 /* ---- conditions_minority.c ----
  * These apply to every node that was on a side without a majority. */
 

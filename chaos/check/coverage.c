@@ -69,6 +69,8 @@ static const struct row come_back = {{coverage_node_was_restarted}, NULL};
 static const struct row one_leader = {{coverage_election_was_held, coverage_terms_were_reported},
                                       NULL};
 static const struct row logs = {{coverage_logs_have_lines, coverage_fault_was_exercised}, NULL};
+static const struct row invariants = {
+    {coverage_write_was_acknowledged, coverage_fault_was_exercised}, NULL};
 
 #define ROW(NAME, name) [EXPECT_##NAME] = &name
 static const struct row *const rows[EXPERIMENT_EXPECTATIONS] = {EXPERIMENT_EXPECTATION_LIST(ROW)};

@@ -330,7 +330,7 @@ static void evaluate_transactions(const struct history *history, struct check_se
 static bool needs_periods(const struct experiment_expectation *expectation)
 {
     return expectation->kind != EXPECT_NO_CRASH && expectation->kind != EXPECT_ONE_LEADER &&
-           expectation->kind != EXPECT_LOGS;
+           expectation->kind != EXPECT_LOGS && expectation->kind != EXPECT_INVARIANTS;
 }
 
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,

@@ -464,6 +464,21 @@ static const struct expectation_type logs = {
     .take = take_logs,
 };
 
+static int take_invariants(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    if (!take(sentence, "hold"))
+        return refuse(sentence, "'hold' or 'hold in simulation'");
+    expectation->in_simulation = take(sentence, "in");
+    return !expectation->in_simulation || take(sentence, "simulation")
+               ? 0
+               : refuse(sentence, "'simulation'");
+}
+
+static const struct expectation_type invariants = {
+    .beginnings = {{"invariants", " hold"}},
+    .take = take_invariants,
+};
+
 #define ROW(NAME, name) [EXPECT_##NAME] = &name
 static const struct expectation_type *const types[EXPERIMENT_EXPECTATIONS] = {
     EXPERIMENT_EXPECTATION_LIST(ROW)};
@@ -481,7 +496,7 @@ static int refuse_form(const struct sentence *sentence, const char *wrong)
     const char *choice[EXPERIMENT_EXPECTATIONS];
     size_t count = 0;
     for (size_t i = 0; i < EXPERIMENT_EXPECTATIONS; i++) {
-        if (!suits(sentence, types[i]))
+        if (!suits(sentence, types[i]) || i == EXPECT_INVARIANTS) /* Few clusters have them. */
             continue;
         snprintf(examples[count], EXAMPLE_MAX, "'%s%s'", types[i]->beginnings[0].word,
                  types[i]->beginnings[0].rest);

@@ -20,7 +20,7 @@
         EXPECTATION(ECHOES, echoes), EXPECTATION(ORDER, order), EXPECTATION(BEHIND, behind),       \
         EXPECTATION(SHUTS_DOWN, shuts_down), EXPECTATION(NO_CRASH, no_crash),                      \
         EXPECTATION(COME_BACK, come_back), EXPECTATION(ONE_LEADER, one_leader),                    \
-        EXPECTATION(LOGS, logs)
+        EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),
@@ -59,6 +59,7 @@ struct experiment_expectation {
     unsigned clients;   /* of the workload: higher client numbers are probers. 0: there are none */
     bool random_faults; /* as in the experiment */
     char *pattern;      /* the regular expression of "logs never match" */
+    bool in_simulation; /* A real run leaves this expectation out. */
     unsigned line, column;
 };
 

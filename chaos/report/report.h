@@ -65,6 +65,7 @@ struct report { /* all borrowed but what report_free says */
     struct report_role_change *roles; /* owned */
     size_t role_count;
     const struct history *history;
+    const struct check_invariants *invariants; /* NULL unless the run is simulated */
     struct report_result *results; /* per expectation, owned; NULL until they are checked */
     size_t result_count;           /* so many of their logs are owned */
     struct text explanation;       /* of a failure, by a checker that explains; owned */

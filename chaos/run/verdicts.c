@@ -133,6 +133,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
     struct check_crash *crashes =
         verdict_crashes(report->exits, report->exit_count, &timeline.crash_count);
     timeline.crashes = crashes;
+    timeline.invariants = report->invariants;
     timeline.start_ns = report->start_ns;
     report->results =
         memory_allocate_zeroed(experiment->expectation_count, sizeof(*report->results));

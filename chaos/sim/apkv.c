@@ -2,7 +2,11 @@
  * support only the data commands, which are all that workloads use.
  *
  * Nodes exchange the replica's messages one at a time. The first message on a new connection is
- * empty and stands for the server's HELLO. */
+ * empty and stands for the server's HELLO.
+ *
+ * The invariants are those of a replicated data type. A replica recovers the state that it has
+ * synced, a write is on the disk before it is acknowledged, and the result of a merge depends
+ * neither on the order nor on repetition. */
 #include "chaos/sim/apkv.h"
 
 #include <errno.h>
@@ -17,6 +21,7 @@
 
 struct disk {
     struct bytes journal;
+    uint64_t digest; /* The state that the journal holds, or 0 if that is not known. */
 };
 
 struct answer { /* that waits for the end of the turn */
@@ -27,6 +32,8 @@ struct answer { /* that waits for the end of the turn */
 struct apkv {
     struct apkv_options options;
     struct sim_outlet outlet;
+    struct sim_invariants *invariants;
+    size_t self;
     struct disk *disk;
     struct replica *replica;
     struct replica_output output;
@@ -34,6 +41,7 @@ struct apkv {
     size_t places[REPLICA_PEERS_MAX]; /* of its peers, in the experiment */
     bool reached[REPLICA_PEERS_MAX];
     struct bytes unsynced; /* changes that are lost in a crash */
+    bool has_written;      /* A client has changed something in this turn. */
     struct bytes texts;    /* of the answers, one behind the other */
     struct answer *answers;
     size_t response_count, response_capacity;
@@ -73,6 +81,36 @@ bool sim_apkv_is_synced(const void *node)
     return bytes_length(&apkv->unsynced) == 0 && bytes_length(&apkv->output.changes) == 0;
 }
 
+/* ---- invariants ------------------------------------------------------------------------------ */
+
+static uint64_t digest_of(const struct replica *replica)
+{
+    return replica_get_status(replica, 0).digest;
+}
+
+/* Merges `rounds` journals into a new replica, beginning with `first` and moving on by `step`. */
+static uint64_t merge_journals(void *const *disks, size_t count, size_t first, size_t step,
+                               size_t rounds)
+{
+    struct replica_config config = {.identity = 1, .gossip_ns = 1};
+    struct replica *replica = replica_create(&config, 0);
+    for (size_t i = 0; i < rounds; i++) {
+        const struct bytes *journal = sim_apkv_journal(disks[(first + i * step) % count]);
+        replica_load(replica, bytes_get(journal), bytes_length(journal));
+    }
+    uint64_t digest = digest_of(replica);
+    replica_destroy(replica);
+    return digest;
+}
+
+static void finish(struct sim_invariants *invariants, void *const *disks, size_t count)
+{
+    if (invariants->checking && merge_journals(disks, count, 0, 1, count) !=
+                                    merge_journals(disks, count, count - 1, count - 1, count + 1))
+        sim_violate(invariants, "convergence", 0,
+                    "and its peers hold changes whose result depends on their order or repetition");
+}
+
 /* ---- what a turn asks for -------------------------------------------------------------------- */
 
 static void send_message(void *context, const struct replica_message *message)
@@ -95,6 +133,7 @@ static int sync_changes(void *context, struct error *error)
     (void)error;
     bytes_append(&apkv->disk->journal, bytes_get(&apkv->unsynced), bytes_length(&apkv->unsynced));
     bytes_consume(&apkv->unsynced, bytes_length(&apkv->unsynced));
+    apkv->disk->digest = apkv->invariants->checking ? digest_of(apkv->replica) : 0;
     return 0;
 }
 
@@ -150,6 +189,8 @@ static int open_replica(struct apkv *apkv, uint64_t seed, uint64_t now_ns, struc
     };
     apkv->replica = replica_create(&config, now_ns);
     int code = replica_load(apkv->replica, bytes_get(journal), bytes_length(journal));
+    if (code < 0 || (apkv->disk->digest && apkv->disk->digest != digest_of(apkv->replica)))
+        sim_violate(apkv->invariants, "recovery", apkv->self, "restarts without its synced state");
     return code < 0 ? error_set(error, code, "the node's journal is corrupt") : 0;
 }
 
@@ -158,6 +199,8 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
 {
     struct apkv *apkv = memory_allocate_zeroed(1, sizeof(*apkv));
     apkv->outlet = setup->outlet;
+    apkv->invariants = setup->invariants;
+    apkv->self = setup->self;
     apkv->disk = disk;
     apkv->turn = (struct replica_turn){
         .context = apkv, .send = send_message, .add = add_changes, .sync = sync_changes};
@@ -190,8 +233,11 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     }
     const char *problem =
         replica_receive(apkv->replica, peer, bytes, length, time.now_ns, &apkv->output);
-    if (problem)
-        apkv->outlet.log(apkv->outlet.context, problem);
+    if (!problem)
+        return;
+    apkv->outlet.log(apkv->outlet.context, problem);
+    sim_violate(apkv->invariants, "valid messages", from, "sends a message that %s refuses: %s",
+                apkv->invariants->nodes[apkv->self], problem);
 }
 
 static void add_response(struct apkv *apkv, unsigned client, size_t length)
@@ -205,7 +251,7 @@ static void ask(void *context, unsigned client, const void *bytes, size_t length
 {
     struct apkv *apkv = context;
     struct replica_time now = {time.now_ns, (uint64_t)time.wall_ns};
-    size_t used, before = bytes_length(&apkv->texts);
+    size_t used, before = bytes_length(&apkv->texts), changes = bytes_length(&apkv->output.changes);
     const char *problem = "it is incomplete";
     if (resp_parse(bytes, length, &apkv->command, &used, &problem) != 1)
         resp_write_error(&apkv->texts, "ERR Protocol error: %s", problem);
@@ -213,6 +259,7 @@ static void ask(void *context, unsigned client, const void *bytes, size_t length
         resp_write_error(&apkv->texts, "ERR unknown command '%.*s'",
                          (int)apkv->command.arguments[0].length,
                          (const char *)apkv->command.arguments[0].bytes);
+    apkv->has_written |= bytes_length(&apkv->output.changes) > changes;
     add_response(apkv, client, bytes_length(&apkv->texts) - before);
 }
 
@@ -254,6 +301,10 @@ static bool turn(void *context, struct sim_time time, int *status)
     (void)status;
     meet_peers(apkv);
     replica_end_turn(apkv->replica, &apkv->turn, &apkv->output, time.now_ns, false, NULL);
+    if (apkv->has_written && !sim_apkv_is_synced(apkv))
+        sim_violate(apkv->invariants, "durability", apkv->self,
+                    "acknowledges a write that is not on its disk");
+    apkv->has_written = false;
     respond_clients(apkv);
     return true;
 }
@@ -328,4 +379,5 @@ const struct sim_system sim_apkv = {
     .peek = peek,
     .disk_create = disk_create,
     .disk_free = disk_free,
+    .finish = finish,
 };

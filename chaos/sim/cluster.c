@@ -1,6 +1,7 @@
 /* The simulator's implementation of the nemesis's cluster interface (chaos/nemesis/cluster.h). */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "chaos/sim/rules.h"
 #include "chaos/sim/world.h"
@@ -22,9 +23,16 @@ static uint64_t now(void *context)
     return sim_now(context);
 }
 
+/* News ends the wait early, but only after all events of its instant. A replay that plays a step at
+ * that instant then finds the same state. */
 static int wait_until(void *context, uint64_t until_ns, struct error *error)
 {
-    return sim_play(context, until_ns, NULL, error);
+    struct sim_world *world = context;
+    int code = sim_play(world, until_ns, &world->has_news, error);
+    if (code == 0 && world->has_news)
+        code = sim_play(world, sim_now(world), NULL, error);
+    world->has_news = false;
+    return code;
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
@@ -40,6 +48,15 @@ static enum cluster_node_state state(void *context, size_t node)
 static bool leads(void *context, size_t node, uint64_t *term)
 {
     struct sim_world *world = context;
+    const struct sim_node *asked = &world->nodes[node];
+    const char *line = world->experiment->cluster.leader_line;
+    if (asked->state != SIM_RUNNING || asked->turns == 0)
+        return false;
+    if (line && strcmp(line, "role:leader") == 0) { /* This is much faster than INFO. */
+        struct sim_view view = world->system->view(asked->system, sim_now(world));
+        *term = view.term;
+        return view.role == SIM_LEADER;
+    }
     struct text info = {0};
     bool result = sim_node_report(&world->nodes[node], &info) &&
                   cluster_info_leads(&world->experiment->cluster, &info, term);
@@ -62,7 +79,11 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
             continue;
         node->exited = false;
         *exit = (struct cluster_exit){.node = i, node->exited_ns, node->exit_status};
-        snprintf(exit->what, sizeof(exit->what), "ended by itself, exit status %d", exit->status);
+        if (node->failure[0])
+            snprintf(exit->what, sizeof(exit->what), "%s", node->failure);
+        else
+            snprintf(exit->what, sizeof(exit->what), "ended by itself, exit status %d",
+                     exit->status);
         return true;
     }
     return false;

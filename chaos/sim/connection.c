@@ -300,6 +300,7 @@ void sim_send(struct sim_network *network, size_t from, size_t to, const char *l
         send_packet(sim_link_at(network, from, to),
                     &(struct sim_packet){.kind = SIM_DATA,
                                          .bytes = (uint32_t)length,
+                                         .label = label,
                                          .datagram = sim_datagram_create(from, to, bytes, length)});
     if (connection->state != SIM_OPEN)
         return; /* Nothing is queued while there is no connection. */

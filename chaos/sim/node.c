@@ -1,7 +1,9 @@
 /* A node receives input at once, and its turn ends 20 to 120 us later, depending on the seed. Input
  * that arrives together is thus handled together, and the node can be killed in between. Its
  * messages and responses leave when the turn ends. While it is paused, its input waits as it would
- * in the kernel's buffers. */
+ * in the kernel's buffers.
+ *
+ * A node that fails an assertion, or that never finishes its work, crashes like a real process. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +14,8 @@
 #define TURN_LEAST_NS (20 * NS_PER_US)
 #define TURN_SPREAD_NS (100 * NS_PER_US)
 #define WALL_BEGIN_NS INT64_C(1700000000000000000) /* a day in November 2023 */
+
+enum { TURNS_AT_ONCE_MAX = 1000 };
 
 struct sim_mail {
     struct sim_mail *next;
@@ -36,6 +40,83 @@ static void show(const struct sim_node *node)
         watch->node(watch->context, node);
 }
 
+/* Lets a random nemesis react at the very instant of a vote or an election. The seed decides
+ * whether that is within the turn, before the disk is synced, or just after it. */
+static void announce(struct sim_node *node, bool within_turn)
+{
+    struct sim_world *world = node->world;
+    if (!world->experiment->nemesis.is_random || !world->system->view || node->failure[0])
+        return;
+    struct sim_view view = world->system->view(node->system, sim_now(world));
+    uint64_t news = 2 * view.term + (view.role == SIM_LEADER);
+    if (news <= node->news ||
+        (within_turn && random_draw(world->turns.key, news, (uint32_t)node->index + 1) % 3 != 0))
+        return;
+    node->news = news;
+    world->has_news = true;
+}
+
+/* ---- calls into its code --------------------------------------------------------------------- */
+
+struct call {
+    struct sim_node *node;
+    const struct sim_node_setup *setup; /* This and the error are for a start. */
+    struct error *error;
+    enum sim_mail_kind kind; /* These describe its input. */
+    size_t from, length;
+    const void *bytes;
+    bool survives; /* These are the results. */
+    int status;
+};
+
+static void call_start(void *argument)
+{
+    struct call *call = argument;
+    struct sim_node *node = call->node;
+    call->status = node->world->system->start(call->setup, node->disk, time_of(node), &node->system,
+                                              call->error);
+}
+
+static void call_take(void *argument)
+{
+    const struct call *call = argument;
+    const struct sim_node *node = call->node;
+    const struct sim_system *system = node->world->system;
+    if (call->kind == SIM_MESSAGE)
+        system->receive(node->system, call->from, call->bytes, call->length, time_of(node));
+    else if (call->kind == SIM_REQUEST)
+        system->ask(node->system, (unsigned)call->from, call->bytes, call->length, time_of(node));
+    else
+        system->leave(node->system, (unsigned)call->from);
+}
+
+static void call_turn(void *argument)
+{
+    struct call *call = argument;
+    struct sim_node *node = call->node;
+    call->survives = node->world->system->turn(node->system, time_of(node), &call->status);
+    if (call->survives)
+        sim_timer_set(&node->due, node->world->system->next_due_ns(node->system));
+}
+
+/* After a failure the node's code is not called again, and its next turn ends it. */
+static bool call_node(void (*function)(void *argument), struct call *call)
+{
+    struct sim_node *node = call->node;
+    if (!node->failure[0] && sim_guard(function, call, node->failure))
+        return true;
+    sim_violate(&node->world->invariants, "no internal error", node->index, "%s", node->failure);
+    return false;
+}
+
+static void stop_system(struct sim_node *node)
+{
+    char ignored[SIM_ASSERTION_MAX];
+    if (node->system)
+        sim_guard(node->world->system->stop, node->system, ignored);
+    node->system = NULL;
+}
+
 /* ---- its turns ------------------------------------------------------------------------------- */
 
 static void end_by_itself(struct sim_node *node, int status)
@@ -48,14 +129,20 @@ static void end_by_itself(struct sim_node *node, int status)
 
 static void take_turn(struct sim_node *node)
 {
-    int status = 0;
+    struct sim_world *world = node->world;
+    struct call call = {.node = node};
     sim_timer_set(&node->soon, SIM_NEVER);
     node->turns++;
-    if (!node->world->system->turn(node->system, time_of(node), &status)) {
-        end_by_itself(node, status);
+    node->turns_at_once = node->turn_ns == sim_now(world) ? node->turns_at_once + 1 : 0;
+    node->turn_ns = sim_now(world);
+    if (node->turns_at_once > TURNS_AT_ONCE_MAX)
+        snprintf(node->failure, sizeof(node->failure), "is stuck in a busy loop");
+    if (!call_node(call_turn, &call) || !call.survives) {
+        end_by_itself(node, node->failure[0] ? -1 : call.status);
         return;
     }
-    sim_timer_set(&node->due, node->world->system->next_due_ns(node->system));
+    world->result->invariants.turns += world->invariants.checking;
+    announce(node, false);
     show(node);
 }
 
@@ -92,17 +179,14 @@ static void keep(struct sim_node *node, enum sim_mail_kind kind, size_t from, co
 void sim_node_take(struct sim_node *node, enum sim_mail_kind kind, size_t from, const void *bytes,
                    size_t length)
 {
-    const struct sim_system *system = node->world->system;
     if (node->state == SIM_PAUSED)
         keep(node, kind, from, bytes, length);
     if (node->state != SIM_RUNNING)
         return;
+    call_node(call_take,
+              &(struct call){node, .kind = kind, .from = from, .length = length, .bytes = bytes});
     if (kind == SIM_MESSAGE)
-        system->receive(node->system, from, bytes, length, time_of(node));
-    else if (kind == SIM_REQUEST)
-        system->ask(node->system, (unsigned)from, bytes, length, time_of(node));
-    else
-        system->leave(node->system, (unsigned)from);
+        announce(node, true);
     sim_node_wake(node);
 }
 
@@ -169,11 +253,17 @@ int sim_node_start(struct sim_node *node, struct error *error)
                    .answer = outlet_response,
                    .log = outlet_log,
                    .reaches = outlet_reaches},
+        .invariants = &world->invariants,
     };
-    int code = world->system->start(&setup, node->disk, time_of(node), &node->system, error);
-    if (code < 0) {
+    struct call call = {.node = node, .setup = &setup, .error = error};
+    node->failure[0] = '\0';
+    if (!call_node(call_start, &call)) {
+        end_by_itself(node, -1);
+        return 0;
+    }
+    if (call.status < 0) {
         error_prefix_place(error, setup.nodes[node->index]);
-        return code;
+        return call.status;
     }
     node->state = SIM_RUNNING;
     node->turns = 0;
@@ -191,8 +281,7 @@ void sim_node_kill(struct sim_node *node)
     if (node->state == SIM_DOWN)
         return;
     node->state = SIM_DOWN;
-    node->world->system->stop(node->system);
-    node->system = NULL;
+    stop_system(node);
     drop_mail(node);
     sim_disconnect_all(&node->world->network, node->index);
     node->world->lose(node->world, node->index);
@@ -281,8 +370,7 @@ void sim_nodes_free(struct sim_world *world)
 {
     for (size_t i = 0; world->nodes && i < world->node_count; i++) {
         struct sim_node *node = &world->nodes[i];
-        if (node->system)
-            world->system->stop(node->system);
+        stop_system(node);
         if (node->disk)
             world->system->disk_free(node->disk);
         if (node->mail_end)

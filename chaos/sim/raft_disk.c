@@ -6,15 +6,6 @@
 #include "proxy/base/array.h"
 #include "proxy/base/text.h"
 
-struct sim_raft_disk {
-    uint64_t term;
-    uint8_t vote;
-    struct raft_entry *entries; /* entries[i] has index i + 1 */
-    size_t count, capacity;
-    struct sim_stretch *stretches; /* of these entries */
-    size_t stretch_count;
-};
-
 void *sim_raft_disk_create(void)
 {
     struct sim_raft_disk *disk = memory_allocate_zeroed(1, sizeof(*disk));

@@ -5,7 +5,14 @@
 #include "chaos/sim/system.h"
 #include "examples/raftkv/core/raft.h"
 
-struct sim_raft_disk;
+struct sim_raft_disk {
+    uint64_t term;
+    uint8_t vote;
+    struct raft_entry *entries; /* entries[i] has the index i + 1. */
+    size_t count, capacity;
+    struct sim_stretch *stretches; /* They summarize the terms of the entries. */
+    size_t stretch_count;
+};
 
 /* For the row of a system (system.h). */
 void *sim_raft_disk_create(void);

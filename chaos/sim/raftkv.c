@@ -6,13 +6,15 @@
 #include <string.h>
 
 #include "chaos/history/txn.h"
-#include "chaos/sim/raft_disk.h"
+#include "chaos/sim/raft_invariants.h"
 #include "chaos/sim/system.h"
 #include "examples/raftkv/node/client.h"
 #include "examples/raftkv/node/message.h"
 #include "proxy/base/random.h"
 
 /* ------------------------------------------------------------------ what the node asks for --- */
+
+enum { ROUNDS_MAX = 100000 }; /* A turn with more rounds than this would never end. */
 
 struct connection {
     struct connection *next;
@@ -26,6 +28,7 @@ struct raftkv {
     struct sim_outlet outlet;
     size_t places[RAFT_NODES_MAX]; /* of the cluster's nodes, in the experiment */
     struct sim_raft_disk *disk;
+    struct raft_monitor monitor;
     struct connection *connections;
     struct bytes frame; /* the one that is being sent */
     int64_t wall_ns;
@@ -34,8 +37,10 @@ struct raftkv {
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
 {
+    struct raftkv *raftkv = context;
     (void)error;
-    sim_raft_disk_write(((struct raftkv *)context)->disk, raft, actions);
+    sim_raft_disk_write(raftkv->disk, raft, actions);
+    raft_monitor_sync(&raftkv->monitor);
     return 0;
 }
 
@@ -171,7 +176,11 @@ static int open_node(struct raftkv *raftkv, uint64_t seed, uint64_t now_ns, stru
     if (code)
         return code;
     code = sim_raft_disk_load(raftkv->disk, raftkv->node.raft);
-    return code ? error_set(error, code, "the log on the node's disk is corrupt") : 0;
+    if (code == 0)
+        return 0;
+    sim_violate(raftkv->monitor.invariants, "recovery", raftkv->places[raftkv->options.self],
+                "can't load the log that it has stored");
+    return error_set(error, code, "the log on the node's disk is corrupt");
 }
 
 static int start(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,
@@ -180,6 +189,10 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     struct raftkv *raftkv = memory_allocate_zeroed(1, sizeof(*raftkv));
     raftkv->outlet = setup->outlet;
     raftkv->disk = disk;
+    raftkv->monitor = (struct raft_monitor){.invariants = setup->invariants,
+                                            .node = &raftkv->node,
+                                            .disk = disk,
+                                            .places = raftkv->places};
     int code = parse_options(setup, &raftkv->options, error);
     if (!code)
         code = find_places(raftkv, setup, error);
@@ -191,6 +204,7 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     }
     set_time(raftkv, time);
     node_start(&raftkv->node, time.now_ns);
+    raft_monitor_start(&raftkv->monitor);
     *node = raftkv;
     return 0;
 }
@@ -215,8 +229,11 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     if (frame_read(bytes, length, &frame, &used, &problem) == 1 &&
         !(problem = message_read_frame(&frame, &message))) {
         node_receive(node, peer, &message);
+        raft_monitor_receive(&raftkv->monitor, &message);
         raft_message_release(&message);
     } else {
+        sim_violate(raftkv->monitor.invariants, "valid messages", from,
+                    "sends a message that %s refuses: %s", raftkv->options.common.id, problem);
         node_log(node, LOG_LEVEL_WARN, "%s: a message from %s is dropped: %s",
                  raftkv->options.common.id, node_name(node, peer), problem);
     }
@@ -296,10 +313,16 @@ static bool turn(void *context, struct sim_time time, int *status)
 {
     struct raftkv *raftkv = context;
     struct node *node = &raftkv->node;
+    unsigned rounds = 0;
     set_time(raftkv, time);
-    do
+    do {
         node_turn(node);
-    while (!node->ended && (respond_clients(raftkv) || node_can_go_on(node)));
+        if (++rounds == ROUNDS_MAX)
+            node_fail(node, "is stuck in a busy loop");
+    } while (!node->ended && (respond_clients(raftkv) || node_can_go_on(node)));
+    if (node->exit_code == NODE_EXIT_FAILED)
+        sim_violate(raftkv->monitor.invariants, "no internal error",
+                    raftkv->places[raftkv->options.self], "stops with an error: see its log");
     *status = node->exit_code;
     return !node->ended;
 }
@@ -386,4 +409,5 @@ const struct sim_system sim_raftkv = {
     .peek = peek,
     .disk_create = sim_raft_disk_create,
     .disk_free = sim_raft_disk_free,
+    .finish = raft_monitor_finish,
 };

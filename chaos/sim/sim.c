@@ -65,6 +65,13 @@ int sim_world_create(struct sim_world *world, struct error *error)
                        (const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count,
                        world->setup->seed);
     sim_connections_create(&world->network);
+    world->network.datagrams = world->setup->datagrams;
+    world->invariants = (struct sim_invariants){
+        .checking = experiment_expects(world->experiment, EXPECT_INVARIANTS),
+        .found = &world->result->invariants,
+        .events = &world->events,
+        .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
+    };
     create_sessions(world);
     return sim_nodes_create(world, error);
 }
@@ -171,20 +178,25 @@ static void show_step(void *context, const struct nemesis_record *record)
         watch->step(watch->context, world);
 }
 
+struct nemesis *sim_create_nemesis(struct sim_world *world)
+{
+    world->result->nemesis = nemesis_create(&(struct nemesis_setup){
+        .experiment = world->experiment,
+        .cluster = {.operations = &sim_cluster_operations, .context = world},
+        .seed = world->setup->seed,
+        .start_ns = world->result->start_ns,
+        .events = {.context = world, .on_step = show_step},
+    });
+    return world->result->nemesis;
+}
+
 static int play(struct sim_world *world, struct error *error)
 {
     const struct experiment *experiment = world->experiment;
     struct sim_result *result = world->result;
     result->start_ns = sim_now(world);
     sim_clients_start(world);
-    result->nemesis = nemesis_create(&(struct nemesis_setup){
-        .experiment = experiment,
-        .cluster = {.operations = &sim_cluster_operations, .context = world},
-        .seed = world->setup->seed,
-        .start_ns = result->start_ns,
-        .events = {.context = world, .on_step = show_step},
-    });
-    int code = nemesis_play(result->nemesis, error);
+    int code = nemesis_play(sim_create_nemesis(world), error);
     const bool *idle = sim_clients_stop(world, code < 0);
     if (code == 0)
         code = sim_play(world, UINT64_MAX, idle, error);
@@ -204,8 +216,19 @@ static int play(struct sim_world *world, struct error *error)
     return code;
 }
 
+static void finish_invariants(struct sim_world *world)
+{
+    void *disks[EXPERIMENT_NODES_MAX];
+    size_t count = 0;
+    for (; count < world->node_count && world->nodes[count].disk; count++)
+        disks[count] = world->nodes[count].disk;
+    if (world->system->finish)
+        world->system->finish(&world->invariants, disks, count);
+}
+
 void sim_world_free(struct sim_world *world)
 {
+    finish_invariants(world);
     for (size_t i = 0; i < world->session_count; i++)
         sim_session_free(&world->sessions[i]);
     free(world->sessions);
@@ -230,6 +253,9 @@ int sim_run(const struct sim_setup *setup, struct sim_result *result, struct err
     if (code == 0)
         code = play(&world, error);
     sim_world_free(&world);
+    /* A violation counts even if it has kept the workload from starting. */
+    if (result->invariants.violation[0] && !result->start_ns)
+        result->start_ns = result->end_ns = result->invariants.at_ns;
     return code;
 }
 

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/check/invariants.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
 #include "chaos/nemesis/nemesis.h"
@@ -37,6 +38,7 @@ struct sim_setup {
     void (*log)(void *context, size_t node, uint64_t at_ns, const char *line);
     void *context;
     struct sim_watch watch;
+    bool datagrams; /* This replaces TCP between the nodes: see struct sim_network. */
 };
 
 /* As a real run leaves it: chaos/run tells, judges and reports both alike. Times are virtual, and
@@ -53,6 +55,7 @@ struct sim_result {
     size_t exit_count;
     struct report_role_change *roles;
     size_t role_count;
+    struct check_invariants invariants; /* They are checked only if the experiment expects them. */
 };
 
 /* Whether this experiment can be played: what can't is refused with what to do instead. */

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "chaos/experiment/workload.h"
+#include "chaos/sim/invariants.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
@@ -43,6 +44,7 @@ struct sim_node_setup {
     size_t argument_count;
     uint64_t seed; /* of this start: identities, election timeouts */
     struct sim_outlet outlet;
+    struct sim_invariants *invariants;
 };
 
 enum sim_role { SIM_FOLLOWER, SIM_PRE_CANDIDATE, SIM_CANDIDATE, SIM_LEADER, SIM_REPLICA };
@@ -88,6 +90,8 @@ struct sim_system {
     int64_t (*peek)(void *node, enum experiment_workload_kind kind, const char *key);
     void *(*disk_create)(void);
     void (*disk_free)(void *disk);
+    /* Makes the last checks of a run, and frees invariants->shared. It may be NULL. */
+    void (*finish)(struct sim_invariants *invariants, void *const *disks, size_t count);
 };
 
 extern const struct sim_system sim_raftkv, sim_apkv;

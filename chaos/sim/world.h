@@ -35,6 +35,10 @@ struct sim_node {
     bool exited; /* by itself, and nobody has looked yet */
     int exit_status;
     uint64_t exited_ns;
+    char failure[SIM_ASSERTION_MAX]; /* Why its process has crashed, or "". */
+    uint64_t news;                   /* The term and leadership that were announced last. */
+    uint64_t turn_ns;                /* The time of its last turn. */
+    unsigned turns_at_once;          /* The number of its turns at that instant. */
 };
 
 /* Somebody with a connection to a node, and one operation at a time. */
@@ -68,6 +72,8 @@ struct sim_world {
     void (*answer)(struct sim_world *world, unsigned connection, const void *bytes, size_t length);
     void (*lose)(struct sim_world *world, size_t node);
     struct sim_clients *clients;
+    struct sim_invariants invariants;
+    bool has_news; /* A node has changed its term or has been elected since the nemesis looked. */
     struct random_stream turns; /* how long they take */
     bool stopped;               /* no new operations */
 };
@@ -77,10 +83,13 @@ static inline uint64_t sim_now(const struct sim_world *world)
     return world->events.now_ns;
 }
 
-/* Of a world that has its setup, experiment, system and result: the network, and nodes that are
- * down. sim_run begins with it, and so do the tests that draw their own schedules (tests/sim). */
+/* Creates the network and the nodes, which are down, in a world that has its setup, experiment,
+ * system and result. sim_run begins with this, and so do tests that supply their own system. */
 int sim_world_create(struct sim_world *world, struct error *error);
 void sim_world_free(struct sim_world *world); /* also after a failure */
+
+/* Creates the nemesis, which the result owns. Its timeline begins at result->start_ns. */
+struct nemesis *sim_create_nemesis(struct sim_world *world);
 
 /* Plays until then, or until *done. 0, or -ECANCELED. */
 int sim_play(struct sim_world *world, uint64_t until_ns, const bool *done, struct error *error);

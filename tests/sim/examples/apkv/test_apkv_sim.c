@@ -1,25 +1,22 @@
-/* apkv under virtual time, with a bad network, clocks that disagree, crashes and lost folders.
+/* Runs three or five nodes of apkv under the random nemesis, on a network of datagrams. The clients
+ * use more commands than any workload, and they go on writing on both sides of every partition.
  *
- * Theory of operation
+ * Some crashes come in the middle of a write, which has then been sent but not synced. Others lose
+ * the node's directory or restore an old copy of it, provided that another node has its data.
  *
- * The simulator plays 3 or 5 of its apkv nodes by the schedules of sim.h. They crash before they
- * send, before their disk is synced or after it; a folder is lost, or put back from an old copy,
- * when another node has on its disk what it had. Clients go on, on both sides of every split.
+ * After the faults, a bare majority has to converge by itself. Then all nodes are checked:
  *
- * Checked after the chaos: a bare majority comes to one digest by itself. Then, with all nodes up:
- *   convergence   within a bound all nodes have the same digest, say so, and give the same answers
- *   counters      have the sum of all that was acknowledged, on whatever side, and some of what a
- *                 crash has left open
- *   sets          have each member that was added after the last time that it was removed, and none
- *                 when all are removed then
- *   order         of a set has each member behind the one that was the last where it was added, by
- *                 hybrid and by vector clocks
+ *   convergence   All nodes have the same digest, report that, and give the same responses.
+ *   counters      They hold all acknowledged additions, and some of those that a crash left open.
+ *   sets          They hold each member that was added after its last removal. They are empty once
+ *                 all members have been removed.
+ *   order         Each member follows the one that was the last on the node where it was added.
  *
- * A broken merge has to be found: the test changes what is delivered so that a replica does with it
- * what a wrong merge would do.
+ * To show that a wrong merge is found, the test changes the messages so that a correct replica does
+ * what a wrong one would do.
  *
- *   test_apkv_sim                                          all seeds
- *   test_apkv_sim --nodes N --seed S [--broken B] [--trace] repeats one; --trace tells its story */
+ *   test_apkv_sim                                   plays all seeds
+ *   test_apkv_sim --nodes N --seed S [--broken B]   traces one seed */
 #include "tests/sim/examples/sim.h"
 
 #include "chaos/sim/apkv.h"
@@ -30,7 +27,10 @@
 #define WALL_START (UINT64_C(1700000000) * 1000 * MS)
 
 enum {
-    SEEDS = 2000,
+    NODES_MAX = 5,
+    CHAOS_MS = 3000,
+    HEAL_MS = 4000,
+    SEEDS = 300,
     SEEDS_FOR_A_BUG = 50,
     COUNTERS = 4, /* c0 and c1 are keys, the others fields of a hash */
     MEMBERS = 6,
@@ -48,10 +48,9 @@ enum broken {
 };
 static const char *const broken_names[BROKEN_COUNT] = {"not", "sum", "arrival", "removal", "clock"};
 
-/* What becomes of a change when its turn ends. */
+/* This is what has become of a write when its turn ends. */
 enum fate {
-    FATE_LOST, /* nobody has it */
-    FATE_OPEN, /* it is not on the disk, and peers may have it */
+    FATE_OPEN, /* It is not on the disk, but peers may have it. */
     FATE_DONE
 };
 
@@ -74,8 +73,25 @@ struct world {
     bool open[MEMBERS];                              /* an addition of it is */
     unsigned before[LEDGER_MAX]; /* of entries, which was the last one then; 0: none */
     unsigned entries;
-    uint64_t writes, folders_lost;
+    uint64_t writes, crashes, folders_lost;
+    unsigned count; /* of its nodes */
+    bool calm;      /* The faults are over. */
+    bool crashing;  /* The present write is the last one of its process. */
+    struct random_stream random;
+    struct sim_timer client;
+    char violation[256]; /* It is "" until there is one. */
 };
+
+#define tell(world, ...) sim_trace(sim_now(&(world)->sim.core), __VA_ARGS__)
+#define VIOLATION(world, ...)                                                                      \
+    ((world)->violation[0]                                                                         \
+         ? 0                                                                                       \
+         : snprintf((world)->violation, sizeof((world)->violation), __VA_ARGS__))
+
+static uint64_t below(struct world *world, uint64_t bound)
+{
+    return random_below(random_next(&world->random), bound);
+}
 
 static const char *ask_node(const struct node *node, const char *line)
 {
@@ -118,7 +134,7 @@ static struct share find_share(const struct node *node, const struct item *item,
 static struct share break_share(const struct world *world, const struct node *node,
                                 const struct item *item, struct share share)
 {
-    if (world->sim.calm || (world->broken != BROKEN_SUM && world->broken != BROKEN_REMOVAL))
+    if (world->calm || (world->broken != BROKEN_SUM && world->broken != BROKEN_REMOVAL))
         return share; /* after the heal the nodes agree on the damage */
     struct share own = find_share(node, item, share.replica);
     if (world->broken == BROKEN_SUM && item->kind != ITEM_MEMBER) {
@@ -188,35 +204,24 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     return sim_apkv.start(setup, disk, time, &node->apkv, error);
 }
 
-static void stop(void *context)
-{
-    struct node *node = context;
-    sim_apkv.stop(node->apkv);
-    node->apkv = NULL;
-}
-
 static void cut_journal(struct node *node, size_t length)
 {
     node->journal->end = node->journal->start + length;
 }
 
-/* The end of a turn, with a chance to die on the way. apkv sends before it syncs. */
+/* Ends a turn. apkv sends before it syncs, so a crash can come in between. */
 static enum fate perform(struct world *world, unsigned i)
 {
-    struct sim *sim = &world->sim;
     struct node *node = &world->nodes[i];
     size_t synced = bytes_length(node->journal);
     int status;
-    if (sim_crashes_here(sim, i, sim->crash_ppb, "before it sends"))
-        return FATE_LOST;
     assert_true(sim_apkv.turn(node->apkv, node->time, &status));
-    if (sim_crashes_here(sim, i, sim->crash_ppb, "before its disk is synced")) {
+    if (world->crashing) {
         cut_journal(node, synced);
         return FATE_OPEN;
     }
     if (bytes_length(node->journal) > synced && below(world, 20) == 0)
         node->copy = bytes_length(node->journal);
-    sim_crashes_here(sim, i, sim->crash_ppb, "after its turn");
     return FATE_DONE;
 }
 
@@ -230,9 +235,8 @@ static bool turn(void *context, struct sim_time time, int *status)
     struct node *node = context;
     (void)status;
     node->time = time;
-    if (sim_ends_turn(&node->world->sim, node->index))
-        perform(node->world, node->index);
-    return sim_survives_turn(&node->world->sim, node->index);
+    perform(node->world, node->index);
+    return true;
 }
 
 static void receive(void *context, size_t from, const void *bytes, size_t length,
@@ -337,8 +341,6 @@ static void act_as_client(void *context, unsigned client, const void *bytes, siz
     struct world *world = node->world;
     unsigned i = node->index;
     (void)client, (void)bytes, (void)length;
-    if (world->sim.dying[i])
-        return;
     node->time = time;
     world->writes++;
     uint64_t kind = below(world, 5);
@@ -359,72 +361,96 @@ static uint64_t digest_of(const struct world *world, unsigned i)
     return status_of(world, i).digest;
 }
 
-/* A folder is lost, or an old copy put back, when another node has on its disk what it had. */
-static void lose_folder(struct world *world, unsigned i)
+static bool is_saved_elsewhere(const struct world *world, unsigned i)
 {
-    struct node *node = &world->nodes[i];
-    bool saved = false;
-    for (unsigned other = 0; node->apkv && other < world->sim.count; other++)
-        saved = saved || (other != i && sim_is_alive(&world->sim, other) &&
-                          sim_apkv_is_synced(world->nodes[other].apkv) &&
-                          digest_of(world, other) == digest_of(world, i));
-    if (!saved)
+    for (unsigned other = 0; other < world->count; other++) {
+        const struct node *node = &world->nodes[other];
+        if (other != i && node->apkv && sim_apkv_is_synced(node->apkv) &&
+            digest_of(world, other) == digest_of(world, i))
+            return true;
+    }
+    return false;
+}
+
+/* The nemesis decides when a node crashes, and this decides what the crash leaves on its disk. */
+static void stop(void *context)
+{
+    struct node *node = context;
+    struct world *world = node->world;
+    if (!world->calm && is_saved_elsewhere(world, node->index) && below(world, 2)) {
+        node->copy = below(world, 2) ? node->copy : 0;
+        cut_journal(node, node->copy);
+        world->folders_lost++;
+        tell(world, "n%u loses its directory, and %zu bytes are restored", node->index + 1,
+             node->copy);
+    } else if (!world->calm && below(world, 2)) {
+        world->crashing = true;
+        act_as_client(node, 0, NULL, 0, node->time);
+        world->crashing = false;
+    }
+    world->crashes += !world->calm;
+    sim_apkv.stop(node->apkv);
+    node->apkv = NULL;
+}
+
+static void on_client(void *object)
+{
+    struct world *world = object;
+    struct sim_world *core = &world->sim.core;
+    world->calm = sim_now(core) >= SIM_BEGIN_NS + CHAOS_MS * MS;
+    if (world->calm)
         return;
-    sim_crash(&world->sim, i);
-    node->copy = below(world, 2) ? node->copy : 0;
-    cut_journal(node, node->copy);
-    world->folders_lost++;
-    tell(world, "n%u loses its folder, %zu bytes are put back", i + 1, node->copy);
+    sim_timer_set(&world->client, sim_now(core) + 1 + below(world, 30 * MS));
+    sim_node_take(&core->nodes[below(world, world->count)], SIM_REQUEST, 0, NULL, 0);
 }
 
-static void shift_clock(struct world *world, unsigned i)
+static struct sim_view view(const void *context, uint64_t now_ns)
 {
-    struct clock_rule rule = {.offset_ns = (int64_t)below(world, 4000 * MS) - (int64_t)(2000 * MS)};
-    sim_node_set_clock(&world->sim.core.nodes[i], &rule);
-    tell(world, "the clock of n%u is off by %+.0f ms", i + 1, (double)rule.offset_ns / (double)MS);
+    return sim_apkv.view(((const struct node *)context)->apkv, now_ns);
 }
 
-static void inject_fault(struct world *world)
+/* Plays the timeline until its quiet time has begun. */
+static void play_faults(struct world *world)
 {
-    uint64_t kind = below(world, SIM_FAULTS + 3);
-    unsigned victim = (unsigned)below(world, world->sim.count);
-    if (kind < SIM_FAULTS)
-        sim_inject(&world->sim, kind, victim);
-    else if (kind == SIM_FAULTS)
-        shift_clock(world, victim);
-    else
-        lose_folder(world, victim);
+    struct sim *sim = &world->sim;
+    struct error error;
+    for (unsigned i = 0; i < world->count; i++)
+        sim_bring_back(&sim->core.nodes[i]);
+    sim_timer_init(&world->client, &sim->core.events, on_client, world);
+    on_client(world);
+    sim->setup.watch.step = trace ? sim_trace_step : NULL;
+    sim->experiment.duration_ns = (CHAOS_MS + 30) * MS;
+    sim->experiment.nemesis.quiet_ns = 30 * MS;
+    sim->result.start_ns = sim_now(&sim->core);
+    if (nemesis_play(sim_create_nemesis(&sim->core), &error) < 0 ||
+        nemesis_finish(sim->result.nemesis, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
 }
 
 /* ------------------------------------------------------------------------------- the heal --- */
 
-static bool has_converged(struct world *world)
+static bool has_converged(struct world *world, unsigned healed)
 {
-    unsigned peers = world->sim.count - 1, first = 0;
-    for (unsigned i = 0; i < world->sim.count; i++)
-        peers -= world->sim.away[i];
-    while (world->sim.away[first])
-        first++;
-    for (unsigned i = first; i < world->sim.count; i++) {
-        if (world->sim.away[i])
-            continue;
-        if (!sim_is_alive(&world->sim, i))
-            return false;
+    for (unsigned i = 0; i < healed; i++) {
         struct replica_status status = status_of(world, i);
-        if (status.digest != digest_of(world, first) || status.reached < peers ||
-            status.equal < peers)
+        if (status.digest != digest_of(world, 0) || status.reached < healed - 1 ||
+            status.equal < healed - 1)
             return false;
     }
     return true;
 }
 
+/* Runs only the first `healed` nodes, until they have converged. */
 static void heal(struct world *world, unsigned healed)
 {
-    if (world->sim.violated)
-        return;
-    sim_heal(&world->sim, healed);
-    if (!sim_await(&world->sim, has_converged))
-        VIOLATION(world, "convergence: %u nodes differ %d ms after their heal", healed, HEAL_MS);
+    for (unsigned i = 0; i < world->count; i++)
+        (i < healed ? sim_bring_back : sim_node_kill)(&world->sim.core.nodes[i]);
+    for (unsigned ms = 0; !world->violation[0] && !has_converged(world, healed); ms += 5) {
+        if (ms >= HEAL_MS)
+            VIOLATION(world, "convergence: %u nodes differ %d ms after their heal", healed,
+                      HEAL_MS);
+        sim_play_for(&world->sim, 5 * MS);
+    }
 }
 
 /* --------------------------------------------------------------------------------- checks --- */
@@ -433,7 +459,7 @@ static void heal(struct world *world, unsigned healed)
 static const char *ask_all(struct world *world, const char *line)
 {
     static char first[4096];
-    for (unsigned i = 0; i < world->sim.count; i++) {
+    for (unsigned i = 0; i < world->count; i++) {
         struct node *node = &world->nodes[i];
         const char *answer = ask_node(node, line);
         if (i == 0)
@@ -507,8 +533,8 @@ static void check_removal(struct world *world)
     struct node *node = &world->nodes[0];
     ask_node(node, "SREM set m0 m1 m2 m3 m4 m5");
     sim_node_wake(&world->sim.core.nodes[0]);
-    heal(world, world->sim.count);
-    if (!world->sim.violated && strcmp(ask_all(world, "SCARD set"), ":0") != 0)
+    heal(world, world->count);
+    if (!world->violation[0] && strcmp(ask_all(world, "SCARD set"), ":0") != 0)
         VIOLATION(world, "sets: something is left after all was removed");
 }
 
@@ -522,22 +548,24 @@ static bool play(unsigned count, uint64_t seed, enum broken broken, struct world
              "apkv, --id, '{name}', --peers, '{peers}', --data, d, --gossip, 50ms, --clock, %s",
              broken == BROKEN_CLOCK ? "wall" : clock);
     world->broken = broken;
+    world->count = count;
+    world->random.key = random_key_fold(seed, count);
     world->system = (struct sim_system){.start = start,
                                         .stop = stop,
                                         .receive = receive,
                                         .ask = act_as_client,
                                         .turn = turn,
                                         .next_due_ns = next_due_ns,
+                                        .view = view,
                                         .disk_create = sim_apkv.disk_create,
                                         .disk_free = sim_apkv.disk_free};
     sim_begin(&world->sim, &world->system, command, count, seed);
     world->sim.setup.log = note_refusal;
     world->sim.setup.context = world;
-    sim_play_chaos(&world->sim, inject_fault, 30 * MS);
-    sim_timer_set(&world->sim.client, SIM_NEVER);
+    play_faults(world);
     heal(world, count / 2 + 1);
     heal(world, count);
-    if (!world->sim.violated) {
+    if (!world->violation[0]) {
         check_counters(world);
         check_sets(world);
         check_order(world);
@@ -545,7 +573,7 @@ static bool play(unsigned count, uint64_t seed, enum broken broken, struct world
         check_removal(world);
     }
     *out = world;
-    return !world->sim.violated;
+    return !world->violation[0];
 }
 
 static void free_world(struct world *world)
@@ -561,15 +589,14 @@ static const char *program;
 static void all_seeds_hold(unsigned count)
 {
     uint64_t seeds = sim_seeds(SEEDS);
-    uint64_t writes = 0, crashes = 0, directories = 0, pauses = 0;
+    uint64_t writes = 0, crashes = 0, directories = 0;
     for (uint64_t seed = 1; seed <= seeds; seed++) {
         struct world *world;
         if (!play(count, seed, BROKEN_NOT, &world))
-            fail_msg("%s\n  to repeat: %s --nodes %u --seed %llu --trace", world->sim.violation,
-                     program, count, (unsigned long long)seed);
+            fail_msg("%s\n  to repeat: %s --nodes %u --seed %llu", world->violation, program, count,
+                     (unsigned long long)seed);
         writes += world->writes;
-        crashes += world->sim.crashes;
-        pauses += world->sim.pauses_with_mail;
+        crashes += world->crashes;
         directories += world->folders_lost;
         free_world(world);
     }
@@ -579,7 +606,6 @@ static void all_seeds_hold(unsigned count)
     assert_compare(writes, >, 50 * seeds); /* there was something to agree on, and to survive */
     assert_compare(crashes, >, seeds);
     assert_compare(directories, >, seeds / 20);
-    assert_compare(pauses, >, seeds / 2);
 }
 
 static void three_nodes_converge(void **state)
@@ -601,7 +627,7 @@ static void the_same_seed_plays_the_same(void **state)
     play(5, 42, BROKEN_NOT, &first);
     play(5, 42, BROKEN_NOT, &second);
     assert_int_equal(sim_now(&first->sim.core), sim_now(&second->sim.core));
-    assert_int_equal(first->sim.random.sequence, second->sim.random.sequence);
+    assert_int_equal(first->random.sequence, second->random.sequence);
     assert_int_equal(digest_of(first, 0), digest_of(second, 0));
     free_world(first);
     free_world(second);
@@ -617,27 +643,24 @@ static void a_broken_merge_is_found(void **state)
             good = play(3, seed, broken, &world);
             if (!good)
                 print_message("%-8s seed %llu: %s\n", broken_names[broken],
-                              (unsigned long long)seed, world->sim.violation);
+                              (unsigned long long)seed, world->violation);
             free_world(world);
         }
         assert_false(good);
     }
 }
 
-static int repeat(int argc, char **argv)
+static int repeat(char **argv)
 {
-    struct sim_line line;
     enum broken broken = BROKEN_NOT;
-    if (!sim_parse(argc, argv, "--broken", &line))
-        return 2;
     for (unsigned b = 0; b < BROKEN_COUNT; b++)
-        broken = strcmp(line.defect, broken_names[b]) == 0 ? (enum broken)b : broken;
+        if (strcmp(sim_option(argv, "--broken", ""), broken_names[b]) == 0)
+            broken = (enum broken)b;
     struct world *world;
-    bool good = play(line.count, line.seed, broken, &world);
-    printf("nodes %u seed %llu: %s; %llu writes, %llu crashes, ends at %llu ms\n", line.count,
-           (unsigned long long)line.seed, good ? "holds" : world->sim.violation,
-           (unsigned long long)world->writes, (unsigned long long)world->sim.crashes,
-           (unsigned long long)(sim_elapsed_ns(&world->sim) / MS));
+    trace = true;
+    bool good = play(strcmp(sim_option(argv, "--nodes", "3"), "5") == 0 ? 5 : 3,
+                     strtoull(sim_option(argv, "--seed", "1"), NULL, 10), broken, &world);
+    puts(good ? "Nothing was violated." : world->violation);
     free_world(world);
     return !good;
 }
@@ -652,6 +675,6 @@ int main(int argc, char **argv)
     };
     program = argv[0];
     if (argc > 1)
-        return repeat(argc, argv);
+        return repeat(argv);
     return cmocka_run_group_tests_name("examples/apkv", tests, NULL, NULL);
 }

@@ -80,12 +80,14 @@ static bool reaches(void *context, size_t to)
 static int start_with(size_t self, const char *const *arguments, struct error *error)
 {
     char *words[ARGUMENTS_MAX];
+    static struct sim_invariants unchecked;
     struct sim_node_setup setup = {
         .self = self,
         .nodes = names,
         .node_count = NODES,
         .arguments = words,
         .seed = cluster.seed + ++cluster.starts,
+        .invariants = &unchecked,
         .outlet = {&cluster.places[self], send_letter, note_answer, note_line, reaches}};
     while (arguments[setup.argument_count]) {
         words[setup.argument_count] = (char *)(uintptr_t)arguments[setup.argument_count];
