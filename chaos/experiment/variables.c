@@ -6,6 +6,7 @@
  * value in a shell script is quoted. Text that came from a value is not searched for references. */
 #include "chaos/experiment/variables.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -139,6 +140,7 @@ static int read_product(struct substitution *all, const struct document_node *ma
             result = check_value(all, values->items[k]);
         if (result)
             return result;
+        assert(values->count > 0);
         result =
             declare(all, matrix->items[i], values->items[chosen / *count % values->count], true);
         *count *= values->count;
@@ -285,7 +287,7 @@ static int replace(struct substitution *all, const struct document_node *node, c
         typing_split_command(all->reader, &node, all->document))
         return -EINVAL;
     *copy = add_like(all, node);
-    if (node->kind == DOCUMENT_SCALAR)
+    if (node->text)
         return replace_in_string(all, node, context == CONTEXT_SCRIPT, *copy);
     struct shell_command command = {0};
     bool map = node->kind == DOCUMENT_MAP;

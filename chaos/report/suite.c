@@ -3,6 +3,7 @@
 #include "chaos/report/suite.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -265,9 +266,8 @@ static void append_row(const struct suite_test *test, struct text *out)
     text_append(out, "</pre></td><td>");
     for (size_t i = 0; i < test->run_count; i++)
         if (test->runs[i].report) /* The name has only characters that need no escaping. */
-            text_append(out, "<a href=\"%s\">seed %llu: %s</a><br>\n", test->runs[i].report,
-                        (unsigned long long)(test->first_seed + i),
-                        report_outcome_name(test->runs[i].outcome));
+            text_append(out, "<a href=\"%s\">seed %" PRIu64 ": %s</a><br>\n", test->runs[i].report,
+                        test->first_seed + i, report_outcome_name(test->runs[i].outcome));
     text_append(out, "</td></tr>\n");
     text_free(&details);
 }

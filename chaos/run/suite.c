@@ -3,6 +3,7 @@
  * with every incomplete test as "cannot run". */
 #include "chaos/run/suite.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -33,8 +34,7 @@ static void append_run_directory(const struct runner *runner, uint64_t tag, stru
     snprintf(stem, sizeof(stem), "%.*s", (int)strcspn(name, "."), name);
     text_append(out, "%zu-", number + 1);
     directory_append_slug(stem, out);
-    text_append(out, "-%llu",
-                (unsigned long long)(test->first_seed + tag % runner->options->seeds));
+    text_append(out, "-%" PRIu64, test->first_seed + tag % runner->options->seeds);
 }
 
 static void start(struct runner *runner, const struct suite_test *test, uint64_t tag)
@@ -70,8 +70,8 @@ static void collect(struct runner *runner)
     run->took_ns = result.took_ns;
     if (!options->run.quiet && !options->run.json && !result.cancelled)
         command_print_line(
-            stderr, "[%zu/%zu] %s, seed %llu: %s%s", ++runner->done, runner->total, test->label,
-            (unsigned long long)(test->first_seed + result.tag % options->seeds),
+            stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", ++runner->done, runner->total,
+            test->label, test->first_seed + result.tag % options->seeds,
             report_outcome_name(run->outcome),
             run->outcome == REPORT_FAIL && test->expected_to_fail ? ", as expected" : "");
     text_free(&report);
