@@ -7,6 +7,7 @@
 #include "proxy/base/option.h"
 
 int run_command(int argc, char **argv); /* is also `sever sim` */
+int shrink_command(int argc, char **argv);
 int page_command(int argc, char **argv);
 int check_command(int argc, char **argv);
 int report_command(int argc, char **argv);

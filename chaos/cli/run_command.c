@@ -12,6 +12,12 @@ static int read_network(const struct option_value *value)
     return experiment_parse_network(value->text, value->field, value->error);
 }
 
+static int read_no_shrink(const struct option_value *value)
+{
+    *(bool *)value->field = false;
+    return 0;
+}
+
 #define AT(member) OPTION_FIELD(struct run_options, member)
 #define GIVEN(member) .given = offsetof(struct run_options, member)
 static const struct option_row common_options[] = {
@@ -47,6 +53,10 @@ static const struct option_row run_options[] = {
     {"--hold", NULL, "after a failure, keep the cluster running until you press Enter or Ctrl-C",
      option_read_flag, AT(hold)},
     {0}};
+static const struct option_row sim_options[] = {{"--no-shrink", NULL,
+                                                 "do not shrink the failure that a search finds",
+                                                 read_no_shrink, AT(shrinks)},
+                                                {0}};
 static const char notes[] = "Each ARGUMENT is appended to every node's command.\n\n"
                             "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n";
 
@@ -67,8 +77,8 @@ static const struct command_line sim_line = {
              "Runs the experiment in a deterministic simulation, much faster than `sever run`.\n"
              "The nodes, the network, the clients and time are simulated, so the same seed\n"
              "always reproduces the same run. Only raftkv and apkv can be simulated. Without\n"
-             "--out, no files are written.\n",
-    .options = {common_options},
+             "--out, only a search that finds a failure writes files, which include shrunk.yaml.\n",
+    .options = {common_options, sim_options},
     .notes = notes,
     .maximum = 1,
     .has_rest = true,
@@ -77,7 +87,7 @@ static const struct command_line sim_line = {
 int run_parse_options(int argc, char **argv, struct run_options *options, struct error *error)
 {
     struct option_words words;
-    *options = (struct run_options){.simulated = strcmp(argv[0], "sim") == 0};
+    *options = (struct run_options){.simulated = strcmp(argv[0], "sim") == 0, .shrinks = true};
     int code = command_parse(options->simulated ? &sim_line : &run_line, argc, argv, options,
                              &words, error);
     if (code != 0)

@@ -239,7 +239,10 @@ json_t *report_journal_json(const struct report *report)
     json_object_set_new(versions, "severd", severd ? json_incref(severd) : json_null());
     json_object_set_new(experiment, "name", clean_string(report->experiment->name));
     json_object_set_new(experiment, "file", clean_string(report->file));
-    json_t *nodes = json_array();
+    json_t *nodes = json_array(), *arguments = json_array();
+    for (size_t i = 0; i < report->extra_count; i++)
+        json_array_append_new(arguments, clean_string(report->extra_arguments[i]));
+    json_object_set_new(experiment, "arguments", arguments);
     for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
         json_array_append_new(nodes, node_name(report, i));
     json_object_set_new(experiment, "nodes", nodes);

@@ -12,6 +12,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
 #include "chaos/run/replay_file.h"
+#include "chaos/run/shrink.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/totals.h"
 #include "chaos/run/verdicts.h"
@@ -286,10 +287,21 @@ static void print_json(json_t *verdict)
     json_decref(verdict);
 }
 
+/* Returns the result of shrinking the run, or NULL if it is not shrunk. */
+static json_t *shrink(const struct account *account)
+{
+    const struct run_options *options = &account->options;
+    struct shrink_setup setup = {.directory = account->directory,
+                                 .jobs = options->jobs,
+                                 .quiet = options->json || options->quiet};
+    return account->shrinks && !signals_count() ? shrink_run(&setup) : NULL;
+}
+
 void account_print_verdict(const struct account *account, json_t *verdict)
 {
     struct text text = {0};
     if (account->options.json) {
+        json_object_set_new(verdict, "shrunk", shrink(account)); /* NULL adds nothing. */
         print_json(verdict);
         return;
     }
@@ -297,6 +309,10 @@ void account_print_verdict(const struct account *account, json_t *verdict)
     printf("%s%s", account->options.quiet ? "" : "\n", text_get(&text));
     text_free(&text);
     json_decref(verdict);
+    json_t *shrunk = shrink(account);
+    if (shrunk)
+        shrink_print(shrunk);
+    json_decref(shrunk);
 }
 
 uint64_t account_show_progress(const struct account *account, const char *line, uint64_t elapsed_ns)

@@ -18,6 +18,7 @@ struct account {
     struct report report;
     char *directory; /* as told to people; NULL: nothing is written */
     char *absolute;
+    bool shrinks;        /* The run is shrunk when its verdict is printed. */
     bool defers_signals; /* account_close keeps catching signals, because a cluster is still up. */
     int folder;          /* the same, open; 0: not yet */
     int reserve;         /* a file that holds disk space for the verdict; 0 or less: none */

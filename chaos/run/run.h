@@ -16,6 +16,7 @@ struct run_options { /* The strings are borrowed. */
     uint64_t timeout_ns;    /* for each seed of a search; 0 selects the default */
     unsigned jobs;          /* the number of seeds at a time; 0 selects the default */
     bool keep_going;        /* A failure does not end the search. */
+    bool shrinks;           /* A simulated search shrinks the run that it finds. */
     bool is_seed_of_search; /* The JSON verdict has the details that a search needs. */
     bool hold;              /* The cluster of a failed run stays up until the user ends it. */
     struct experiment_overrides overrides;

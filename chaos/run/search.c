@@ -291,6 +291,19 @@ static enum report_outcome conclude(const struct search *search, json_t *verdict
     return report_decide(report);
 }
 
+/* Shrinking needs a run directory, so it makes one if there is none. */
+static void prepare_shrinking(struct account *account)
+{
+    struct error error = {0};
+    account->shrinks = account->directory || account_make_directory(account, &error) == 0;
+    if (!account->shrinks) {
+        command_print_error(&error);
+        return;
+    }
+    account->report.directory = account->directory;
+    account->report.directory_fd = account->folder;
+}
+
 int search_run(struct account *account, search_simulate_fn *simulate, void *context)
 {
     const struct experiment *experiment = &account->experiment;
@@ -324,6 +337,8 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
     bool replays = simulate && !signals_count() && json_object_get(verdict, "details");
     if (replays && outcome == REPORT_PASS)
         account->event_log.out = NULL;
+    if (replays && outcome == REPORT_FAIL && options->shrinks)
+        prepare_shrinking(account);
     int result = replays ? SEARCH_REPLAY : (int)conclude(&search, verdict, outcome);
     totals_free(&search.totals);
     free(search.waiting);

@@ -10,20 +10,10 @@
 
 #include "chaos/experiment/step.h"
 #include "chaos/nemesis/verdict.h"
+#include "chaos/run/json_fields.h"
 #include "proxy/base/plain.h"
 
 #define UNTESTED "not tested" /* The summary of an expectation that was not exercised begins so. */
-
-static const char *string_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
-static uint64_t number_of(const json_t *object, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, key));
-}
 
 static void increase(json_t *object, const char *key, uint64_t amount)
 {

@@ -8,8 +8,8 @@ static void search(const char *bound, const char *seeds, int code, const char *w
     struct text output = {0};
     example("raftkv/lease.yaml", file, sizeof(file));
     path_of(out, sizeof(out), bound, "");
-    const char *const argv[] = {sever, "sim",           file,  "--out", out, "--search", seeds,
-                                "--",  "--lease-reads", bound, NULL};
+    const char *const argv[] = {sever, "sim",         file, "--out",         out,   "--search",
+                                seeds, "--no-shrink", "--", "--lease-reads", bound, NULL};
     start_program(&child, argv);
     expect_code(child_finish(&child, &output), code, &output);
     if (!strstr(text_get(&output), words))

@@ -66,7 +66,8 @@ static void a_search_finds_what_then_comes_again(void **state)
     char count[16], seed[32];
     struct text output = {0};
     snprintf(count, sizeof(count), "%d", SEEDS);
-    const char *const search[] = {"--search", count, "--json", "--", "--bug", "half-quorum", NULL};
+    const char *const search[] = {"--search", count,   "--json",      "--no-shrink",
+                                  "--",       "--bug", "half-quorum", NULL};
     expect_code(simulate("split-brain/three.yaml", "found", search, &output), FAIL, &output);
     json_t *verdict = read_verdict(&output);
     json_int_t found = json_integer_value(json_object_get(verdict, "seed"));

@@ -1,0 +1,67 @@
+/* The command line of `sever shrink`. chaos/run/shrink.c does the work. */
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/cli/commands.h"
+#include "chaos/run/children.h"
+#include "chaos/run/shrink.h"
+#include "chaos/run/signals.h"
+#include "proxy/base/monotonic.h"
+
+struct options {
+    struct shrink_setup setup;
+    bool json;
+};
+
+#define AT(member) OPTION_FIELD(struct options, member)
+static const struct option_row rows[] = {
+    {"--expect", "TEXT", "keep this expectation failing, instead of the first one that failed",
+     option_read_nonempty, AT(setup.expectation)},
+    {"--time", "DURATION", "end after this time (default 10m for real processes)",
+     option_read_duration, AT(setup.time_ns), .minimum = NS_PER_S, .maximum = 86400 * NS_PER_S},
+    {"--jobs", "N", "run N candidates at a time (default: as in a search)", option_read_integer,
+     AT(setup.jobs), .minimum = 1, .maximum = CHILDREN_MAX},
+    {"--json", NULL, "print the result as one JSON object and nothing else", option_read_flag,
+     AT(json)},
+    {"--quiet", NULL, "print only the result, without progress lines", option_read_flag,
+     AT(setup.quiet)},
+    {0}};
+
+static const struct command_line line = {
+    .usage = "usage: sever shrink RUN-DIR [OPTION]...\n\n"
+             "Removes faults from a failed run, shortens it and reduces its load, as long as the\n"
+             "same expectation keeps failing. Writes the result to RUN-DIR/shrunk.yaml. Ctrl-C\n"
+             "keeps the best result so far.\n",
+    .options = {rows},
+    .notes = "exit status: 0 shrunk, 2 error, 3 the failure did not occur again\n",
+    .minimum = 1,
+    .maximum = 1,
+};
+
+int shrink_command(int argc, char **argv)
+{
+    struct options options = {0};
+    struct option_words words;
+    struct error error = {0};
+    int code = command_parse(&line, argc, argv, &options, &words, &error);
+    if (code != 0 || (code = signals_open(&error)) < 0)
+        return command_stop(&line, code, &error);
+    char *directory = words.operands[0];
+    for (size_t end = strlen(directory); end > 1 && directory[end - 1] == '/';)
+        directory[--end] = '\0';
+    options.setup.directory = directory;
+    options.setup.quiet |= options.json;
+    json_t *summary = shrink_run(&options.setup);
+    if (summary && !options.json)
+        shrink_print(summary);
+    else if (summary && json_dumpf(summary, stdout, JSON_INDENT(2)) == 0)
+        printf("\n");
+    bool reproduced = json_is_true(json_object_get(summary, "reproduced"));
+    enum report_outcome outcome = command_end_output(reproduced ? REPORT_PASS
+                                                     : summary  ? REPORT_UNKNOWN
+                                                                : REPORT_CANNOT_RUN);
+    json_decref(summary);
+    signals_close();
+    signals_die();
+    return (int)outcome;
+}

@@ -1,0 +1,143 @@
+/* The experiment comes from replay.yaml. The verdicts, the arguments after "--" and the roles of
+ * the nodes come from journal.json. */
+#include "chaos/run/failed_run.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/nemesis/verdict.h"
+#include "chaos/run/json_fields.h"
+#include "proxy/base/array.h"
+#include "proxy/base/safe_path.h"
+#include "proxy/base/text_file.h"
+
+enum { JOURNAL_MAX = 1 << 30 };
+
+/* The directory must be the user's own, because replay.yaml has commands that will be run. */
+static int read_journal(const char *path, struct failed_run *run, json_t **journal,
+                        struct error *error)
+{
+    struct text text = {0};
+    json_error_t cause;
+    int found = safe_path_find_directory(path, error);
+    if (found < 0)
+        return found;
+    int directory = run->directory_fd = safe_path_open_directory(found, ".", error);
+    close(found);
+    if (directory < 0) {
+        snprintf(error->place, sizeof(error->place), "%s", path);
+        return directory;
+    }
+    int code = text_file_read_beneath(directory, path, "journal.json", JOURNAL_MAX, &text, error);
+    if (code == -ENOENT)
+        return error_set_at(error, code, path,
+                            "this is not the directory of a run, because it has no journal.json: "
+                            "after a search with real processes, name one of its seed-N");
+    if (code < 0)
+        return code;
+    *journal = json_loadb(text_get(&text), text.length, 0, &cause);
+    text_free(&text);
+    return *journal
+               ? 0
+               : error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
+}
+
+/* Returns the expectation if it has failed, or the first one that has if `wanted` is NULL. */
+static const char *find_failure(const json_t *verdict, const char *wanted)
+{
+    const json_t *results = json_object_get(verdict, "expectations");
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        const json_t *result = json_array_get(results, i);
+        if (strcmp(string_of(result, "verdict"), check_verdict_name(CHECK_FAIL)) == 0 &&
+            (!wanted || strcmp(wanted, string_of(result, "expectation")) == 0))
+            return string_of(result, "expectation");
+    }
+    return NULL;
+}
+
+static int read_replay(const char *path, const char *failed, struct failed_run *run,
+                       struct error *error)
+{
+    char file[ERROR_PLACE_MAX];
+    struct experiment *experiment = &run->experiment;
+    snprintf(file, sizeof(file), "%s/replay.yaml", path);
+    int code = text_file_read_beneath(run->directory_fd, path, "replay.yaml", EXPERIMENT_TEXT_MAX,
+                                      &run->replay, error);
+    if (code == -ENOENT)
+        return error_set_at(error, code, path,
+                            "there is no replay.yaml, which older versions of Sever did not write: "
+                            "run the experiment again");
+    if (code == 0)
+        code =
+            experiment_parse(text_get(&run->replay), run->replay.length, file, experiment, error);
+    for (size_t i = 0; code == 0 && i < experiment->expectation_count; i++) {
+        struct experiment_expectation expectation = experiment->expectations[i];
+        if (strcmp(expectation.text, failed) != 0)
+            continue;
+        experiment->expectations[i] = experiment->expectations[0];
+        experiment->expectations[0] = expectation;
+        return 0;
+    }
+    return code < 0 ? code
+                    : error_set_at(error, -EINVAL, file,
+                                   "it does not expect '%s', which failed in the run", failed);
+}
+
+static void read_roles(const json_t *changes, struct failed_run *run)
+{
+    const struct experiment_cluster *cluster = &run->experiment.cluster;
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const json_t *change = json_array_get(changes, i);
+        uint64_t at_ns = number_of(change, "time_ns");
+        struct check_role role = {.at_ns = (int64_t)at_ns < 0 ? 0 : at_ns,
+                                  .leads = verdict_is_leader(cluster, string_of(change, "role")),
+                                  .term = strtoull(string_of(change, "term"), NULL, 10)};
+        for (; role.node < cluster->node_count; role.node++)
+            if (strcmp(cluster->nodes[role.node], string_of(change, "node")) == 0)
+                ARRAY_APPEND(run->roles, run->role_count, role);
+    }
+}
+
+int failed_run_read(const char *directory, const char *expectation, struct failed_run *run,
+                    struct error *error)
+{
+    json_t *journal = NULL;
+    *run = (struct failed_run){.directory_fd = -1};
+    int code = read_journal(directory, run, &journal, error);
+    if (code < 0)
+        return code;
+    const json_t *verdict = json_object_get(journal, "verdict");
+    const json_t *words = json_object_get(json_object_get(journal, "experiment"), "arguments");
+    const char *failed = find_failure(verdict, expectation);
+    if (failed)
+        code = read_replay(directory, failed, run, error);
+    else if (expectation)
+        code = error_set_at(error, -EINVAL, "--expect",
+                            "'%s' did not fail in this run: report.txt lists those that did",
+                            expectation);
+    else
+        code = error_set_at(error, -EINVAL, directory,
+                            "the verdict of this run is '%s': only a failed run can be shrunk",
+                            string_of(verdict, "verdict"));
+    read_roles(json_object_get(journal, "roles"), run);
+    run->options.simulated = json_is_true(json_object_get(verdict, "simulated"));
+    for (size_t i = 0; json_is_string(json_array_get(words, i)); i++)
+        ARRAY_APPEND(run->options.extra, run->options.extra_count,
+                     memory_copy_text(json_string_value(json_array_get(words, i))));
+    json_decref(journal);
+    return code;
+}
+
+void failed_run_free(struct failed_run *run)
+{
+    if (run->directory_fd >= 0)
+        close(run->directory_fd);
+    for (size_t i = 0; i < run->options.extra_count; i++)
+        free(run->options.extra[i]);
+    free(run->options.extra);
+    free(run->roles);
+    experiment_free(&run->experiment);
+    text_free(&run->replay);
+}

@@ -1,0 +1,22 @@
+/* Reads from the directory of a failed run what is needed to run it again. */
+#ifndef SEVER_CHAOS_RUN_FAILED_RUN_H
+#define SEVER_CHAOS_RUN_FAILED_RUN_H
+
+#include "chaos/run/run.h"
+
+struct failed_run {
+    int directory_fd;
+    struct text replay;           /* the text of replay.yaml */
+    struct experiment experiment; /* The expectation that was asked for is its first one. */
+    struct run_options options;   /* Only `simulated` and the extra arguments are set. */
+    struct check_role *roles;     /* Their times count from the start of the workload. */
+    size_t role_count;
+};
+
+/* `expectation` must have failed in the run. NULL selects the first one that did. The caller frees
+ * *run, also after an error. */
+int failed_run_read(const char *directory, const char *expectation, struct failed_run *run,
+                    struct error *error);
+void failed_run_free(struct failed_run *run);
+
+#endif

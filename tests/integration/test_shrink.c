@@ -1,0 +1,132 @@
+/* Tests `sever shrink`, and the shrinking at the end of a simulated search. */
+#include "tests/integration/sever.h"
+
+#include <signal.h>
+
+/* With the defect half-quorum, only the isolation matters. */
+static const char noisy[] = "duration: 4s\n"
+                            "timeline:\n"
+                            "  - {at: 200ms, pause: follower}\n"
+                            "  - {at: 300ms, resume: follower}\n"
+                            "  - {at: 400ms, delay: {link: 'all<->all', by: 2ms}, name: slow}\n"
+                            "  - {at: 600ms, clear: slow}\n"
+                            "  - {at: 1s, isolate: leader}\n"
+                            "  - {at: 3s, heal: all}\n"
+                            "  - {at: 3200ms, kill: n1}\n"
+                            "  - {at: 3400ms, restart: n1}\n"
+                            "expect: [availability at least 1%, linearizable]\n";
+
+static void start_script(struct child *child, const char *script)
+{
+    struct text text = {0};
+    text_append(&text, "cd %s && %s", folder, script);
+    start_program(child, (const char *const[]){"sh", "-c", text_get(&text), NULL});
+    text_free(&text);
+}
+
+static void expect_script(const char *script, int code, const char *part)
+{
+    struct child child;
+    start_script(&child, script);
+    expect_finish(&child, code, part);
+}
+
+static json_t *read_json(const char *script, int code)
+{
+    struct child child;
+    struct text output = {0};
+    start_script(&child, script);
+    expect_code(child_finish(&child, &output), code, &output);
+    json_t *object = json_loads(text_get(&output), 0, NULL);
+    if (!object)
+        fail_msg("%s", text_get(&output));
+    text_free(&output);
+    return object;
+}
+
+static json_int_t number_at(const json_t *object, const char *part, const char *key)
+{
+    const json_t *value = json_object_get(part ? json_object_get(object, part) : object, key);
+    assert_true(json_is_integer(value));
+    return json_integer_value(value);
+}
+
+static void a_simulated_failure_shrinks_to_its_cause(void **state)
+{
+    (void)state;
+    write_experiment("noisy.yaml", head, noisy);
+    expect_script("sever sim noisy.yaml --out one -- --bug half-quorum", FAIL, "FAIL     linear");
+    json_t *summary = read_json("sever shrink one/ --json --jobs 3", PASS);
+    assert_string_equal(json_string_value(json_object_get(summary, "expectation")), "linearizable");
+    assert_int_equal(number_at(summary, "before", "faults"), 4);
+    assert_int_equal(number_at(summary, "after", "faults"), 1);
+    assert_compare(number_at(summary, "after", "duration_ns"), <, 2 * (json_int_t)NS_PER_S);
+    assert_compare(number_at(summary, NULL, "failures"), >, 0);
+    expect_script(json_string_value(json_object_get(summary, "again")), FAIL, "FAIL     linear");
+    expect_script("mkdir far && cd far && sever sim ../one/shrunk.yaml -- --bug half-quorum", FAIL,
+                  "FAIL     linear");
+    expect_script("cat one/shrunk.yaml", PASS, " -- --bug half-quorum\n");
+
+    /* A search gives the same result, although it runs another number of jobs. */
+    json_t *verdict =
+        read_json("sever sim noisy.yaml --search 5 --json --out two -- --bug half-quorum", FAIL);
+    assert_true(json_equal(json_object_get(json_object_get(verdict, "shrunk"), "timeline"),
+                           json_object_get(summary, "timeline")));
+    json_decref(verdict);
+    json_decref(summary);
+}
+
+static void what_cannot_be_shrunk_is_refused(void **state)
+{
+    (void)state;
+    write_experiment("short.yaml", head, "duration: 300ms\nexpect: [linearizable]\n");
+    expect_script("sever sim short.yaml --out good; sever shrink good", CANNOT_RUN,
+                  "this run is 'pass': only a failed run can be shrunk");
+    expect_script("sever shrink good --expect linearizable", CANNOT_RUN,
+                  "did not fail in this run");
+    expect_script("sed 's/\\[linearizable/[availability at most 1%/' short.yaml >bad.yaml; sever "
+                  "sim bad.yaml --out old; "
+                  "rm old/replay.yaml; sever shrink old",
+                  CANNOT_RUN, "older versions of Sever");
+    expect_script("mkdir empty; sever shrink empty", CANNOT_RUN, "it has no journal.json");
+    expect_script("chmod o+w good; sever shrink good", CANNOT_RUN, "sever: good: ");
+    expect_script("sever shrink missing", CANNOT_RUN, "No such file");
+}
+
+static void a_failure_that_has_gone_is_reported(void **state)
+{
+    (void)state;
+    write_experiment("gone.yaml", head, "duration: 300ms\nexpect: [availability at most 1%]\n");
+    expect_script("sever sim gone.yaml --out gone; sed -i 's/at most/at least/' gone/*.yaml "
+                  "gone/journal.json; sever shrink gone",
+                  UNKNOWN, "not shrunk: 'availability at least 1%' did not fail again");
+    expect_script("! ls gone/shrunk.yaml", PASS, "");
+}
+
+static void an_interrupted_real_shrink_keeps_its_best_result(void **state)
+{
+    (void)state;
+    struct child child;
+    char path[256];
+    write_experiment("real.yaml", head,
+                     "duration: 1s\ntimeline: [{at: 800ms, kill: n1}]\n"
+                     "expect: [availability at most 1%]\n");
+    expect_script("sever run real.yaml --out real", FAIL, "FAIL     availability");
+    start_script(&child, "exec sever shrink real --jobs 2");
+    await_line(&child, ": 0 faults in ");
+    assert_int_equal(kill(child.pid, SIGINT), 0);
+    expect_finish(&child, 128 + SIGINT, "repeat:  sever run real/shrunk.yaml");
+    assert_int_equal(count_processes(path_of(path, sizeof(path), "real", "")), 0);
+    expect_script("! ls -d real/try-* && ! grep kill real/shrunk.yaml", PASS, "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_simulated_failure_shrinks_to_its_cause),
+        cmocka_unit_test(what_cannot_be_shrunk_is_refused),
+        cmocka_unit_test(a_failure_that_has_gone_is_reported),
+        cmocka_unit_test(an_interrupted_real_shrink_keeps_its_best_result),
+    };
+    return cmocka_run_group_tests_name("shrink", tests, sever_set_up_in_memory, sever_tear_down);
+}

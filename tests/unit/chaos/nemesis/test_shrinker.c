@@ -1,0 +1,194 @@
+/* These tests shrink experiments against made-up conditions for failing. Nothing is run. */
+#include "tests/lib/test.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/step.h"
+#include "chaos/nemesis/shrinker.h"
+#include "proxy/base/monotonic.h"
+
+static const char head[] = "name: test\n"
+                           "duration: 20s\n"
+                           "cluster: {nodes: 5, command: [raftkv], ports: {client: 1, peer: 2},\n"
+                           "          leader: 'role:leader'}\n"
+                           "workload: {kind: register, clients: 20, keys: 4, rate: 400}\n"
+                           "expect: [linearizable]\n"
+                           "timeline:\n";
+
+struct fixture {
+    struct experiment experiment;
+    struct shrinker *shrinker;
+};
+
+static struct fixture create(const char *timeline, const struct check_role *roles, size_t count)
+{
+    struct fixture fixture;
+    struct text text = {0};
+    struct error error = {0};
+    text_append(&text, "%s%s", head, timeline);
+    if (experiment_parse(text_get(&text), text.length, "test", &fixture.experiment, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
+    fixture.shrinker = shrinker_create(&fixture.experiment, roles, count);
+    text_free(&text);
+    return fixture;
+}
+
+/* Compares the best timeline with the expected one, and frees the fixture. */
+static void expect_timeline(struct fixture *fixture, const char *expected)
+{
+    const struct experiment *best = shrinker_best(fixture->shrinker);
+    struct text text = {0};
+    for (size_t i = 0; i < best->step_count; i++) {
+        step_format(&best->steps[i], &text);
+        text_append(&text, "\n");
+    }
+    assert_string_equal(text_get(&text), expected);
+    text_free(&text);
+    shrinker_destroy(fixture->shrinker);
+    experiment_free(&fixture->experiment);
+}
+
+static void check_times(const struct experiment *candidate)
+{
+    for (size_t i = 0; i < candidate->step_count; i++) {
+        const struct experiment_step *step = &candidate->steps[i];
+        assert_true(i == 0 || step->at_ns >= candidate->steps[i - 1].at_ns);
+        assert_true(step->at_ns + step->for_ns <= candidate->duration_ns);
+    }
+}
+
+/* Sweeps until nothing changes, and returns the number of candidates that it tried. */
+static size_t minimize(struct shrinker *shrinker, bool (*fails)(const struct experiment *))
+{
+    size_t tried = 0;
+    for (bool progress = true; progress;) {
+        progress = false;
+        shrinker_begin_sweep(shrinker);
+        for (size_t i = 0; i < shrinker_count(shrinker); tried++) {
+            struct experiment candidate = shrinker_candidate(shrinker, i);
+            check_times(&candidate);
+            bool failed = fails(&candidate);
+            free(candidate.steps);
+            if (failed)
+                shrinker_accept(shrinker, i, 7);
+            i = failed ? 0 : i + 1;
+            progress |= failed;
+        }
+    }
+    return tried;
+}
+
+static void separate_ends_join_their_faults(void **state)
+{
+    (void)state;
+    struct fixture fixture = create("- {at: 1s, isolate: leader, name: a}\n"
+                                    "- {at: 2s, cut: n1->n2, name: b}\n"
+                                    "- {at: 2s, isolate: n3, name: c, for: 500ms}\n"
+                                    "- {at: 3s, heal: a}\n"
+                                    "- {at: 4s, heal: all}\n"
+                                    "- {at: 5s, kill: leader}\n"
+                                    "- {at: 5s, pause: n2}\n"
+                                    "- {at: 6s, restart: leader}\n"
+                                    "- {at: 7s, resume: all}\n"
+                                    "- {at: 8s, clock: {node: n1, offset: 1s}}\n"
+                                    "- {at: 9s, clear: all}\n"
+                                    "- {at: 10s, kill: [n1, n2]}\n"
+                                    "- {at: 11s, restart: n1}\n"
+                                    "- {at: 12s, restart: all}\n",
+                                    NULL, 0);
+    expect_timeline(&fixture, "{at: 1s, isolate: \"leader\", for: 2s, name: \"a\"}\n"
+                              "{at: 2s, cut: \"n1->n2\", for: 2s, name: \"b\"}\n"
+                              "{at: 2s, isolate: \"n3\", for: 500ms, name: \"c\"}\n"
+                              "{at: 5s, kill: \"leader\", for: 1s}\n"
+                              "{at: 5s, pause: \"n2\", for: 2s}\n"
+                              "{at: 8s, clock: {node: \"n1\", offset: +1s}, for: 1s}\n"
+                              "{at: 10s, kill: \"n1,n2\", for: 2s}\n"
+                              "{at: 11s, restart: \"n1\"}\n");
+}
+
+/* It takes a kill of at least one second, a later pause, and 50 operations per second. */
+static bool needs_kill_and_pause(const struct experiment *experiment)
+{
+    bool killed = false, paused = false;
+    for (size_t i = 0; i < experiment->step_count; i++) {
+        killed |= experiment->steps[i].action == EXPERIMENT_KILL &&
+                  experiment->steps[i].for_ns >= NS_PER_S;
+        paused |= killed && experiment->steps[i].action == EXPERIMENT_PAUSE;
+    }
+    return paused && experiment->workload.rate_per_s >= 50;
+}
+
+static void two_faults_remain_of_a_hundred(void **state)
+{
+    (void)state;
+    struct text timeline = {0};
+    for (int i = 0; i < 100; i++)
+        text_append(&timeline, "- {at: %dus, %s: n1, for: 1500ms}\n", 170001 * i,
+                    i == 31   ? "kill"
+                    : i == 77 ? "pause"
+                              : "isolate");
+    struct fixture fixture = create(text_get(&timeline), NULL, 0);
+    assert_compare(minimize(fixture.shrinker, needs_kill_and_pause), <, 200);
+    const struct experiment *best = shrinker_best(fixture.shrinker);
+    assert_int_equal(best->step_count, 2);
+    assert_int_equal(best->seed, 7);
+    assert_compare(best->duration_ns, <=, 1500 * NS_PER_MS);
+    assert_int_equal(best->steps[1].at_ns % (100 * NS_PER_MS), 0);
+    assert_int_equal(best->workload.rate_per_s, 50);
+    assert_int_equal(best->workload.clients, 5);
+    assert_int_equal(best->workload.keys, 1);
+    shrinker_destroy(fixture.shrinker);
+    experiment_free(&fixture.experiment);
+    text_free(&timeline);
+}
+
+static bool always(const struct experiment *experiment)
+{
+    (void)experiment;
+    return true;
+}
+
+static void a_failure_may_need_no_fault(void **state)
+{
+    (void)state;
+    struct fixture fixture = create("- {at: 0s, kill: n1}\n- {at: 0s, isolate: n2}\n", NULL, 0);
+    minimize(fixture.shrinker, always);
+    assert_int_equal(shrinker_best(fixture.shrinker)->duration_ns, 100 * NS_PER_MS);
+    expect_timeline(&fixture, "");
+}
+
+static void roles_replace_names(void **state)
+{
+    (void)state;
+    /* n1 still claims to lead after n3 has taken over. */
+    const struct check_role roles[] = {{0, 0, true, 1},
+                                       {2500 * NS_PER_MS, 2, true, 2},
+                                       {6 * NS_PER_S, 0, false, 2},
+                                       {6 * NS_PER_S, 2, false, 3}};
+    struct fixture fixture = create("- {at: 1s, split: 'n1,n4 / n2,n3,n5', name: a}\n"
+                                    "- {at: 2s, pause: n2}\n"
+                                    "- {at: 3s, cut: n1->n3, name: b}\n"
+                                    "- {at: 4s, kill: [n4, n5]}\n"
+                                    "- {at: 7s, kill: n3}\n",
+                                    roles, 4);
+    shrinker_begin_sweep(fixture.shrinker);
+    assert_true(shrinker_changes_faults(fixture.shrinker, 0));
+    shrinker_accept(fixture.shrinker, 0, 1);
+    expect_timeline(&fixture, "{at: 1s, split: \"leader,+1 / rest\", name: \"a\"}\n"
+                              "{at: 2s, pause: \"follower\"}\n"
+                              "{at: 3s, cut: \"+1->leader\", name: \"b\"}\n"
+                              "{at: 4s, kill: \"n4,n5\"}\n"
+                              "{at: 7s, kill: \"n3\"}\n");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(separate_ends_join_their_faults),
+        cmocka_unit_test(two_faults_remain_of_a_hundred),
+        cmocka_unit_test(a_failure_may_need_no_fault),
+        cmocka_unit_test(roles_replace_names),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
