@@ -8,6 +8,7 @@
 
 int run_command(int argc, char **argv); /* is also `sever sim` */
 int shrink_command(int argc, char **argv);
+int test_command(int argc, char **argv);
 int page_command(int argc, char **argv);
 int check_command(int argc, char **argv);
 int report_command(int argc, char **argv);

@@ -19,6 +19,7 @@ static const struct subcommand {
     {"run", run_command, "run an experiment: start a cluster, inject faults, check the results"},
     {"sim", run_command, "run an experiment in a fast, deterministic simulation"},
     {"shrink", shrink_command, "reduce a failed run to a small experiment that reproduces it"},
+    {"test", test_command, "run all experiments in files and directories, with one verdict"},
     {"page", page_command, "open the simulator in a browser"},
     {"check", check_command, "check recorded histories against a consistency model"},
     {"report", report_command, "rebuild the HTML report of a run"},

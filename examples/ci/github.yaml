@@ -1,6 +1,6 @@
-# Copy this file to .github/workflows/sever.yaml to run an experiment on every push. Failed
-# expectations become annotations, the report becomes the job summary, and all result files are kept
-# as an artifact.
+# Copy this file to .github/workflows/sever.yaml to run a suite of experiments on every push, and
+# to search for failures with random faults every night. Failures become annotations, the report
+# becomes the job summary, and all result files are kept as an artifact.
 #
 # Set it up once. OWNER is the user or organization that owns the repository, in lower case.
 #  1. Build the image with `make image`.
@@ -15,14 +15,17 @@
 # For an experiment with `network: lab`, replace --user "$(id -u)" below with these options:
 #     --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined
 name: sever
-on: push
+on:
+  push:
+  schedule: [{cron: "17 3 * * *"}]
 jobs:
-  split-brain:
+  chaos:
     runs-on: ubuntu-latest
     permissions: {contents: read, packages: read}
     env:
       IMAGE: ghcr.io/${{ github.repository_owner }}/sever
-      EXPERIMENT: /usr/share/doc/sever/examples/split-brain/three.yaml # or your own, such as tests/split.yaml
+      SUITE: /usr/share/doc/sever/examples/split-brain # or your own directory, such as tests/chaos
+      SEARCH: /usr/share/doc/sever/examples/raftkv/chaos.yaml # an experiment with a random nemesis
     steps:
       - uses: actions/checkout@v4
       - name: Pull the image
@@ -36,21 +39,28 @@ jobs:
             exit 1
           }
           docker tag "$image" sever
-      - name: Run the experiment
+      - name: Run the experiments
         run: |
           # The cluster's output is untrusted: the runner would obey a ##[command] anywhere in it.
           token=$(cat /proc/sys/kernel/random/uuid)
           echo "::stop-commands::$token"
           trap 'echo "::$token::"' EXIT
+          if [ "$GITHUB_EVENT_NAME" = schedule ]; then
+            set -- run "$SEARCH" --time 30m --seed "$(date +%s)" # Each night has new seeds.
+          else
+            set -- test "$SUITE" --no-skips
+          fi
           docker run --rm --user "$(id -u)" --volume "$PWD:/work" --workdir /work sever \
-            sever run "$EXPERIMENT" --out results 2>&1
+            sever "$@" --out results 2>&1
       - name: Report the results
         if: always()
         run: |
-          [ -f results/report.txt ] || exit 0 # the run did not start, and has printed why
+          report=results/report.txt
+          # A search has a report only for a seed that did not pass. A run that did not start has none.
+          [ -f "$report" ] || report=$(grep -ls '^verdict: fail' results/seed-*/report.txt | sed 1q) || exit 0
           # GitHub drops a summary of more than 1 MiB. Keep the end, which has the verdict.
-          sed 's/^/    /' results/report.txt | tail -c 1000000 | sed '1s/^ */    /' >>"$GITHUB_STEP_SUMMARY"
-          sed -nE '/^(FAIL|UNKNOWN|NO EFFECT|CANNOT RUN) /{s/%/%25/g; s/^/::error::/p}' results/report.txt
+          sed 's/^/    /' "$report" | tail -c 1000000 | sed '1s/^ */    /' >>"$GITHUB_STEP_SUMMARY"
+          sed -nE '/^(FAIL|UNKNOWN|UNEXPECTED PASS|NO EFFECT|CANNOT RUN) /{s/%/%25/g; s/^/::error::/p}' "$report"
       - uses: actions/upload-artifact@v4
         if: always()
         with: {name: sever, path: results}

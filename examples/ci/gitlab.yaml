@@ -1,5 +1,6 @@
-# Copy this file to .gitlab-ci.yml to run an experiment on every push. Each expectation appears as a
-# test in the merge request.
+# Copy this file to .gitlab-ci.yml to run a suite of experiments on every push. Each experiment
+# appears as a test in the merge request. To also search for failures with random faults, add a
+# nightly pipeline schedule to the project.
 #
 # Build the image with `make image`, and push it to this project's container registry, which the job
 # can read even if it is private. REGISTRY/GROUP/PROJECT is the value of CI_REGISTRY_IMAGE.
@@ -8,11 +9,21 @@
 #
 # To add your cluster's programs, write a Dockerfile that begins with FROM
 # REGISTRY/GROUP/PROJECT/sever.
-split-brain:
+.sever:
   image: $CI_REGISTRY_IMAGE/sever
-  script:
-    - sever run /usr/share/doc/sever/examples/split-brain/three.yaml --out results
   artifacts:
     when: always
     paths: [results]
     reports: {junit: results/junit.xml}
+
+suite:
+  extends: .sever
+  rules: [{if: '$CI_PIPELINE_SOURCE == "push"'}]
+  script:
+    - sever test /usr/share/doc/sever/examples/split-brain --no-skips --out results
+
+search:
+  extends: .sever
+  rules: [{if: '$CI_PIPELINE_SOURCE == "schedule"'}]
+  script: # Each night has new seeds.
+    - sever run /usr/share/doc/sever/examples/raftkv/chaos.yaml --time 30m --seed "$(date +%s)" --out results

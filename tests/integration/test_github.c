@@ -1,4 +1,4 @@
-/* The steps of examples/ci/github.yaml, run by bash as GitHub's runner does it. */
+/* These tests run the steps of examples/ci/github.yaml with bash, as GitHub's runner does. */
 #include "tests/integration/sever.h"
 
 /* In a folder of that name, after the commands of `before`. The summary goes to a file there. */
@@ -28,6 +28,26 @@ static void what_a_cluster_says_is_no_command(void **state)
     text_append(&expected, "::stop-commands::%s\nn1: ##[error]no\n::%s::\n", token, token);
     assert_string_equal(text_get(&told), text_get(&expected));
     text_free(&expected);
+    text_free(&told);
+}
+
+static void a_push_runs_the_suite_and_the_schedule_searches(void **state)
+{
+    (void)state;
+    struct text told = {0};
+#define ECHOING_DOCKER "SUITE=chaos SEARCH=random.yaml; docker() { echo \"$@\"; }; "
+    expect_code(run_step("push", "Run the", ECHOING_DOCKER "GITHUB_EVENT_NAME=push", &told), 0,
+                &told);
+    assert_non_null(strstr(text_get(&told), " sever test chaos --no-skips --out results\n"));
+    expect_code(run_step("night", "Run the", ECHOING_DOCKER "GITHUB_EVENT_NAME=schedule", &told), 0,
+                &told);
+    assert_non_null(strstr(text_get(&told), " sever run random.yaml --time 30m --seed "));
+    expect_code(run_step("night", "Report",
+                         "mkdir results/seed-4; printf 'FAIL     a\\nverdict: fail\\n' "
+                         ">results/seed-4/report.txt",
+                         &told),
+                0, &told);
+    assert_non_null(strstr(text_get(&told), "::error::FAIL     a\n"));
     text_free(&told);
 }
 
@@ -80,6 +100,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_a_cluster_says_is_no_command),
+        cmocka_unit_test(a_push_runs_the_suite_and_the_schedule_searches),
         cmocka_unit_test(a_private_image_is_pulled_after_a_login),
         cmocka_unit_test(a_long_story_keeps_its_verdict),
         cmocka_unit_test(nothing_is_added_to_a_pass_or_to_no_run),

@@ -1,0 +1,62 @@
+/* This file reads the command line of `sever test`, which chaos/run/suite.c carries out. */
+#include "chaos/cli/commands.h"
+#include "chaos/run/children.h"
+#include "chaos/run/suite.h"
+#include "proxy/base/monotonic.h"
+
+#define AT(member) OPTION_FIELD(struct suite_options, member)
+static const struct option_row test_options[] = {
+    {"--sim", NULL, "simulate the experiments, and skip those that can't be simulated",
+     option_read_flag, AT(run.simulated)},
+    {"--seeds", "N", "run each experiment with N consecutive seeds", option_read_integer, AT(seeds),
+     .fallback = "1", .minimum = 1, .maximum = SUITE_SEEDS_MAX},
+    {"--seed", "N", "begin with this seed instead of each file's", option_read_integer,
+     AT(run.seed), .given = offsetof(struct suite_options, run.has_seed)},
+    {"--jobs", "N",
+     "do N runs at a time; the default is one for every two cores, or with --sim "
+     "one for each core",
+     option_read_integer, AT(jobs), .minimum = 1, .maximum = CHILDREN_MAX},
+    {"--set", "NAME=VALUE", "give a variable this value in every file that has it; may be repeated",
+     option_read_list, AT(run.overrides.assignments),
+     .count = offsetof(struct suite_options, run.overrides.assignment_count)},
+    {"--duration", "TIME", "run each workload for this long instead of its file's duration",
+     option_read_duration, AT(run.overrides.duration_ns), .minimum = 100 * NS_PER_MS,
+     .maximum = 24 * 3600 * NS_PER_S},
+    {"--no-skips", NULL, "treat a skipped experiment as an error", option_read_flag,
+     AT(forbids_skips)},
+    {"--out", "DIR", "write the reports to this new or empty directory", option_read_nonempty,
+     AT(run.out)},
+    {"--json", NULL, "print the results as one JSON object and nothing else", option_read_flag,
+     AT(run.json)},
+    {"--quiet", NULL, "print only the results, without the progress", option_read_flag,
+     AT(run.quiet)},
+    {0}};
+
+static const struct command_line test_line = {
+    .usage = "usage: sever test PATH... [OPTION]... [-- ARGUMENT...]\n\n"
+             "Runs every experiment in the files and directories, with every combination of its\n"
+             "matrix. Prints one table, and writes one junit.xml and one index.html. Without\n"
+             "--out, they go to a new directory, ./sever-results/test.\n",
+    .options = {test_options},
+    .notes = "An experiment with 'expected: fail' must fail. One whose programs are missing is\n"
+             "skipped. Each ARGUMENT is appended to every node's command.\n\n"
+             "exit status: 0 pass, 1 fail, 2 cannot run or nothing ran, 3 unknown\n",
+    .minimum = 1,
+    .maximum = SIZE_MAX,
+    .has_rest = true,
+};
+
+int test_command(int argc, char **argv)
+{
+    struct suite_options options = {0};
+    struct option_words words;
+    struct error error = {0};
+    int code = command_parse(&test_line, argc, argv, &options, &words, &error);
+    if (code != 0)
+        return command_stop(&test_line, code, &error);
+    options.paths = words.operands;
+    options.path_count = words.operand_count;
+    options.run.extra = words.rest;
+    options.run.extra_count = words.rest_count;
+    return (int)suite_run(&options);
+}

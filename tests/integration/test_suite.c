@@ -1,0 +1,157 @@
+/* These tests run `sever test`, and `sever sim` with variables, mostly in virtual time. */
+#include "tests/integration/sever.h"
+
+/* `experiment FILE KEYS` writes a small experiment with additional keys. It passes, but with
+ * {var.expect} set to linearizable it fails, because apkv is not linearizable. */
+static const char prelude[] =
+    "mkdir \"$0/$1\"; cd \"$0/$1\"; mkdir d\n"
+    "experiment() { cat >\"$1\" <<END\n"
+    "name: small\n"
+    "duration: 2s\n"
+    "vars: {expect: availability at least 10%, program: apkv}\n"
+    "cluster:\n"
+    "  system: apkv\n"
+    "  nodes: 2\n"
+    "  command: \"{var.program} --id {name} --bind {address} -p {port.client}\n"
+    "    --peer-port {port.peer} --peers {peers} --data {dir}\"\n"
+    "  ports: {client: 6379, peer: 16379}\n"
+    "  peers: '{name}={address}:{port.peer}'\n"
+    "  ready: {within: 30s}\n"
+    "workload: {kind: register, mix: {read: 1, write: 1}, clients: 4, keys: 1, rate: 40}\n"
+    "timeline: [{at: 0s, split: n1 / n2}]\n"
+    "expect: ['{var.expect}']\n"
+    "$2\n"
+    "END\n"
+    "}\n"
+    "eval \"$2\"";
+
+static void start_script(struct child *child, const char *script)
+{
+    static unsigned count;
+    char name[16];
+    snprintf(name, sizeof(name), "%u", count++);
+    start_program(child, (const char *const[]){"sh", "-ec", prelude, folder, name, script, NULL});
+}
+
+/* Each line of `expected` must occur in the output, in that order. */
+static void finish_script(struct child *child, int status, const char *expected)
+{
+    struct text output = {0};
+    expect_code(child_finish(child, &output), status, &output);
+    const char *at = text_get(&output);
+    for (size_t length; (length = strcspn(expected, "\n")); expected += length + !!expected[length])
+        if (!(at = memmem(at, strlen(at), expected, length)))
+            fail_msg("'%.*s' is missing from: %s", (int)length, expected, text_get(&output));
+    text_free(&output);
+}
+
+static void expect_script(const char *script, int status, const char *expected)
+{
+    struct child child;
+    start_script(&child, script);
+    finish_script(&child, status, expected);
+}
+
+static void a_directory_gets_one_table_and_one_set_of_files(void **state)
+{
+    (void)state;
+    expect_script(
+        "experiment d/a.yaml; mkdir d/more d/sever-results; ln -s .. d/more/loop\n"
+        "experiment 'd/more/<b>.yml' 'matrix: [{expect: linearizable}]\nexpected: fail'\n"
+        "seq -f 'k%.0f: 1' 150000 >d/compose.yaml; printf 'a: 1\\n---\\nb: 2\\n' >d/pods.yaml\n"
+        "echo 'expect: [' >d/sever-results/old.yaml\n"
+        "sever test d d/a.yaml --sim --seeds 2 --out d/out; cat d/out/junit.xml\n"
+        "for link in $(sed -n 's/.*href=\"\\([^\"]*\\).*/\\1/p' d/out/index.html); do\n"
+        "    test -s d/out/$link; echo $link; done\n"
+        "grep -F '&lt;b&gt;' d/out/index.html\n"
+        "echo 'expect: [' >d/out/shrunk.yaml; sever test d --sim --json",
+        PASS,
+        "[4/4]\nPASS                2\nd/a.yaml\nIGNORED\nd/compose.yaml\nEXPECTED FAIL       2\n"
+        "d/more/<b>.yml \nIGNORED\nd/pods.yaml\nverdict: pass (1 expected fail, 1 pass, 2 "
+        "ignored)\n"
+        "tests=\"2\" failures=\"0\" errors=\"0\" skipped=\"0\"\n"
+        "1-a-1/report.html\n1-a-2/report.html\n3-b-1/report.html\n3-b-2/report.html\n"
+        "\"verdict\": \"pass\"\n\"result\": \"expected fail\"\n\"verdict\": \"fail\"");
+}
+
+static void only_a_real_failure_is_an_expected_one(void **state)
+{
+    (void)state;
+    expect_script("experiment a.yaml 'expected: fail'; sever test a.yaml --sim", FAIL,
+                  "UNEXPECTED PASS\nverdict: fail");
+    expect_script("experiment a.yaml 'expected: fail'; sever test a.yaml --sim -- --no-such-option",
+                  CANNOT_RUN, "CANNOT RUN\n--no-such-option\nverdict: cannot run");
+    expect_script("experiment a.yaml 'expected: fail'\n"
+                  "sever test a.yaml --sim --set 'expect=recovers within 1s'",
+                  UNKNOWN, "UNKNOWN\nrecovers within 1s: \nverdict: unknown");
+}
+
+static void the_again_line_repeats_the_values(void **state)
+{
+    (void)state;
+    expect_script("experiment d/a.yaml 'matrix: [{}, {expect: linearizable}]'\n"
+                  "! sever test d --sim --duration 3s --seed 7 --set program=/bin/apkv --out out "
+                  ">table; cat table\n"
+                  "! eval \"$(sed -n 's/^ *again: //p' table) --out again\"\n"
+                  "cmp again/history.jsonl out/2-a-7/history.jsonl\n"
+                  "! sever sim again/replay.yaml --out replay\n"
+                  "grep -q /bin/apkv again/replay.yaml\n"
+                  "cmp again/history.jsonl replay/history.jsonl\n"
+                  "sever sim d/a.yaml --quiet; sever test d --sim --set expect=linearizable",
+                  FAIL,
+                  "PASS\nFAIL\n--seed 7 --set \nexpect=linearizable\n--duration 3s\n"
+                  "running one combination\nverdict: pass\nverdict: fail (1 fail)");
+}
+
+static void a_mistake_is_never_skipped(void **state)
+{
+    (void)state;
+    expect_script(
+        "experiment d/a.yaml; experiment d/b.yaml 'seed: ['; experiment d/c.yaml 'sead: 1'\n"
+        "echo 'nodes: 3' >d/experiment.yaml; echo 'a: 1' >named.yaml\n"
+        "sever test d named.yaml absent --sim",
+        CANNOT_RUN, "d/b.yaml:1\nd/c.yaml:15:1\nverdict: cannot run (5 cannot run, 1 pass)");
+    expect_script("experiment a.yaml; sever test a.yaml --sim --set sise=1", CANNOT_RUN,
+                  "--set: \nsise=1");
+}
+
+static void skips_have_reasons_and_do_not_pass_alone(void **state)
+{
+    (void)state;
+    expect_script("experiment d/a.yaml 'matrix: [{program: no-such-program}]'\n"
+                  "experiment d/b.yaml 'requires: [test -e b.yaml, test -e c.yaml]'\n"
+                  "sever test d --out out || { cat out/junit.xml; exit 2; }",
+                  CANNOT_RUN,
+                  "SKIPPED\nno-such-program was not found\nSKIPPED\nfailed: test -e c.yaml\n"
+                  "no experiment was run\nerrors=\"1\" skipped=\"2\"");
+    expect_script("sever test d", CANNOT_RUN, "no experiment was run");
+    expect_script("experiment a.yaml 'matrix: [{}, {program: other}]'\n"
+                  "sever test a.yaml --sim; sever test a.yaml --sim --no-skips",
+                  CANNOT_RUN, "verdict: pass (1 pass, 1 skipped)\n--no-skips forbids");
+}
+
+static void a_signal_stops_real_runs_and_leaves_a_report(void **state)
+{
+    (void)state;
+    expect_script(
+        "experiment a.yaml; sever test a.yaml --seeds 3 --jobs 2 --duration 1h --out out &\n"
+        "until [ -s out/1-a-1/n2/log ] && [ -s out/1-a-2/n2/log ]; do\n"
+        "    kill -0 $!; sleep 0.05; done\n"
+        "kill -TERM $!; wait $! || echo status $?\n"
+        "test -s out/index.html; test ! -e out/1-a-3\n"
+        "! grep -qs \"$PWD/[o]ut\" /proc/[0-9]*/cmdline",
+        0, "CANNOT RUN\nthe suite was interrupted\nverdict: cannot run\nstatus 143");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_directory_gets_one_table_and_one_set_of_files),
+        cmocka_unit_test(only_a_real_failure_is_an_expected_one),
+        cmocka_unit_test(the_again_line_repeats_the_values),
+        cmocka_unit_test(a_mistake_is_never_skipped),
+        cmocka_unit_test(skips_have_reasons_and_do_not_pass_alone),
+        cmocka_unit_test(a_signal_stops_real_runs_and_leaves_a_report),
+    };
+    return cmocka_run_group_tests_name("suite", tests, sever_set_up, sever_tear_down);
+}
