@@ -94,6 +94,17 @@ bool coverage_missing(struct coverage *coverage, const char *format, ...)
     return false;
 }
 
+/* The advice for a timeline does not help if random faults have left no window (owed.h). */
+static bool lacks_window(const struct experiment_expectation *expectation,
+                         const struct check_run *run)
+{
+    const struct row *row = rows[expectation->kind];
+    return expectation->random_faults && expectation->phase != EXPERIMENT_PHASE_BEFORE &&
+           run->workload->clients >= run->timeline->node_count &&
+           (row == &minority_stops || row == &steps_down || row == &new_leader ||
+            row == &availability || row == &latency);
+}
+
 enum check_verdict check_coverage(const struct experiment_expectation *expectation,
                                   const struct check_run *run, enum check_verdict verdict,
                                   char *summary, size_t size)
@@ -116,7 +127,13 @@ enum check_verdict check_coverage(const struct experiment_expectation *expectati
     for (size_t i = 0; covered && i < CONDITIONS_MAX && row->conditions[i]; i++)
         covered = row->conditions[i](&coverage);
     size_t length = strlen(summary);
-    if (!covered)
+    if ((!covered || needs_advice) && lacks_window(expectation, run))
+        snprintf(summary, size,
+                 "%s: the random faults did not bring about this situation, or did not leave it "
+                 "alone for long enough; search more seeds, raise the 'interval', or list fewer "
+                 "'faults'",
+                 untested);
+    else if (!covered)
         snprintf(summary, size, "%s: %s", untested, text_get(&coverage.missing));
     else if (needs_advice)
         snprintf(summary + length, size - length, "; %s", row->advice);

@@ -327,10 +327,15 @@ static void evaluate_transactions(const struct history *history, struct check_se
                  finding->models.length ? text_get(&finding->models) : "no consistency model");
 }
 
-static bool needs_periods(const struct experiment_expectation *expectation)
+/* Returns whether a violation can show even in a run that ended early and has no periods. */
+static bool survives_abort(const struct experiment_expectation *expectation)
 {
-    return expectation->kind != EXPECT_NO_CRASH && expectation->kind != EXPECT_ONE_LEADER &&
-           expectation->kind != EXPECT_LOGS && expectation->kind != EXPECT_INVARIANTS;
+    static const bool kinds[EXPERIMENT_EXPECTATIONS] = {
+        [EXPECT_NO_CRASH] = true,   [EXPECT_ONE_LEADER] = true, [EXPECT_LOGS] = true,
+        [EXPECT_INVARIANTS] = true, [EXPECT_BEHIND] = true,     [EXPECT_BALANCES] = true,
+        [EXPECT_ONCE] = true,       [EXPECT_OFFSETS] = true,    [EXPECT_UNIQUE] = true,
+        [EXPECT_ECHOES] = true,     [EXPECT_ADDS_UP] = true,    [EXPECT_SEEN] = true};
+    return kinds[expectation->kind] && expectation->phase == EXPERIMENT_PHASE_ALL;
 }
 
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
@@ -344,9 +349,10 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
         evaluate_linearizable(run, settings, finding, summary);
     } else if (HAS_ALL_CHECKERS && expectation->kind == EXPECT_TRANSACTIONS) {
         evaluate_transactions(run->history, *settings, expectation->model, finding, summary);
-    } else if (state != CHECK_RUN_ABORTED || !needs_periods(expectation)) {
+    } else if (state != CHECK_RUN_ABORTED || survives_abort(expectation)) {
         check_expectation(expectation, run->history, run->timeline, &result);
-        take_result(&result, finding);
+        if (state != CHECK_RUN_ABORTED || result.verdict == CHECK_FAIL)
+            take_result(&result, finding);
     }
     if (!summary[0])
         snprintf(summary, sizeof(summary), "%s", text_get(&finding->reason));

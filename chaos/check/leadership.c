@@ -249,10 +249,7 @@ static void check_slowest(struct checker *checker, bool election)
     double took = checker_seconds(slowest.took_ns);
     double allowed = checker_seconds(checker->expectation->within_ns);
     bool random = checker->expectation->random_faults;
-    if (random && slowest.episodes == 0)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: other faults interrupted every %s",
-                         election ? "election" : "leader without a majority, or there was none");
-    else if (random && slowest.failed)
+    if (random && slowest.failed)
         checker_conclude(checker, CHECK_FAIL, "%s %s for %.2f s from %.2f s on (%.3g s allowed)",
                          election ? "a connected majority" : lost,
                          election ? "had no leader" : "kept leading without a majority", took,
@@ -368,6 +365,22 @@ static struct rise find_rise(const struct checker *checker, uint64_t from, uint6
     return rise;
 }
 
+/* A node that was paused or cut off may still call itself the leader when a window begins. If it
+ * resigns within a second, the majority has yet to elect one. */
+static uint64_t find_settled_leader(const struct checker *checker, struct owed_window window)
+{
+    uint64_t begin_ns = window.begin_ns;
+    for (size_t node = 0; node < checker->timeline->node_count; node++) {
+        struct episode first_second = {node, begin_ns, .end_ns = begin_ns + NS_PER_S};
+        if (!owed_is_in_majority(window.first, node) || !leads_at(checker, node, begin_ns))
+            continue;
+        uint64_t resigned_ns = find_role(checker, &first_second, is_resignation);
+        if (resigned_ns != HISTORY_NEVER && resigned_ns > window.begin_ns)
+            window.begin_ns = resigned_ns;
+    }
+    return window.begin_ns < window.end_ns ? find_leader(checker, &window) : HISTORY_NEVER;
+}
+
 /* Random faults cause any number of elections. The limit therefore applies to each window of the
  * majority by itself, from the moment at which that majority has a leader. */
 static void check_terms_of_windows(struct checker *checker)
@@ -378,7 +391,7 @@ static void check_terms_of_windows(struct checker *checker)
     size_t tested = 0;
     for (struct owed_window window = {0}; owed_next_majority(checker->timeline, &window);) {
         bool during = window.first->faulty && !window.first->only_restarting;
-        uint64_t led_ns = find_leader(checker, &window);
+        uint64_t led_ns = find_settled_leader(checker, window);
         if (!checker->faults || window.begin_ns < checker->begin_ns || led_ns == HISTORY_NEVER ||
             expectation->phase == (during ? EXPERIMENT_PHASE_AFTER : EXPERIMENT_PHASE_DURING))
             continue;

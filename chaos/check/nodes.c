@@ -1,24 +1,17 @@
 /* The expectations about the nodes themselves, which can fail although no client saw anything
  * wrong: "no node crashes", "all nodes come back" and "logs never match". */
-#include <string.h>
-
 #include "chaos/check/collections.h"
 #include "chaos/check/owed.h"
 
 /* Without "within", a node that is still silent at the end must have had this much time. */
 #define COME_BACK_NS (3 * NS_PER_S)
 
-/* The description of a real node's exit ends with its log, which the report shows by itself. */
 static void blame_crash(struct checker *checker, const struct check_crash *crash, const char *more)
 {
-    static const char own[] = "ended by itself";
-    const char *log = strstr(crash->what, " (its log: ");
-    bool is_own = strncmp(crash->what, own, strlen(own)) == 0;
     checker_show_log(checker, crash->node, crash->at_ns);
-    checker_conclude(checker, CHECK_FAIL, "%s crashed at %.2f s%s: %.*s",
+    checker_conclude(checker, CHECK_FAIL, "%s crashed at %.2f s%s: %s",
                      checker->timeline->nodes[crash->node], checker_time(checker, crash->at_ns),
-                     more, (int)(log && is_own ? (size_t)(log - crash->what) : strlen(crash->what)),
-                     crash->what);
+                     more, crash->what);
 }
 
 void checker_no_crash(struct checker *checker)

@@ -179,6 +179,16 @@ static void append_unproved(const struct report *report, struct text *out)
     }
 }
 
+/* One crash can fail several expectations. Their lines are the same after the heading. */
+static bool repeats_log(const struct report *report, size_t index)
+{
+    const char *lines = strchr(text_get(&report->results[index].log), '\n');
+    for (size_t i = 0; lines && i < index; i++)
+        if (strstr(text_get(&report->results[i].log), lines))
+            return true;
+    return false;
+}
+
 static void append_harmless(const struct report *report, struct text *out)
 {
     size_t steps = 0, harmless = 0;
@@ -232,7 +242,8 @@ void report_append_verdict(const struct report *report, struct text *out)
         const struct report_result *result = &report->results[i];
         append_line(out, "%s  %s: %s", marks[result->verdict],
                     report->experiment->expectations[i].text, result->summary);
-        plain_append(out, text_get(&result->log), result->log.length, PLAIN_LINES);
+        if (!repeats_log(report, i))
+            plain_append(out, text_get(&result->log), result->log.length, PLAIN_LINES);
     }
     if (report->explanation.length) {
         text_append(out, "\n");

@@ -71,6 +71,17 @@ static void a_crash_fails_only_if_it_is_expected_not_to_happen(void **state)
            EXITS);
 }
 
+static void a_violation_outranks_an_aborted_run(void **state)
+{
+    (void)state;
+#define ABORTED                                                                                    \
+    RAFTKV REGISTER                                                                                \
+        "timeline: [{at: 1s, isolate: leader}, {at: 4s, kill: 'n1,n2,n3'}, {at: 5s, pause: "       \
+        "leader}]\nexpect: [reads at most 100ms behind]"
+    EXPECT(REPORT_CANNOT_RUN, "not checked: the run did not complete", ABORTED);
+    EXPECT(REPORT_FAIL, "CANNOT RUN", ABORTED, BUG("half-quorum"));
+}
+
 static void restarted_nodes_must_come_back(void **state)
 {
     (void)state;
@@ -219,6 +230,8 @@ static void defects_are_found_while_liveness_is_owed(void **state)
            REPLAY ISOLATE "expect: [leader steps down within 2s]", BUG("no-check-quorum"));
     EXPECT(REPORT_FAIL, "terms rise", REPLAY FOLLOWER, BUG("no-pre-vote"));
     EXPECT(REPORT_PASS, "by 0", REPLAY FOLLOWER);
+    EXPECT(REPORT_PASS, "by 0",
+           REPLAY "timeline: [{at: 1s, pause: all, for: 2s}]\nexpect: [terms rise by at most 0]");
     EXPECT(REPORT_FAIL, "a connected majority had no leader",
            REPLAY ISOLATE "expect: [new leader within 50ms]");
     EXPECT(REPORT_FAIL, "without a majority", REPLAY ISOLATE "expect: [minority stops within 1s]",
@@ -295,6 +308,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_crash_fails_only_if_it_is_expected_not_to_happen),
+        cmocka_unit_test(a_violation_outranks_an_aborted_run),
         cmocka_unit_test(restarted_nodes_must_come_back),
         cmocka_unit_test(a_term_has_one_leader),
         cmocka_unit_test(logs_are_searched_line_by_line),

@@ -418,6 +418,11 @@ static void a_fault_without_effect_is_told_first(void **state)
     assert_int_equal(write_report(journal, "", &html, &error), 0);
     expect(&html, "<b>Could not run</b>: 'loss: 5%' had no effect: touched 0 packets</p>");
     text_free(&html);
+    json_t *step = json_array_get(json_object_get(journal, "timeline"), 1);
+    json_object_update_new(step, json_pack("{s:s, s:s}", "step", "run: x", "became", "run x"));
+    assert_int_equal(write_report(journal, "", &html, &error), 0);
+    expect(&html, "<b>Could not run</b>: 'run: x' failed: ");
+    text_free(&html);
     json_decref(journal);
 }
 
