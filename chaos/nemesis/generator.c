@@ -18,6 +18,8 @@
 #include "proxy/base/monotonic.h"
 
 enum { PROOF_ATTEMPTS = 12 }; /* A kind that has had no effect is preferred this many times. */
+/* Every run has these kinds if they are allowed, because many expectations need them. */
+enum { USUAL_KINDS = 1 << NEMESIS_PARTITION | 1 << NEMESIS_KILL };
 
 /* ---- random choices -------------------------------------------------------------------------- */
 
@@ -181,7 +183,7 @@ static struct tally count_kinds(const struct generator *generator)
     }
     for (unsigned kind = 0; kind < NEMESIS_KINDS; kind++)
         if (attempts[kind] < PROOF_ATTEMPTS &&
-            (attempts[kind] || generator->options->kinds_are_listed))
+            (attempts[kind] || USUAL_KINDS >> kind & 1 || generator->options->kinds_are_listed))
             tally.owed |= 1U << kind;
     tally.owed &= generator->options->kinds & ~tally.proved;
     return tally;
@@ -207,10 +209,12 @@ static const struct pattern *draw_pattern(struct generator *generator, unsigned 
 static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
 {
     uint64_t left_ns = generator->end_ns - generator->now_ns, mean_ns = generator->gap_ns;
+    uint64_t interval_ns = generator->options->interval_ns;
     uint64_t hurried_ns = left_ns / (4 * select_size(owed) + 1);
     uint64_t paced_ns = 2 * left_ns / (EXPERIMENT_STEPS_MAX + 1 - generator->nemesis->step_count);
     mean_ns = paced_ns > mean_ns ? paced_ns : mean_ns;
     mean_ns = owed && hurried_ns < mean_ns ? hurried_ns : mean_ns;
+    mean_ns = owed && interval_ns < mean_ns ? interval_ns : mean_ns;
     return (1 + generator_below(generator, 2 * mean_ns / NS_PER_MS + 1)) * NS_PER_MS;
 }
 
@@ -233,7 +237,7 @@ static void inject_on_timer(struct generator *generator)
     generator->limit_ns = share_ns < limit_ns ? share_ns : limit_ns;
     bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !wanted &&
                  generator_chance(generator, 90);
-    bool aims = leader != SELECT_NO_LEADER && generator_chance(generator, 50);
+    bool aims = leader != SELECT_NO_LEADER && (wanted || generator_chance(generator, 50));
     if (pattern && !waits)
         pattern->inject(generator,
                         aims ? (size_t)leader : generator_below(generator, generator->node_count));
@@ -273,14 +277,14 @@ static bool uses_reactions(const struct generator *generator)
     return false;
 }
 
-/* Asking real nodes takes time, so it gets at most a fifth of the run. */
-static void poll_roles(struct generator *generator)
+/* Asking real nodes takes time, so it gets at most a fifth of the run. Returns whether it took any. */
+static bool poll_roles(struct generator *generator)
 {
     struct nemesis *nemesis = generator->nemesis;
     uint64_t asked_ns = nemesis_now(nemesis);
     if (!nemesis->cluster->leads || !nemesis->setup.experiment->cluster.leader_line ||
         generator->now_ns < generator->next_poll_ns || !uses_reactions(generator))
-        return;
+        return false;
     for (size_t i = 0; i < generator->node_count; i++) {
         struct generator_node *node = &generator->nodes[i];
         uint64_t term = 0;
@@ -293,6 +297,7 @@ static void poll_roles(struct generator *generator)
         node->term = term > node->term ? term : node->term;
     }
     generator->next_poll_ns = generator->now_ns + 5 * (nemesis_now(nemesis) - asked_ns);
+    return nemesis_now(nemesis) > asked_ns;
 }
 
 /* A node may shut down when it has no majority. Like an operator, the generator starts it again. */
@@ -340,7 +345,7 @@ struct generator *generator_create(struct nemesis *nemesis)
             options->kinds >> patterns[i].kind & 1)
             generator->weights[i] = weight;
     }
-    generator->next_fault_ns = generator_duration(generator, interval_ns / 4, interval_ns);
+    generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
     return generator;
 }
 
@@ -372,9 +377,9 @@ void generator_turn(struct generator *generator, uint64_t *next_ns)
     const struct nemesis *nemesis = generator->nemesis;
     if (!begin_turn(generator) || generator->now_ns >= nemesis->setup.experiment->duration_ns)
         return;
+    if (generator->now_ns < generator->end_ns && poll_roles(generator))
+        begin_turn(generator); /* Time has passed. */
     bool is_active = generator->now_ns < generator->end_ns;
-    if (is_active)
-        poll_roles(generator);
     note_exits(generator);
     for (size_t i = 0; i < pattern_count && !generator->has_started; i++)
         if (patterns[i].trigger == PATTERN_START && generator->weights[i])

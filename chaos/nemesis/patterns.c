@@ -160,6 +160,41 @@ static void crash_one(struct generator *generator, size_t node)
     signal_nodes(generator, EXPERIMENT_KILL, node, 1, draw_length_ns(generator));
 }
 
+static void crash_the_others(struct generator *generator, size_t laggard)
+{
+    signal_nodes(generator, EXPERIMENT_KILL, laggard, (generator->node_count - 1) / 2,
+                 draw_length_ns(generator));
+    for (size_t i = 0; i < generator->node_count; i++)
+        if (select_has(generator->healthy, i) && generator_chance(generator, 70))
+            crash_briefly(generator, i);
+}
+
+/* A minority falls far behind while the cluster works in peace. As soon as it is back, other nodes
+ * crash, so that the cluster depends on nodes that still have to catch up. */
+static void depend_on_laggards(struct generator *generator, size_t node)
+{
+    uint64_t interval_ns = generator->options->interval_ns;
+    uint64_t room_ns = generator->limit_ns - generator->now_ns;
+    size_t minority = (generator->node_count - 1) / 2;
+    if (generator->needs_proof || minority == 0 ||
+        generator->limit_ns < generator->now_ns + 5 * interval_ns) {
+        crash(generator, node);
+        return;
+    }
+    uint64_t longest_ns = room_ns < 11 * interval_ns ? room_ns - interval_ns : 10 * interval_ns;
+    struct experiment_step kill = {.action = EXPERIMENT_KILL,
+                                   .for_ns =
+                                       generator_duration(generator, 4 * interval_ns, longest_ns)};
+    node_set victims = generator_victims(generator, node, minority, generator->healthy);
+    const struct experiment_step *step = generator_add(generator, kill, victims, victims, 0);
+    if (!step)
+        return;
+    struct generator_node *laggard = &generator->nodes[select_size((victims & -victims) - 1)];
+    laggard->plan = crash_the_others;
+    laggard->plan_ns = step->at_ns + step->for_ns;
+    generator->next_fault_ns = laggard->plan_ns + interval_ns;
+}
+
 static void pause_some(struct generator *generator, size_t node)
 {
     size_t count = draw_count(generator);
@@ -197,6 +232,7 @@ const struct pattern patterns[] = {
     {NEMESIS_PARTITION, PATTERN_TIMER, 50, cut_partly},
     {NEMESIS_KILL, PATTERN_TIMER, 50, crash},
     {NEMESIS_KILL, PATTERN_TIMER, 40, crash_briefly},
+    {NEMESIS_KILL, PATTERN_TIMER, 40, depend_on_laggards},
     {NEMESIS_PAUSE, PATTERN_TIMER, 40, pause_some},
     {NEMESIS_PAUSE, PATTERN_TIMER, 40, pause_all},
     {NEMESIS_DELAY, PATTERN_TIMER, 50, delay_links},

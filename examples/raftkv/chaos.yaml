@@ -5,12 +5,12 @@
 #
 # The lesson: consensus bugs need unlikely sequences of faults, which nobody thinks of in advance.
 # A search tries thousands of them. raftkv has 18 bugs that can be turned on (see raftkv --help):
-#     sever sim examples/raftkv/chaos.yaml --search 200                        # passes
-#     sever sim examples/raftkv/chaos.yaml --search 200 -- --bug no-truncate   # fails
+#     sever sim examples/raftkv/chaos.yaml --time 10s                            # passes
+#     sever sim examples/raftkv/chaos.yaml --time 60s -- --bug commit-old-term   # fails
 #
 # `sever run` injects the same kinds of faults into real processes.
 name: random faults
-duration: 10s
+duration: 12s
 cluster:
   nodes: 5
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
@@ -22,10 +22,14 @@ workload:
   kind: register
   clients: 10
   keys: 2
-  rate: 150
+  rate: 200
   timeout: 300ms
 nemesis:
   interval: 500ms           # a little longer than raftkv's election timeout
-  quiet: 2s
+  quiet: 4s
 expect:
   - linearizable
+  - invariants hold in simulation
+  - one leader per term
+  - all nodes come back
+  - recovers within 3s
