@@ -277,7 +277,7 @@ static bool uses_reactions(const struct generator *generator)
     return false;
 }
 
-/* Asking real nodes takes time, so it gets at most a fifth of the run. Returns whether it took any. */
+/* Asking real nodes gets at most a fifth of the run. Returns whether it has taken any time. */
 static bool poll_roles(struct generator *generator)
 {
     struct nemesis *nemesis = generator->nemesis;
