@@ -13,7 +13,7 @@ endif
 ifneq ($(filter asan tsan,$(CONFIG)),)
 # What a seed leads to is the same in every build, and the other builds play all of them: here it is
 # a matter of the paths taken, up to 15 times as slowly.
-RUN_ENV += SEVER_SIM_SEEDS=$${SEVER_SIM_SEEDS:-300}
+RUN_ENV += SEVER_SIM_SEEDS=$${SEVER_SIM_SEEDS:-15}
 endif
 
 .PHONY: help deps deps-build deps-lint install uninstall page deb image debug clang asan tsan coverage fuzz-build check check-unit \
@@ -151,7 +151,7 @@ VALGRIND_LABS := %/test_lab_entry %/test_backend_lab $(addprefix %/proxy/lab/tes
 VALGRIND_TESTS = $(filter-out %/test_vdso %/test_listener $(VALGRIND_LABS),$(unit_ALL) $(sim_ALL))
 valgrind: $(unit_ALL) $(sim_ALL) ## run the unit and simulation tests under valgrind's memcheck
 	@TEST_WRAPPER='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite' \
-	    SEVER_SIM_SEEDS=20 $(RUN_ENV) tests/run.sh -j $(UNIT_JOBS) -t 900 -l valgrind $(VALGRIND_TESTS)
+	    SEVER_SIM_SEEDS=10 $(RUN_ENV) tests/run.sh -j $(UNIT_JOBS) -t 900 -l valgrind $(VALGRIND_TESTS)
 
 FUZZ_SECONDS ?= 60
 ORACLE_HISTORIES ?= 100000

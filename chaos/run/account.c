@@ -60,6 +60,29 @@ static void print_combination(const struct account *account)
     text_free(&values);
 }
 
+/* Only the simulator can look inside a node. A real run never passes such an expectation. */
+static int omit_invariants(struct account *account, struct error *error)
+{
+    struct experiment *experiment = &account->experiment;
+    for (size_t i = experiment->expectation_count; !account->options.simulated && i-- > 0;) {
+        struct experiment_expectation *here = &experiment->expectations[i];
+        char place[ERROR_PLACE_MAX];
+        if (here->kind != EXPECT_INVARIANTS)
+            continue;
+        snprintf(place, sizeof(place), "%s:%u:%u", account->options.file, here->line, here->column);
+        if (!here->in_simulation || experiment->expectation_count == 1)
+            return error_set_at(error, -EOPNOTSUPP, place,
+                                "only sever sim can check invariants: use it, or write 'invariants "
+                                "hold in simulation' beside an expectation for real nodes");
+        if (!account->report.warnings.length)
+            text_append(&account->report.warnings,
+                        "'%s' is not checked, because these nodes are real\n", here->text);
+        free(here->text);
+        memmove(here, here + 1, (--experiment->expectation_count - i) * sizeof(*here));
+    }
+    return 0;
+}
+
 int account_read(struct account *account, struct error *error)
 {
     struct run_options *options = &account->options;
@@ -74,6 +97,8 @@ int account_read(struct account *account, struct error *error)
                                      &options->overrides, NULL, &account->experiment, error);
     if (code == 0)
         code = check_options(account, error);
+    if (code == 0)
+        code = omit_invariants(account, error);
     if (code == 0)
         print_combination(account);
     if (options->has_seed)
@@ -94,7 +119,7 @@ int account_adopt(struct account *account, const struct experiment_adoption *ado
     whole.seed = account->experiment.seed;
     experiment_free(&account->experiment);
     account->experiment = whole;
-    return 0;
+    return omit_invariants(account, error);
 }
 
 static int check_model(const struct account *account,

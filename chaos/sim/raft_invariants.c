@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "examples/raftkv/core/raft_state.h"
 #include "examples/raftkv/node/request.h"
 #include "proxy/base/array.h"
 #include "proxy/base/crc32c.h"
@@ -153,6 +154,12 @@ static void check_role(struct raft_monitor *monitor, const struct raft_status *n
     else if (now->role != RAFT_FOLLOWER && monitor->leader_heard_ns >= recent_ns(monitor))
         VIOLATE(monitor, "leader stability",
                 "campaigns although it hears the leader of term %" PRIu64, before->term);
+    if (now->leader == RAFT_NONE || (now->leader == before->leader && now->term == before->term))
+        return;
+    const struct branch *branch = find_branch(monitor, now->term);
+    if (!branch || branch->leader != monitor->places[now->leader])
+        VIOLATE(monitor, "election safety", "follows %s, which is not the leader of term %" PRIu64,
+                name_of(monitor, now->leader), now->term);
 }
 
 /* Checks a response that grants a request. */
@@ -179,6 +186,25 @@ static void check_consent(struct raft_monitor *monitor, const struct raft_status
         VIOLATE(monitor, "log matching",
                 "acknowledges entry %" PRIu64 " to %s, but does not have the leader's entry",
                 response->index, peer);
+}
+
+/* Checks that a message describes the sender's log truthfully. */
+static void check_claim(struct raft_monitor *monitor, const struct raft_status *now,
+                        const struct raft_message *request, const struct raft_message *message)
+{
+    const struct raft_entry *entry = raft_get_entry(monitor->node->raft, message->index);
+    bool names_entry = message->log_term == term_at(monitor, message->index), truthful = true;
+    if (message->type == RAFT_MESSAGE_VOTE || message->type == RAFT_MESSAGE_PRE_VOTE)
+        truthful = now->role == RAFT_LEADER || (names_entry && message->index == now->last_index);
+    else if (message->type == RAFT_MESSAGE_APPEND)
+        truthful = names_entry && message->commit <= now->commit_index;
+    else if (message->type == RAFT_MESSAGE_PROPOSE_REPLY && request)
+        truthful = message->success
+                       ? names_entry && entry && entry->payload == request->entries[0].payload
+                       : now->last_index == monitor->before.last_index;
+    if (!truthful)
+        VIOLATE(monitor, "truthful messages", "describes its log wrongly to %s",
+                name_of(monitor, message->to));
 }
 
 /* ---- logs ------------------------------------------------------------------------------------ */
@@ -257,6 +283,26 @@ static void check_read(struct raft_monitor *monitor, const struct raft_read *rea
     }
 }
 
+static void check_leader(struct raft_monitor *monitor)
+{
+    const struct node *node = monitor->node;
+    uint64_t due_ns = raft_next_due_ns(node->raft);
+    if (!monitor->before.lease && !has_majority(monitor, monitor->responded_ns, recent_ns(monitor)))
+        VIOLATE(monitor, "check-quorum",
+                "still leads in term %" PRIu64 " after an election timeout without a majority",
+                monitor->before.term);
+    for (uint8_t i = 0; i < node->options->common.node_count; i++) {
+        if (i == node->options->self)
+            continue;
+        if (node->raft->peers[i].match_index > monitor->acknowledged[i])
+            VIOLATE(monitor, "commit quorum", "counts entries that %s has not acknowledged",
+                    name_of(monitor, i));
+        if (due_ns > monitor->appended_ns[i] + node->options->heartbeat_ns)
+            VIOLATE(monitor, "heartbeats", "will not contact %s within the heartbeat interval",
+                    name_of(monitor, i));
+    }
+}
+
 /* ---- what the monitor sees ------------------------------------------------------------------- */
 
 static void note_response(struct raft_monitor *monitor, const struct raft_message *message)
@@ -287,9 +333,14 @@ static void check_step(struct raft_monitor *monitor, const struct raft_message *
         monitor->leader_heard_ns = 0;
     if (received && received->type == RAFT_MESSAGE_APPEND && received->term == now.term)
         monitor->leader_heard_ns = monitor->node->now_ns;
-    for (; received && monitor->messages < actions->message_count; monitor->messages++)
-        if (actions->messages[monitor->messages].success)
-            check_consent(monitor, &now, received, &actions->messages[monitor->messages]);
+    for (; monitor->messages < actions->message_count; monitor->messages++) {
+        const struct raft_message *message = &actions->messages[monitor->messages];
+        if (message->type == RAFT_MESSAGE_APPEND)
+            monitor->appended_ns[message->to] = monitor->node->now_ns;
+        if (received && message->success)
+            check_consent(monitor, &now, received, message);
+        check_claim(monitor, &now, received, message);
+    }
     monitor->before = now;
 }
 
@@ -326,11 +377,8 @@ void raft_monitor_sync(struct raft_monitor *monitor)
     for (size_t i = 0; i < actions->read_count; i++)
         if (actions->reads[i].granted)
             check_read(monitor, &actions->reads[i]);
-    if (monitor->before.role == RAFT_LEADER && !monitor->before.lease &&
-        !has_majority(monitor, monitor->responded_ns, recent_ns(monitor)))
-        VIOLATE(monitor, "check-quorum",
-                "still leads in term %" PRIu64 " after an election timeout without a majority",
-                monitor->before.term);
+    if (monitor->before.role == RAFT_LEADER)
+        check_leader(monitor);
 }
 
 void raft_monitor_finish(struct sim_invariants *invariants, void *const *disks, size_t count)

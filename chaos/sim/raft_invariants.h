@@ -21,6 +21,7 @@ struct raft_monitor {
      * a vote, and the highest index and the time of its responses to this leadership. */
     uint64_t pre_voted[RAFT_NODES_MAX], voted[RAFT_NODES_MAX];
     uint64_t acknowledged[RAFT_NODES_MAX], responded_ns[RAFT_NODES_MAX];
+    uint64_t appended_ns[RAFT_NODES_MAX]; /* When it last sent AppendEntries to each peer. */
 };
 
 /* Call these when the node has loaded its disk, has received a message, and has synced its disk. */

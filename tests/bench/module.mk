@@ -26,3 +26,11 @@ $(eval $(call benchmark,cable,,libnl-3.0 libnl-route-3.0))
 $(eval $(call benchmark,histories,proxy/base chaos/history chaos/check,))
 $(eval $(call benchmark,transactions,chaos/check))
 $(eval $(call benchmark,maelstrom,chaos/maelstrom))
+
+# A mutant's object comes before the archives, so the linker does not take the original.
+.PHONY: bench-bugs
+bench-bugs: export BUGS_CC = $(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) $(LDFLAGS) -w
+bench-bugs: export BUGS_LIBRARIES = $(BUILD)/obj/chaos/cli/main.o -Wl,--start-group \
+    $(call all_archives,chaos/cli) -Wl,--end-group $(call pkg_libs,$(call all_pkgs,chaos/cli)) -lm $(LDLIBS)
+bench-bugs: $(BUILD)/bin/sever $(BUILD)/bin/raftkv ## measure how well a simulated search finds bugs in raftkv
+	@tests/bench/bugs.sh $(BUILD)

@@ -141,6 +141,22 @@ static void a_search_ends_when_it_is_interrupted(void **state)
     text_free(&output);
 }
 
+static void a_real_run_never_passes_the_invariants(void **state)
+{
+    (void)state;
+    struct text output = {0};
+    write_experiment("inner.yaml", head, "duration: 1s\nexpect: [linearizable, invariants hold]\n");
+    expect_code(run("inner.yaml", "refused", (const char *const[]){NULL}, &output), CANNOT_RUN,
+                &output);
+    assert_non_null(strstr(text_get(&output), "only sever sim can check invariants"));
+    write_experiment("both.yaml", head,
+                     "duration: 1s\nexpect: [invariants hold in simulation, linearizable]\n");
+    expect_code(run("both.yaml", "warned", (const char *const[]){NULL}, &output), PASS, &output);
+    assert_non_null(strstr(text_get(&output), "'invariants hold in simulation' is not checked"));
+    assert_null(strstr(text_get(&output), "PASS     invariants"));
+    text_free(&output);
+}
+
 static void a_long_simulation_shows_its_progress(void **state)
 {
     (void)state;
@@ -161,6 +177,7 @@ int main(void)
         cmocka_unit_test(seeds_that_all_pass_are_counted),
         cmocka_unit_test(what_cannot_be_simulated_says_so),
         cmocka_unit_test(a_search_ends_when_it_is_interrupted),
+        cmocka_unit_test(a_real_run_never_passes_the_invariants),
         cmocka_unit_test(a_long_simulation_shows_its_progress),
     };
     return cmocka_run_group_tests_name("sim", tests, sever_set_up, sever_tear_down);

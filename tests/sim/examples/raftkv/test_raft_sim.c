@@ -17,6 +17,10 @@ enum { SEEDS = 40, SEEDS_FOR_A_BUG = 1000 };
 #define LEASES RAFTKV ", --lease-reads, 25%"
 #define LOAD "workload: {kind: register, clients: 10, keys: 2, rate: 80, timeout: 200ms}\n"
 #define EXPECT(more) LOAD "expect: [invariants hold, recovers within 2s" more "]\n"
+/* With these long entries, a follower that lags needs several messages to catch up. */
+#define BACKLOG                                                                                    \
+    "workload: {kind: list-append, clients: 9, keys: 3, rate: 100, timeout: 200ms}\nexpect: "      \
+    "[invariants hold, recovers within 2s]\n"
 #define DRIFT(by)                                                                                  \
     "- {at: 0s, for: 3s, clock: {node: 'n1,n2', offset: 0s, drift: -" by "}}\n"                    \
     "- {at: 0s, for: 3s, clock: {node: 'n3,n4,n5', offset: 0s, drift: " by "}}\n"
@@ -28,7 +32,7 @@ static const struct variant {
     bool datagrams;
     const char *command, *rest;
 } variants[] = {
-    {"three", 3, false, RAFTKV, SIM_CHAOS(SIM_FAULTS) EXPECT(", linearizable")},
+    {"backlog", 3, false, RAFTKV, SIM_CHAOS(SIM_FAULTS) BACKLOG},
     {"five", 5, false, RAFTKV, SIM_CHAOS(SIM_FAULTS ", clock") EXPECT(", linearizable")},
     {"three-datagrams", 3, true, RAFTKV, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE EXPECT("")},
     {"five-datagrams", 5, true, RAFTKV, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE EXPECT("")},
@@ -149,7 +153,7 @@ static void each_planted_bug_is_found(void **state)
     (void)state;
     unsigned missed = !finds(&variants[0], "half-quorum");
     for (unsigned bug = 0; bug < RAFT_BUG_COUNT; bug++)
-        missed += bug != RAFT_BUG_COMMIT_OLD_TERM && !finds(&variants[3], raft_bug_name(bug));
+        missed += !finds(&variants[bug == RAFT_BUG_COMMIT_OLD_TERM ? 0 : 3], raft_bug_name(bug));
     assert_int_equal(missed, 0);
 }
 
