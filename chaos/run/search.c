@@ -233,9 +233,12 @@ static void restore_report(struct report *report, const json_t *verdict,
         json_is_null(json_object_get(json_array_get(list, 0), "verdict")))
         return;
     report->results = memory_allocate_zeroed(count, sizeof(*report->results));
+    report->result_count = count;
     for (size_t i = 0; i < count; i++) {
         const json_t *item = json_array_get(list, i);
         struct report_result *result = &report->results[i];
+        const char *log = json_string_value(json_object_get(item, "log"));
+        text_append(&result->log, "%s", log ? log : "");
         result->verdict = children_parse_verdict(item);
         result->explained = json_is_true(json_object_get(item, "explained"));
         snprintf(result->summary, sizeof(result->summary), "%s",
