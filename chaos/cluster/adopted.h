@@ -2,19 +2,25 @@
 #ifndef SEVER_CHAOS_CLUSTER_ADOPTED_H
 #define SEVER_CHAOS_CLUSTER_ADOPTED_H
 
+#include "chaos/cluster/cleanup_process.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/runtime.h"
 
 struct adopted_node {
     struct runtime_container container;
-    bool ephemeral; /* as runtime_state has it */
-    size_t devices; /* the most that it has had since it was started */
+    bool ephemeral;         /* as runtime_state has it */
+    size_t devices;         /* the most that it has had since it was started */
+    bool is_changing;       /* A step has begun on it, and is not complete. */
+    enum runtime_verb verb; /* the last request of that step */
+    pid_t started_pid;      /* This is set while severd has yet to adopt the restarted container. */
+    uint64_t deadline_ns;   /* for that adoption */
 };
 
 struct adopted {
     int cleanup_process; /* negative: none */
-    json_t *status;      /* This is the last response to GET /v1/adopted. */
-    json_int_t lapses;   /* Counts the fail-open intervals that were already checked. */
+    struct cleanup_result results[EXPERIMENT_NODES_MAX];
+    json_t *status;    /* This is the last response to GET /v1/adopted. */
+    json_int_t lapses; /* Counts the fail-open intervals that were already checked. */
     struct adopted_node nodes[EXPERIMENT_NODES_MAX];
 };
 

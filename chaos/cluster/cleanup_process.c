@@ -3,13 +3,15 @@
  * process that started it. It also stays in the namespaces in which sever began, as podman
  * requires.
  *
- * It serves requests from a socket until that closes, which happens however sever exits. It records
- * a container before it changes it, and always finishes a request that it has begun. */
+ * It serves requests from a socket until that closes, which happens however sever exits. Each node
+ * has a thread, so that the runtime changes several containers at the same time. It records a
+ * container before it changes it, and always finishes a request that it has begun. */
 #include "chaos/cluster/cleanup_process.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -34,6 +36,7 @@ struct order {
 };
 
 struct reply {
+    size_t node;
     struct runtime_state state;
     struct error error;
     bool last; /* of all that was undone */
@@ -93,23 +96,50 @@ static void undo(const struct runtime_container *container, struct error *error)
                   container->name, cause.message);
 }
 
+struct worker {
+    struct order order;
+    struct runtime_container owed; /* the container to restore, unless its ID is empty */
+    pthread_t thread;
+    bool has_thread;
+};
+
+static void *work(void *context)
+{
+    struct worker *worker = context;
+    const struct order *order = &worker->order;
+    struct reply reply = {.node = order->node};
+    bool mends = order->verb == RUNTIME_UNPAUSE || order->verb == RUNTIME_START;
+    if (order->verb == RUNTIME_KILL || order->verb == RUNTIME_PAUSE)
+        worker->owed = order->container;
+    if (carry_out(order, &reply.state, &reply.error) == 0 && mends)
+        worker->owed.id[0] = '\0';
+    transmit(ORDERS_FD, &reply, sizeof(reply));
+    return NULL;
+}
+
+static void await_worker(struct worker *worker)
+{
+    if (worker->has_thread)
+        pthread_join(worker->thread, NULL);
+}
+
 static void serve(void)
 {
-    struct runtime_container owed[EXPERIMENT_NODES_MAX] = {0};
+    static struct worker workers[EXPERIMENT_NODES_MAX];
     struct order order;
     while (receive(ORDERS_FD, &order, sizeof(order))) {
-        struct reply reply = {0};
-        bool mends = order.verb == RUNTIME_UNPAUSE || order.verb == RUNTIME_START;
-        if (order.verb == RUNTIME_KILL || order.verb == RUNTIME_PAUSE)
-            owed[order.node] = order.container;
-        if (carry_out(&order, &reply.state, &reply.error) == 0 && mends)
-            owed[order.node].id[0] = '\0';
-        transmit(ORDERS_FD, &reply, sizeof(reply));
+        struct worker *worker = &workers[order.node];
+        await_worker(worker);
+        worker->order = order;
+        worker->has_thread = pthread_create(&worker->thread, NULL, work, worker) == 0;
+        if (!worker->has_thread)
+            work(worker);
     }
     struct reply last = {.last = true};
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
-        if (owed[i].id[0])
-            undo(&owed[i], &last.error);
+        await_worker(&workers[i]);
+        if (workers[i].owed.id[0])
+            undo(&workers[i].owed, &last.error);
     }
     if (!transmit(ORDERS_FD, &last, sizeof(last)) && last.error.code)
         dprintf(STDERR_FILENO, "sever: %s\n", plain_copy(last.error.message, PLAIN_LINE));
@@ -162,29 +192,39 @@ static int await_reply(int cleanup_process, struct reply *reply, struct error *e
         "sever's cleanup process has exited: check whether a container is still killed or paused");
 }
 
-static int outcome(const struct reply *reply, struct error *error)
+static int outcome(const struct error *cause, struct error *error)
 {
-    return reply->error.code ? error_set(error, reply->error.code, "%s", reply->error.message) : 0;
+    return cause->code ? error_set(error, cause->code, "%s", cause->message) : 0;
 }
 
-int cleanup_process_ask(int cleanup_process, int abort_fd, size_t node,
-                        const struct runtime_container *container, enum runtime_verb verb,
-                        struct runtime_state *state, struct error *error)
+void cleanup_process_send(int cleanup_process, size_t node,
+                          const struct runtime_container *container, enum runtime_verb verb)
 {
     struct order order = {.node = node, .container = *container, .verb = verb};
-    struct pollfd fds[] = {{.fd = abort_fd, .events = POLLIN},
-                           {.fd = cleanup_process, .events = POLLIN}};
-    struct reply reply;
-    if (poll(fds, 1, 0) != 1 && !transmit(cleanup_process, &order, sizeof(order)))
+    if (!transmit(cleanup_process, &order, sizeof(order)))
         shutdown(cleanup_process, SHUT_RD);
-    TEMP_FAILURE_RETRY(poll(fds, 2, -1));
-    if (fds[0].revents)
-        return error_set(error, -ECANCELED, "interrupted");
-    int code = await_reply(cleanup_process, &reply, error);
-    if (code < 0)
-        return code;
-    *state = reply.state;
-    return outcome(&reply, error);
+}
+
+int cleanup_process_collect(int cleanup_process, int abort_fd, struct cleanup_result *results,
+                            size_t node, bool waits, struct runtime_state *state,
+                            struct error *error)
+{
+    while (!results[node].has_arrived) {
+        struct pollfd fds[] = {{.fd = abort_fd, .events = POLLIN},
+                               {.fd = cleanup_process, .events = POLLIN}};
+        struct reply reply;
+        if (TEMP_FAILURE_RETRY(poll(fds, 2, waits ? -1 : 0)) == 0)
+            return -EAGAIN;
+        if (fds[0].revents)
+            return error_set(error, -ECANCELED, "interrupted");
+        int code = await_reply(cleanup_process, &reply, error);
+        if (code < 0)
+            return code;
+        results[reply.node] = (struct cleanup_result){true, reply.state, reply.error};
+    }
+    results[node].has_arrived = false;
+    *state = results[node].state;
+    return outcome(&results[node].error, error);
 }
 
 int cleanup_process_end(int cleanup_process, struct error *error)
@@ -192,8 +232,8 @@ int cleanup_process_end(int cleanup_process, struct error *error)
     struct reply reply = {0};
     int code = 0;
     shutdown(cleanup_process, SHUT_WR);
-    while (code == 0 && !reply.last) /* an interrupted order has left its own */
+    while (code == 0 && !reply.last) /* The replies to interrupted requests come first. */
         code = await_reply(cleanup_process, &reply, error);
     close(cleanup_process);
-    return code < 0 ? code : outcome(&reply, error);
+    return code < 0 ? code : outcome(&reply.error, error);
 }

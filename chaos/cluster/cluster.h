@@ -132,8 +132,8 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
                    const bool *nodes, struct error *error);
 int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                     struct cluster_outcome *outcome, struct error *error);
-/* Starts it again (killing it first when it runs). It is ready when cluster_node_answers says
- * so. */
+/* Starts a node again, and first kills it if it runs. The node must not be an adopted one. It is
+ * ready when cluster_node_answers says so. */
 int cluster_restart(struct real_cluster *cluster, size_t node, struct error *error);
 /* Whether a process of the node listens on the workload's port. If not, evidence says so. */
 bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence);

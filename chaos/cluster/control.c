@@ -14,6 +14,7 @@
 #include "proxy/wire/codec.h"
 
 #define INFO_TIMEOUT_NS (300 * NS_PER_MS)
+#define SILENT_AFTER_NS (250 * NS_PER_MS) /* The observer asks up to 50 ms later than we do. */
 #define RESPONSE_TIMEOUT_NS (100 * NS_PER_MS)
 #define HOLD_INTERVAL_NS (200 * NS_PER_MS)
 #define BYPASS_INTERVAL_NS NS_PER_S
@@ -42,11 +43,21 @@ static enum cluster_node_state state(void *context, size_t node)
     return cluster_node_state(cluster_of(context), node);
 }
 
+/* The observer asks every node all the time, so it knows which ones are not worth waiting for. A
+ * node that has just been resumed or restarted gets a new chance. */
+static bool is_silent(const struct cluster_node *node)
+{
+    uint64_t asked_ns = atomic_load(&node->unanswered_ns), since_ns = atomic_load(&node->since_ns);
+    return asked_ns &&
+           monotonic_now_ns() >= (asked_ns > since_ns ? asked_ns : since_ns) + SILENT_AFTER_NS;
+}
+
 static bool leads(void *context, size_t node, uint64_t *term)
 {
     const struct real_cluster *cluster = cluster_of(context);
     struct text info = {0};
-    bool result = cluster_query_info(cluster, node, INFO_TIMEOUT_NS, &info) == 0 &&
+    bool result = !is_silent(&cluster->nodes[node]) &&
+                  cluster_query_info(cluster, node, INFO_TIMEOUT_NS, &info) == 0 &&
                   cluster_info_leads(&cluster->experiment->cluster, &info, term);
     text_free(&info);
     return result;

@@ -1,7 +1,6 @@
 /* Kills, stops, pauses, resumes and restarts nodes, whoever has started them (nodes.h). A node that
  * is killed or paused must also fall silent, or the step fails. */
 #include <errno.h>
-#include <signal.h>
 #include <string.h>
 
 #include "chaos/cluster/commands.h"
@@ -96,29 +95,6 @@ static int start_probe(struct real_cluster *cluster, size_t i, struct error *err
     return error_set(error, -EIO, "can't start a thread: %s", strerror(code));
 }
 
-/* Kills, pauses, resumes or restarts a node, and waits until that is done. */
-static int complete(struct real_cluster *cluster, enum experiment_action action, size_t i,
-                    struct error *error)
-{
-    const struct nodes *nodes = cluster->network->nodes;
-    char *evidence = cluster->nodes[i].evidence;
-    size_t size = sizeof(cluster->nodes[i].evidence);
-    if (action == EXPERIMENT_RESTART)
-        return cluster_restart(cluster, i, error);
-    if (action == EXPERIMENT_KILL)
-        return nodes->kill(cluster, i, evidence, size, error);
-    if (action == EXPERIMENT_PAUSE) {
-        cluster_set_state(&cluster->nodes[i], CLUSTER_PAUSED);
-        int code = nodes->pause(cluster, i, evidence, size, error);
-        return code < 0 ? code : start_probe(cluster, i, error);
-    }
-    int code = nodes->resume(cluster, i, evidence, size, error);
-    if (code == 0)
-        cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
-    return code;
-}
-
-/* A process gets its signal at once. A container engine can only do the whole job. */
 static int signal_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
                        struct error *error)
 {
@@ -127,9 +103,10 @@ static int signal_node(struct real_cluster *cluster, const struct experiment_ste
     if (step->action == EXPERIMENT_STOP)
         return cluster_begin_stop(cluster, i, error);
     int code = step->command.count ? commands_replace(cluster, step, i, error) : 0;
-    if (code < 0 || !nodes->signal)
-        return code < 0 ? code : complete(cluster, step->action, i, error);
-    nodes->signal(cluster, i, pauses ? SIGSTOP : resumes ? SIGCONT : SIGKILL);
+    if (code == 0)
+        code = nodes->begin(cluster, i, step->action, error);
+    if (code < 0)
+        return code;
     cluster_set_state(&cluster->nodes[i], pauses    ? CLUSTER_PAUSED
                                           : resumes ? CLUSTER_RUNNING
                                                     : CLUSTER_DOWN);
@@ -155,8 +132,10 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
         return code < 0 ? code
                         : require_silence(cluster, i, still_serves(cluster, i), "stopped", error);
     }
-    if (cluster->network->nodes->signal && !node->probe.cluster)
-        code = complete(cluster, step->action, i, error);
+    if (!node->probe.cluster)
+        code = cluster->network->nodes->complete(cluster, i, step->action, error);
+    if (code == 0 && step->action == EXPERIMENT_PAUSE && !node->probe.cluster)
+        code = start_probe(cluster, i, error);
     if (code < 0)
         return code;
     text_append(&outcome->evidence, "%s", node->evidence);
@@ -169,13 +148,6 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
     cluster_end_probe(node);
     outcome->effect_ns = node->probe.paused_ns;
     return require_silence(cluster, i, node->probe.serves, "stopped", error);
-}
-
-int cluster_restart(struct real_cluster *cluster, size_t i, struct error *error)
-{
-    char evidence[CLUSTER_EXIT_TEXT_MAX];
-    int code = cluster->network->nodes->kill(cluster, i, evidence, sizeof(evidence), error);
-    return code < 0 ? code : cluster->network->nodes->start(cluster, i, error);
 }
 
 int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size)

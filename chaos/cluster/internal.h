@@ -65,6 +65,7 @@ struct cluster_node {
     struct cluster_site *_Atomic site;    /* NULL: it is not adopted */
     pid_t home;                           /* in a lab: its first process; else 0 */
     _Atomic uint64_t since_ns;            /* when something was last done to it */
+    _Atomic uint64_t unanswered_ns;       /* since when the observer has awaited its status, or 0 */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* of the last signal */
 };
 

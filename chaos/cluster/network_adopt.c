@@ -138,6 +138,8 @@ static int check_node(const struct real_cluster *cluster, size_t node, bool faul
     const char *state = adopted_text(cluster, node, "state");
     pid_t pid = adopted_pid(cluster, node);
     bool down = cluster_node_state(cluster, node) == CLUSTER_DOWN;
+    if (cluster->adopted->nodes[node].is_changing)
+        return 0;
     if (down && pid && pid != site->pid)
         return adopted_blame_restart(cluster, node, error);
     if (down || site_has_ended(site) || (!faulty && strcmp(state, "joining") == 0))

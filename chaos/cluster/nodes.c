@@ -283,13 +283,19 @@ void cluster_end_nodes(struct real_cluster *cluster)
     }
 }
 
-static void signal_node(struct real_cluster *cluster, size_t i, int signal)
+static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                 struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
+    int signal = action == EXPERIMENT_PAUSE    ? SIGSTOP
+                 : action == EXPERIMENT_RESUME ? SIGCONT
+                                               : SIGKILL;
+    (void)error;
     node->dying = signal == SIGKILL && cluster_node_state(cluster, i) != CLUSTER_DOWN;
     process_signal(&node->process, signal);
     for (size_t k = 0; k < node->also_count; k++)
         process_signal(&node->also[k].process, signal);
+    return 0;
 }
 
 static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
@@ -338,6 +344,26 @@ static int resume_node(struct real_cluster *cluster, size_t i, char *evidence, s
     return code;
 }
 
+int cluster_restart(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    char evidence[CLUSTER_EXIT_TEXT_MAX];
+    int code = kill_node(cluster, i, evidence, sizeof(evidence), error);
+    return code < 0 ? code : cluster_start_node(cluster, i, error);
+}
+
+static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                    struct error *error)
+{
+    char *evidence = cluster->nodes[i].evidence;
+    size_t size = sizeof(cluster->nodes[i].evidence);
+    if (action == EXPERIMENT_RESTART)
+        return cluster_restart(cluster, i, error);
+    if (action == EXPERIMENT_KILL)
+        return kill_node(cluster, i, evidence, size, error);
+    return action == EXPERIMENT_PAUSE ? pause_node(cluster, i, evidence, size, error)
+                                      : resume_node(cluster, i, evidence, size, error);
+}
+
 static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
 {
     struct cluster_node *node = &cluster->nodes[i];
@@ -357,10 +383,7 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
 
 const struct nodes nodes_started = {
     .prepare = prepare_all,
-    .signal = signal_node,
-    .kill = kill_node,
-    .pause = pause_node,
-    .resume = resume_node,
-    .start = cluster_start_node,
+    .begin = begin,
+    .complete = complete,
     .has_ended = has_ended,
 };

@@ -5,8 +5,8 @@
 
 #include "chaos/cluster/cluster.h"
 
-typedef int nodes_fault_fn(struct real_cluster *cluster, size_t node, char *evidence, size_t size,
-                           struct error *error);
+typedef int nodes_step_fn(struct real_cluster *cluster, size_t node, enum experiment_action action,
+                          struct error *error);
 
 struct nodes {
     /* All of them, once the network is built; starts nothing. */
@@ -14,14 +14,12 @@ struct nodes {
     /* Why a kill, pause, resume or restart can't be done to it, or NULL. NULL: all can. */
     const char *(*unable)(const struct real_cluster *cluster, size_t node,
                           enum experiment_action action);
-    /* Sends SIGKILL, SIGSTOP or SIGCONT ahead of kill, pause or resume, without waiting. It is NULL
-     * if the nodes can't be signalled that way. */
-    void (*signal)(struct real_cluster *cluster, size_t node, int signal);
-    nodes_fault_fn
-        *kill; /* in any state; it is CLUSTER_DOWN then. -ECHILD: it had ended by itself */
-    nodes_fault_fn *pause, *resume;
-    int (*start)(struct real_cluster *cluster, size_t node,
-                 struct error *error); /* it is CLUSTER_RUNNING then */
+    /* Begins to kill, pause, resume or restart a node, and does not wait. The caller then sets the
+     * node's state, which is CLUSTER_DOWN for a restart. */
+    nodes_step_fn *begin;
+    /* Returns -EAGAIN until that is done, and then writes the node's evidence. A restarted node is
+     * CLUSTER_RUNNING then. Both functions return -ECHILD if the node had ended by itself. */
+    nodes_step_fn *complete;
     /* Of one that is not CLUSTER_DOWN; sets its status. what: as cluster_poll_exit. */
     bool (*has_ended)(struct real_cluster *cluster, size_t node, char *what, size_t size);
 };

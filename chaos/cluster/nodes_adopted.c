@@ -21,11 +21,19 @@ static const struct runtime_container *container_of(const struct real_cluster *c
     return &cluster->adopted->nodes[i].container;
 }
 
-static int ask(const struct real_cluster *cluster, size_t i, enum runtime_verb verb,
-               struct runtime_state *state, struct error *error)
+static int collect(const struct real_cluster *cluster, size_t i, bool waits,
+                   struct runtime_state *state, struct error *error)
 {
-    return cleanup_process_ask(cluster->adopted->cleanup_process, cluster->abort_fd, i,
-                               container_of(cluster, i), verb, state, error);
+    return cleanup_process_collect(cluster->adopted->cleanup_process, cluster->abort_fd,
+                                   cluster->adopted->results, i, waits, state, error);
+}
+
+static int inspect(const struct real_cluster *cluster, size_t i, struct runtime_state *state,
+                   struct error *error)
+{
+    cleanup_process_send(cluster->adopted->cleanup_process, i, container_of(cluster, i),
+                         RUNTIME_INSPECT);
+    return collect(cluster, i, true, state, error);
 }
 
 /* False when the run is interrupted. */
@@ -45,7 +53,7 @@ static int prepare_one(struct real_cluster *cluster, size_t i, struct error *err
     snprintf(container->runtime, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "engine"));
     snprintf(container->id, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "id"));
     snprintf(container->name, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "container"));
-    int code = container->runtime[0] ? ask(cluster, i, RUNTIME_INSPECT, &state, error) : 0;
+    int code = container->runtime[0] ? inspect(cluster, i, &state, error) : 0;
     if (code == 0 && state.paused)
         return error_set_at(error, -EBUSY, "cluster.adopt", "container %s is paused: unpause it",
                             container->name);
@@ -97,8 +105,7 @@ static int find_exit_code(const struct real_cluster *cluster, size_t i, pid_t pi
     uint64_t deadline_ns = monotonic_now_ns() + STATUS_PATIENCE_NS;
     struct runtime_state state;
     do {
-        if (!container_of(cluster, i)->runtime[0] ||
-            ask(cluster, i, RUNTIME_INSPECT, &state, NULL) < 0)
+        if (!container_of(cluster, i)->runtime[0] || inspect(cluster, i, &state, NULL) < 0)
             return -1;
     } while (state.pid == pid && monotonic_now_ns() < deadline_ns && pause_briefly(cluster));
     return state.pid ? -1 : state.exit_code;
@@ -109,6 +116,8 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
 {
     const struct cluster_site *site = cluster->nodes[i].site;
     const char *name = container_of(cluster, i)->name;
+    if (cluster->adopted->nodes[i].is_changing)
+        return false;
     if (site->pid ? !site_has_ended(site) : !cluster_has_closed_port(cluster, i))
         return false;
     int code = find_exit_code(cluster, i, site->pid);
@@ -126,92 +135,100 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
 
 /* ---- faults ---------------------------------------------------------------------------------- */
 
-static int change(struct real_cluster *cluster, size_t i, enum runtime_verb verb, char *evidence,
-                  size_t size, struct error *error)
+static void request(struct real_cluster *cluster, size_t i, enum runtime_verb verb)
 {
-    struct runtime_state state = {0};
-    int code = ask(cluster, i, verb, &state, error);
-    snprintf(evidence, size, "the container runtime reports that container %s %s",
-             container_of(cluster, i)->name, runtime_describe(&state));
-    return code;
+    cluster->adopted->nodes[i].is_changing = true;
+    cluster->adopted->nodes[i].verb = verb;
+    cleanup_process_send(cluster->adopted->cleanup_process, i, container_of(cluster, i), verb);
 }
 
-static int pause_node(struct real_cluster *cluster, size_t i, char *evidence, size_t size,
-                      struct error *error)
+/* Under cgroups v1 a frozen container does not die, so a kill resumes it first. A node that is down
+ * is inspected before its restart, because somebody else may have started it. */
+static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                 struct error *error)
 {
-    return change(cluster, i, RUNTIME_PAUSE, evidence, size, error);
-}
-
-static int resume_node(struct real_cluster *cluster, size_t i, char *evidence, size_t size,
-                       struct error *error)
-{
-    return change(cluster, i, RUNTIME_UNPAUSE, evidence, size, error);
-}
-
-/* severd may not have heard yet, and a start would take the credit. */
-static int require_down(const struct real_cluster *cluster, size_t i, struct error *error)
-{
-    struct runtime_state state = {0};
-    int code = ask(cluster, i, RUNTIME_INSPECT, &state, error);
-    return code == 0 && state.pid ? adopted_blame_restart(cluster, i, error) : code;
-}
-
-/* Under cgroups v1 what is frozen does not die. */
-static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, size_t size,
-                     struct error *error)
-{
-    char what[CLUSTER_EXIT_TEXT_MAX];
+    static const enum runtime_verb first_of_kill[] = {[CLUSTER_DOWN] = RUNTIME_INSPECT,
+                                                      [CLUSTER_RUNNING] = RUNTIME_KILL,
+                                                      [CLUSTER_PAUSED] = RUNTIME_UNPAUSE};
     enum cluster_node_state before = cluster_node_state(cluster, i);
-    cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
-    if (before == CLUSTER_DOWN)
-        return require_down(cluster, i, error);
-    if (has_ended(cluster, i, what, sizeof(what)))
+    char what[CLUSTER_EXIT_TEXT_MAX];
+    if (action == EXPERIMENT_PAUSE || action == EXPERIMENT_RESUME)
+        request(cluster, i, action == EXPERIMENT_PAUSE ? RUNTIME_PAUSE : RUNTIME_UNPAUSE);
+    else if (before != CLUSTER_DOWN && has_ended(cluster, i, what, sizeof(what)))
         return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
-    int code = before == CLUSTER_PAUSED ? resume_node(cluster, i, evidence, size, error) : 0;
-    return code < 0 ? code : change(cluster, i, RUNTIME_KILL, evidence, size, error);
+    else
+        request(cluster, i, first_of_kill[before]);
+    return 0;
 }
 
-static int await_adoption(struct real_cluster *cluster, size_t i, pid_t pid, struct error *error)
+/* Returns -EAGAIN until severd has adopted the restarted container. */
+static int poll_adoption(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + ADOPTION_PATIENCE_NS;
-    do {
-        int code = adopted_refresh(cluster, error);
-        const char *state = adopted_text(cluster, i, "state");
-        if (code < 0 || (adopted_pid(cluster, i) == pid && strcmp(state, "adopted") == 0))
-            return code;
-        if (kill(pid, 0) < 0 && errno == ESRCH)
-            return error_set(
-                error, -ECHILD,
-                "%s exited immediately after it was started: see the logs of container %s",
-                cluster_node_name(cluster, i), container_of(cluster, i)->name);
-        if (strcmp(state, "failed") == 0 || monotonic_now_ns() >= deadline_ns)
-            return error_set(
-                error, -EREMOTE, "severd has not adopted %s again; its state is '%s' %s",
-                cluster_node_name(cluster, i), state, adopted_text(cluster, i, "problem"));
-    } while (pause_briefly(cluster));
-    return error_set(error, -ECANCELED, "interrupted");
-}
-
-static int start_node(struct real_cluster *cluster, size_t i, struct error *error)
-{
-    struct runtime_state state;
-    cluster->adopted->nodes[i].devices = 0;
-    int code = ask(cluster, i, RUNTIME_START, &state, error);
-    if (code == 0)
-        code = await_adoption(cluster, i, state.pid, error);
-    if (code == 0)
+    struct adopted_node *node = &cluster->adopted->nodes[i];
+    int code = adopted_refresh(cluster, error);
+    if (code < 0)
+        return code;
+    const char *state = adopted_text(cluster, i, "state");
+    if (adopted_pid(cluster, i) == node->started_pid && strcmp(state, "adopted") == 0) {
+        node->started_pid = 0;
+        node->devices = 0;
         code = site_take(cluster, i, error);
-    if (code == 0)
-        cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
+        if (code == 0)
+            cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
+        return code;
+    }
+    if (kill(node->started_pid, 0) < 0 && errno == ESRCH)
+        return error_set(error, -ECHILD,
+                         "%s exited immediately after it was started: see the logs of container %s",
+                         cluster_node_name(cluster, i), node->container.name);
+    if (strcmp(state, "failed") == 0 || monotonic_now_ns() >= node->deadline_ns)
+        return error_set(error, -EREMOTE, "severd has not adopted %s again; its state is '%s' %s",
+                         cluster_node_name(cluster, i), state, adopted_text(cluster, i, "problem"));
+    return -EAGAIN;
+}
+
+/* Collects the result of the last request, and sends the next one that the action needs. */
+static int advance(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                   struct error *error)
+{
+    struct adopted_node *node = &cluster->adopted->nodes[i];
+    struct runtime_state state = {0};
+    int code = collect(cluster, i, false, &state, error);
+    if (code < 0)
+        return code;
+    snprintf(cluster->nodes[i].evidence, sizeof(cluster->nodes[i].evidence),
+             "the container runtime reports that container %s %s", node->container.name,
+             runtime_describe(&state));
+    if (node->verb == RUNTIME_INSPECT && state.pid)
+        return adopted_blame_restart(cluster, i, error);
+    if (node->verb == RUNTIME_START) {
+        node->started_pid = state.pid;
+        node->deadline_ns = monotonic_now_ns() + ADOPTION_PATIENCE_NS;
+    } else if (node->verb == RUNTIME_UNPAUSE && action != EXPERIMENT_RESUME) {
+        request(cluster, i, RUNTIME_KILL);
+    } else if (action == EXPERIMENT_RESTART) {
+        request(cluster, i, RUNTIME_START);
+    } else {
+        return 0;
+    }
+    return -EAGAIN;
+}
+
+static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                    struct error *error)
+{
+    struct adopted_node *node = &cluster->adopted->nodes[i];
+    int code = node->started_pid ? -EAGAIN : advance(cluster, i, action, error);
+    if (node->started_pid)
+        code = poll_adoption(cluster, i, error);
+    node->is_changing = code < 0;
     return code;
 }
 
 const struct nodes nodes_adopted = {
     .prepare = prepare,
     .unable = unable,
-    .kill = kill_node,
-    .pause = pause_node,
-    .resume = resume_node,
-    .start = start_node,
+    .begin = begin,
+    .complete = complete,
     .has_ended = has_ended,
 };

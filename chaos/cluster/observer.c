@@ -11,6 +11,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "chaos/cluster/internal.h"
 #include "chaos/driver/driver.h"
 #include "proxy/base/monotonic.h"
 
@@ -65,9 +66,14 @@ static void look(struct watched *self, void *client)
 {
     struct observer *observer = self->observer;
     struct text info = {0};
+    _Atomic uint64_t *unanswered_ns = &observer->cluster->nodes[self->node].unanswered_ns;
     int code = -ENOTCONN;
+    if (!atomic_load(unanswered_ns))
+        atomic_store(unanswered_ns, monotonic_now_ns());
     if (cluster_node_state(observer->cluster, self->node) != CLUSTER_DOWN)
         code = observer->driver->read_status(client, monotonic_now_ns() + SILENCE_NS, &info);
+    if (code != -ETIMEDOUT)
+        atomic_store(unanswered_ns, 0);
     if (code == 0)
         digest(self, &info);
     else if (code !=

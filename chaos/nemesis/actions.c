@@ -195,6 +195,21 @@ static const struct {
     [EXPERIMENT_RESTART] = {"restarted", DOWN | RUNNING | PAUSED, false},
 };
 
+/* Until a slow signal is confirmed, its node counts for its side but may have stopped. */
+static bool is_stopping_slowly(const struct nemesis *nemesis)
+{
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        if (!nemesis->nodes[i].unconfirmed)
+            continue;
+        enum experiment_action action =
+            nemesis->records[nemesis->nodes[i].process_record].step->action;
+        if (action == EXPERIMENT_STOP ||
+            (signals[action].stops && nemesis->setup.cluster.signals_are_slow))
+            return true;
+    }
+    return false;
+}
+
 static int send_signal(struct play *play, struct error *error)
 {
     static const char *const states[] = {"down", "running", "paused"};
@@ -216,13 +231,9 @@ static int send_signal(struct play *play, struct error *error)
         node->unconfirmed = true;
         node->signalled_ns = nemesis_now(nemesis);
     }
-    /* Until a slow signal is confirmed, the node counts for its side but may have stopped. */
-    if (action == EXPERIMENT_STOP ||
-        (signals[action].stops && nemesis->setup.cluster.signals_are_slow)) {
-        nemesis->state.changing = true;
+    nemesis->state.changing = is_stopping_slowly(nemesis);
+    if (nemesis->state.changing)
         periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
-        nemesis->state.changing = false;
-    }
     return nemesis->cluster->signal(nemesis->context, play->step, play->record->nodes, error);
 }
 
@@ -239,8 +250,11 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
     nemesis->state.alive[node] = action == EXPERIMENT_RESUME;
     nemesis->state.restarting[node] = action == EXPERIMENT_RESTART;
     nemesis->state.exit[node] = CHECK_EXIT_NONE;
-    nemesis_state_changed(nemesis,
-                          signals[action].stops ? effect_ns : nemesis->nodes[node].signalled_ns);
+    nemesis->state.changing = is_stopping_slowly(nemesis);
+    /* The containers of one step share one period of change, which ends with the last of them. */
+    if (!nemesis->state.changing || !nemesis->setup.cluster.signals_are_slow)
+        nemesis_state_changed(nemesis, signals[action].stops ? effect_ns
+                                                             : nemesis->nodes[node].signalled_ns);
     if (action == EXPERIMENT_RESTART) {
         record->proof = record->proof == NEMESIS_UNPROVED ? NEMESIS_UNPROVED : NEMESIS_PENDING;
         return;

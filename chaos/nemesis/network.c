@@ -113,9 +113,10 @@ static void note_change(struct nemesis *nemesis, const struct cluster_change *ch
 {
     size_t kept = 0;
     if (change->removed_count) {
-        nemesis->state.changing = change->added_count > 0;
+        bool was_changing = nemesis->state.changing;
+        nemesis->state.changing |= change->added_count > 0;
         nemesis_state_changed(nemesis, asked_ns);
-        nemesis->state.changing = false;
+        nemesis->state.changing = was_changing;
     }
     for (size_t i = 0; i < nemesis->rule_count; i++) {
         struct nemesis_rule *rule = &nemesis->rules[i];

@@ -177,6 +177,28 @@ static void an_interrupted_run_heals_while_its_engine_hangs(void **state)
     expect_whole();
 }
 
+/* The engine answers neither request before it has both, and before the cut has been healed. */
+static void containers_change_together_and_hold_back_no_end(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    shell("cd $ENGINE; mkfifo asked-2 asked-3 answer-2 answer-3; echo ': >asked-$n; : <answer-$n' "
+          "| tee before-pause >before-kill");
+    begin(&child, "together", "shop",
+          ENDLESS "timeline: [{at: 1ms, cut: 'n1<->host', name: c, for: 200ms}, "
+                  "{at: 1ms, pause: n2}, {at: 1ms, kill: n3}]\n");
+    shell("cd $ENGINE; : <asked-3; : <asked-2");
+    await_line(&child, "heal c");
+    shell("cd $ENGINE; rm before-pause before-kill; : >answer-3");
+    await_line(&child, "container shop-3 has ended");
+    shell(": >$ENGINE/answer-2");
+    await_line(&child, "container shop-2 is paused");
+    kill(child.pid, SIGTERM);
+    expect_end(&child, 128 + SIGTERM, "interrupted");
+    expect_whole();
+}
+
 #define PAUSE "{at: 1ms, pause: n3}"
 #define BRIEFLY LOAD "duration: 100ms\nexpect: [linearizable]\n"
 
@@ -225,12 +247,14 @@ static void a_server_that_a_script_starts_again_is_no_pass(void **state)
                        "no step of the timeline caused this: n2 had a process crash: raftkv");
 }
 
+/* The step `run` keeps the restart from overtaking the pause. */
 static void what_others_do_to_a_node_is_no_pass(void **state)
 {
     (void)state;
     start_cluster("");
     expect_no_pass("shop",
-                   BRIEFLY "timeline: [{at: 1ms, kill: n2}, " PAUSE ", {at: 1ms, restart: n2}]\n",
+                   BRIEFLY "timeline: [{at: 0s, kill: n2}, " PAUSE
+                           ", {at: 2ms, run: 'true'}, {at: 2ms, restart: n2}]\n",
                    "podman container start -- 2", "n2 exited and is running again");
     expect_no_pass("shop", ENDLESS "timeline: [" PAUSE "]\n", "ip link delete v2",
                    "n2 was disconnected from a network");
@@ -312,6 +336,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(after_kill_9_the_cluster_is_whole),
         cmocka_unit_test(what_can_not_be_undone_is_told),
         cmocka_unit_test(an_interrupted_run_heals_while_its_engine_hangs),
+        cmocka_unit_test(containers_change_together_and_hold_back_no_end),
         cmocka_unit_test(a_node_that_ends_by_itself_is_no_pass),
         cmocka_unit_test(a_server_that_a_script_starts_again_is_no_pass),
         cmocka_unit_test(what_others_do_to_a_node_is_no_pass),

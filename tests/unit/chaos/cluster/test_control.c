@@ -1,0 +1,52 @@
+/* Tests the query for the leader on a cluster whose network only counts the attempts to enter it. */
+#include "tests/lib/test.h"
+
+#include <errno.h>
+
+#include "chaos/cluster/control.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/network.h"
+#include "chaos/nemesis/cluster.h"
+
+static unsigned attempts;
+
+static int count_attempt(const struct real_cluster *cluster, size_t node, struct error *error)
+{
+    (void)cluster;
+    (void)node;
+    (void)error;
+    attempts++;
+    return -ESRCH;
+}
+
+static void a_node_that_is_known_to_be_silent_is_not_asked(void **state)
+{
+    (void)state;
+    static struct cluster_control control;
+    static struct experiment experiment;
+    struct network network = {.go_to_node = count_attempt};
+    struct cluster_node node = {0};
+    struct real_cluster real = {.experiment = &experiment, .network = &network, .nodes = &node};
+    struct cluster cluster = cluster_control_open(&control, &real);
+    uint64_t term, future_ns = monotonic_now_ns() + 3600 * NS_PER_S;
+    const struct {
+        uint64_t unanswered_ns, since_ns;
+        unsigned attempts;
+    } cases[] = {{0, 1, 1}, {1, 1, 0}, {future_ns, 1, 1}, {1, future_ns, 1}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        node.unanswered_ns = cases[i].unanswered_ns;
+        node.since_ns = cases[i].since_ns;
+        attempts = 0;
+        assert_false(cluster.operations->leads(cluster.context, 0, &term));
+        assert_int_equal(attempts, cases[i].attempts);
+    }
+    cluster_control_free(&control);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_that_is_known_to_be_silent_is_not_asked),
+    };
+    return cmocka_run_group_tests_name("control", tests, NULL, NULL);
+}
