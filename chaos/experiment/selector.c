@@ -215,7 +215,8 @@ int reader_read_nodes(const struct reader *reader, const struct document_node *n
                       struct experiment_step *step)
 {
     bool list = node->kind == DOCUMENT_LIST;
-    int result = list ? reader_check_list(reader, node, "the nodes", 1, EXPERIMENT_NODES_MAX) : 0;
+    int result =
+        list ? reader_check_list(reader, node, "the list of nodes", 1, EXPERIMENT_NODES_MAX) : 0;
     add_group(step);
     for (size_t i = 0; !result && i < (list ? node->count : 1); i++) {
         const struct document_node *item = list ? node->items[i] : node;

@@ -188,6 +188,21 @@ static bool is_due(const struct nemesis *nemesis, uint64_t at_ns)
     return nemesis_now(nemesis) >= nemesis->origin_ns + at_ns;
 }
 
+/* A node is down until its restart is complete, so a word such as `all` would skip it. */
+static bool awaits_restart(const struct nemesis *nemesis, const struct experiment_step *step)
+{
+    bool has_word = false;
+    if (step_changes_network(step->action) || step_ends_fault(step))
+        return false;
+    for (unsigned kind = EXPERIMENT_NODE_LEADER; kind < EXPERIMENT_NODE_OUTSIDE; kind++)
+        has_word |= step_uses(step, (enum experiment_selector_kind)kind);
+    for (size_t i = nemesis->completed; has_word && i < nemesis->played; i++) {
+        if (!nemesis->records[i].done_ns && nemesis->records[i].step->action == EXPERIMENT_RESTART)
+            return true;
+    }
+    return false;
+}
+
 /* Begins the first step of the queue. Returns -EAGAIN if there is none or it has to wait. */
 static int begin_first(struct nemesis *nemesis, struct error *error)
 {
@@ -203,6 +218,8 @@ static int begin_first(struct nemesis *nemesis, struct error *error)
         nemesis->next_proof_ns = 0;
         return -EAGAIN;
     }
+    if (awaits_restart(nemesis, record->step))
+        return -EAGAIN;
     uint64_t now_ns = nemesis_now(nemesis);
     uint64_t within_ns = nemesis->setup.experiment->cluster.ready_within_ns;
     record->began_ns = record->began_ns ? record->began_ns : now_ns;

@@ -129,7 +129,8 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
         return nodes & ~leader_of(view);
     if (kind == EXPERIMENT_NODE_REST && step->group_count == 1 && step->groups[0].count == 1)
         return nodes & resolver->before->rest;
-    if (kind == EXPERIMENT_NODE_ALL && step->action == EXPERIMENT_RESTART)
+    /* A new command is meant for every node, and not only for those that are down. */
+    if (kind == EXPERIMENT_NODE_ALL && step->action == EXPERIMENT_RESTART && !step->command.count)
         return nodes & ~view->running & ~view->paused;
     return nodes;
 }

@@ -1,4 +1,4 @@
-/* Tests the query for the leader on a cluster whose network only counts the attempts to enter it. */
+/* Tests the query for the leader on a network that only counts the attempts to enter it. */
 #include "tests/lib/test.h"
 
 #include <errno.h>

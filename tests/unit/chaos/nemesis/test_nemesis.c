@@ -110,7 +110,7 @@ static int send_signal(void *context, const struct experiment_step *step, const 
         text_append(&fake->calls, " n%zu", i + 1);
         fake->signalled_ms[i] = fake->now_ms;
         fake->states[i] = step->action == EXPERIMENT_PAUSE ? CLUSTER_PAUSED : CLUSTER_DOWN;
-        fake->states[i] = step_ends_fault(step) ? CLUSTER_RUNNING : fake->states[i];
+        fake->states[i] = step->action == EXPERIMENT_RESUME ? CLUSTER_RUNNING : fake->states[i];
     }
     return 0;
 }
@@ -118,8 +118,10 @@ static int send_signal(void *context, const struct experiment_step *step, const 
 static int confirm(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error)
 {
-    const struct fake *fake = context;
+    struct fake *fake = context;
     (void)error;
+    if (step->action == EXPERIMENT_RESTART)
+        fake->states[node] = CLUSTER_RUNNING;
     text_append(&outcome->evidence, "evidence of n%zu", node + 1);
     return step_ends_fault(step) || fake->now_ms >= fake->signalled_ms[node] + fake->confirm_ms
                ? 0
@@ -258,6 +260,25 @@ static void steps_of_one_instant_happen_together(void **state)
                  "1000 pause n1; 1000 pause n2; 1000 kill n3; 1060 restart n3", 10000);
 }
 
+static void a_word_includes_a_node_that_restarts_at_the_same_instant(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){0}, "{at: 1s, kill: n1, for: 1s}, {at: 2s, pause: all}",
+                 "1000 kill n1; 2000 restart n1; 2000 pause n1 n2 n3", 10000);
+}
+
+static void a_node_that_is_stopping_is_a_fault_after_other_faults_have_ended(void **state)
+{
+    (void)state;
+    struct fake fake = {.confirm_ms = 3000};
+    assert_int_equal(play(&fake, "{at: 1s, isolate: n1, for: 2s}, {at: 2s, stop: n2}"), 0);
+    const struct periods *periods = nemesis_periods(fake.nemesis);
+    for (size_t i = 1; i < periods->count; i++)
+        assert_true(periods->items[i].faulty);
+    assert_false(periods->items[periods->count - 1].changing);
+    forget(&fake);
+}
+
 static void a_late_step_keeps_the_length_of_its_fault(void **state)
 {
     (void)state;
@@ -379,6 +400,8 @@ int main(void)
         cmocka_unit_test(an_end_is_a_record_of_its_own),
         cmocka_unit_test(an_end_leaves_later_faults_alone),
         cmocka_unit_test(steps_of_one_instant_happen_together),
+        cmocka_unit_test(a_word_includes_a_node_that_restarts_at_the_same_instant),
+        cmocka_unit_test(a_node_that_is_stopping_is_a_fault_after_other_faults_have_ended),
         cmocka_unit_test(a_late_step_keeps_the_length_of_its_fault),
         cmocka_unit_test(a_waiting_step_holds_back_no_end),
         cmocka_unit_test(an_end_stays_behind_a_step_that_redefines_its_word),

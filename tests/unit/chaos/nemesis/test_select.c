@@ -83,6 +83,7 @@ static void words_select_what_the_reference_says(void **state)
         {"pause: all", "n3,n4,n5", 1, 2},
         {"resume: all", "n2", 1, 2},
         {"restart: all", "n1", 1, 2},
+        {"restart: {node: all, command: x}", "n1,n2,n3,n4,n5", 1, 2},
         {"restart: leader", "n3", 0, 0},
         {"kill: follower", "n5", 3, 8},
         {"isolate: leader; pause: rest", "n1,n2,n4,n5", 0, 0},
