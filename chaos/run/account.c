@@ -164,11 +164,6 @@ struct kind_check {
 static int check_kind(const void *context, const struct experiment_step *step, struct error *error)
 {
     const struct kind_check *check = context;
-    if (check->cluster && step->action == EXPERIMENT_CLOCK &&
-        !cluster_can_shift_clocks(check->cluster))
-        return error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
-                            "'clock' can't be injected here: severd's clock library is missing "
-                            "(see severctl doctor)");
     return check_step(check->account, check->cluster, step, error);
 }
 

@@ -211,6 +211,43 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
     return code == 0 && made ? wait_until_ready(run, true, deadline_ns, error) : code;
 }
 
+/* Only a running process shows whether its clock can be shifted. */
+static int check_clocks(const void *context, const struct experiment_step *step,
+                        struct error *error)
+{
+    const struct run *run = context;
+    struct text evidence = {0};
+    int code = 0;
+    for (size_t i = 0; step->action == EXPERIMENT_CLOCK && code == 0 && i < step->groups->count;
+         i++) {
+        const char *name = step->groups->members[i].name;
+        text_clear(&evidence);
+        if (!cluster_reads_clock(run->cluster,
+                                 cluster_find_node(&run->account.experiment.cluster, name),
+                                 &step->except, &evidence))
+            code = error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
+                                "'clock' can't be injected into %s: %s", name, text_get(&evidence));
+    }
+    text_free(&evidence);
+    return code;
+}
+
+/* Settles the kinds of the random nemesis, and prints them. */
+static int choose_kinds(struct run *run, struct error *error)
+{
+    struct experiment *experiment = &run->account.experiment;
+    struct text kinds = {0};
+    int code = nemesis_check_kinds(experiment, check_clocks, run, error);
+    for (enum nemesis_kind kind = 0; code == 0 && kind < NEMESIS_KINDS; kind++)
+        if (experiment->nemesis.kinds >> kind & 1)
+            text_append(&kinds, "%s%s", kinds.length ? ", " : "", nemesis_kind_name(kind));
+    if (kinds.length)
+        event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+                      "the random nemesis draws from these faults: %s", text_get(&kinds));
+    text_free(&kinds);
+    return code;
+}
+
 static int bring_up(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->account.experiment;
@@ -256,6 +293,8 @@ static int bring_up(struct run *run, struct error *error)
     fill_workload_setup(run);
     if (code == 0)
         code = prepare_load(run, deadline_ns, error);
+    if (code == 0)
+        code = choose_kinds(run, error);
     cluster_warn_of_shared_files(run->cluster, &run->account.report.warnings);
     if (code == 0)
         event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,

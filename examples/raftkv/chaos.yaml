@@ -23,6 +23,7 @@ workload:
   clients: 10
   keys: 2
   rate: 200
+  mix: {read: 3, write: 5, cas: 2}  # many writes, so that followers can fall far behind
   timeout: 300ms
 nemesis:
   interval: 500ms           # a little longer than raftkv's election timeout
