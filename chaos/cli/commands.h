@@ -15,6 +15,7 @@ int report_command(int argc, char **argv);
 int diff_command(int argc, char **argv);
 int lesson_command(int argc, char **argv);
 int wrap_command(int argc, char **argv);
+int with_command(int argc, char **argv); /* returns the exit code of the command that it runs */
 int init_command(int argc, char **argv);
 int maelstrom_command(int argc, char **argv); /* uses Maelstrom's exit codes */
 int maelstrom_serve(struct error *error);     /* returns 0 or -errno */

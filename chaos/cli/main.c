@@ -25,6 +25,7 @@ static const struct subcommand {
     {"report", report_command, "rebuild the HTML report of a run"},
     {"diff", diff_command, "compare two runs"},
     {"lesson", lesson_command, "learn about network partitions from guided experiments"},
+    {"with", with_command, "run your own tests with faults between them and their services"},
     {"wrap", wrap_command, "start any cluster in a lab, where you inject faults by hand"},
     {"init", init_command, "write a first experiment for your own cluster"},
     {"maelstrom", maelstrom_command, "test nodes that were written for Maelstrom"},
@@ -61,7 +62,10 @@ static const char *advice_for(const char *word)
 
 int main(int argc, char **argv)
 {
-    wire_token_forget(); /* The system under test must not be able to control a severd. */
+    /* The system under test must not be able to control a severd. `sever wrap` first gives the
+     * token to its own. */
+    if (argc < 2 || strcmp(argv[1], "wrap") != 0)
+        wire_token_forget();
     kernel_let_libc_fall_back();
     if (argc < 2) {
         print_usage(stderr);

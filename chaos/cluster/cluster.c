@@ -63,11 +63,13 @@ static int wait_for_severd(struct real_cluster *cluster, struct error *error)
     }
 }
 
-/* severd serves nobody in a node's network, where threads of ours are now and then: a token lets
- * them in. */
+/* severd requires a token of requests from a node's network, where some of our threads run. Only
+ * `sever wrap` has kept the user's own token in the environment until now. */
 static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
 {
-    int code = wire_token_make(token, error);
+    int code = wire_token_find(token, error);
+    if (code == 0 && !token[0])
+        code = wire_token_make(token, error);
     return code < 0 || setenv("SEVER_TOKEN", token, 1) == 0 ? code : -errno;
 }
 

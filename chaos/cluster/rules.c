@@ -42,9 +42,9 @@ void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bo
     }
 }
 
-static int get(struct real_cluster *cluster, const char *path, json_t **answer, struct error *error)
+static int get(struct wire_client *client, const char *path, json_t **answer, struct error *error)
 {
-    return wire_client_request(cluster->client, "GET", path, NULL, answer, error);
+    return wire_client_request(client, "GET", path, NULL, answer, error);
 }
 
 /* Returns the names that one end of a partition's link stands for. */
@@ -60,7 +60,7 @@ static json_t *list_names(const struct real_cluster *cluster, const struct clust
     return names;
 }
 
-/* Adds the links of the nodes' clients to a partition, and gives each link its counters. */
+/* Adds the links of the nodes' clients to a partition. */
 static void expand_partition(const struct real_cluster *cluster, struct cluster_rule *rule)
 {
     for (size_t i = 0, count = rule->partition.link_count; i < count; i++) {
@@ -74,6 +74,10 @@ static void expand_partition(const struct real_cluster *cluster, struct cluster_
         json_decref(from);
         json_decref(to);
     }
+}
+
+static void add_counters(struct cluster_rule *rule)
+{
     rule->link_count = rule->partition.link_count;
     rule->links = memory_allocate_zeroed(rule->link_count, sizeof(*rule->links));
     for (size_t i = 0; i < rule->link_count; i++) {
@@ -82,18 +86,18 @@ static void expand_partition(const struct real_cluster *cluster, struct cluster_
     }
 }
 
-static int replace_ruleset(struct real_cluster *cluster, const struct cluster_change *change,
+static int replace_ruleset(struct wire_client *client, const struct cluster_change *change,
                            struct error *error)
 {
     struct ruleset ruleset = {0};
     json_t *current = NULL, *next = NULL;
-    int code = get(cluster, "/v1/ruleset", &current, error);
+    int code = get(client, "/v1/ruleset", &current, error);
     if (code == 0)
         code = wire_decode_ruleset(current, &ruleset, error);
     if (code == 0) {
         cluster_change_apply(change, &ruleset);
         next = wire_encode_ruleset(&ruleset);
-        code = wire_client_request(cluster->client, "PUT", "/v1/ruleset", next, NULL, error);
+        code = wire_client_request(client, "PUT", "/v1/ruleset", next, NULL, error);
     }
     ruleset_free(&ruleset);
     json_decref(current);
@@ -102,12 +106,12 @@ static int replace_ruleset(struct real_cluster *cluster, const struct cluster_ch
 }
 
 /* Returns how many packets or chunks the faults of a rule have affected, and where they apply. */
-static int count_affected(struct real_cluster *cluster, const struct cluster_rule *rule,
+static int count_affected(struct wire_client *client, const struct cluster_rule *rule,
                           uint64_t *affected, struct text *applied, struct error *error)
 {
     json_t *answer = NULL, *fault;
     size_t k;
-    int code = get(cluster, "/v1/faults", &answer, error);
+    int code = get(client, "/v1/faults", &answer, error);
     json_array_foreach(json_object_get(answer, "faults"), k, fault)
     {
         const char *name = json_string_value(json_object_get(fault, "name"));
@@ -136,20 +140,20 @@ static bool replaces(const struct cluster_change *change, const struct cluster_r
 
 /* The baseline of bytes and drops is taken just before the change, and that of connections just
  * after it. A connection that was open at the cut counts as held at once, which proves nothing. */
-int cluster_change_rules(struct real_cluster *cluster, const struct cluster_change *change,
-                         struct error *error)
+int rules_change(struct wire_client *client, const struct cluster_change *change,
+                 struct error *error)
 {
     json_t *before = NULL, *after = NULL;
     bool cuts = false;
     for (size_t i = 0; i < change->added_count; i++) {
-        expand_partition(cluster, change->added[i]);
+        add_counters(change->added[i]);
         cuts |= change->added[i]->link_count > 0;
     }
-    int code = cuts ? get(cluster, "/v1/links", &before, error) : 0;
+    int code = cuts ? get(client, "/v1/links", &before, error) : 0;
     for (int i = 0; i < REPLACE_ATTEMPTS && code == (i ? -ESTALE : 0); i++)
-        code = replace_ruleset(cluster, change, error);
+        code = replace_ruleset(client, change, error);
     if (code == 0 && cuts)
-        code = get(cluster, "/v1/links", &after, error);
+        code = get(client, "/v1/links", &after, error);
     for (size_t i = 0; code == 0 && i < change->added_count; i++) {
         struct cluster_rule *rule = change->added[i];
         struct text applied = {0};
@@ -158,7 +162,7 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
         for (size_t k = 0; k < rule->link_count; k++)
             rule->links[k].before.held_connections = rule->links[k].now.held_connections;
         if (replaces(change, rule))
-            code = count_affected(cluster, rule, &rule->affected_before, &applied, error);
+            code = count_affected(client, rule, &rule->affected_before, &applied, error);
         text_free(&applied);
     }
     json_decref(before);
@@ -167,16 +171,16 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
 }
 
 /* On routes, only loss acts on packets. */
-static int measure_faults(struct real_cluster *cluster, const struct cluster_rule *rule,
-                          struct text *evidence, struct error *error)
+static int measure_faults(struct wire_client *client, bool on_routes,
+                          const struct cluster_rule *rule, struct text *evidence,
+                          struct error *error)
 {
     static const char *const units[2][2] = {{"packets", "packet"},
                                             {"chunks or connections", "chunk or connection"}};
-    bool streams = cluster->experiment->cluster.network == EXPERIMENT_ROUTES &&
-                   rule->faults[0].type != RULESET_LOSS;
+    bool streams = on_routes && rule->faults[0].type != RULESET_LOSS;
     uint64_t affected = 0;
     struct text applied = {0};
-    int code = count_affected(cluster, rule, &affected, &applied, error);
+    int code = count_affected(client, rule, &affected, &applied, error);
     affected = affected > rule->affected_before ? affected - rule->affected_before : 0;
     text_append(evidence, "affected %llu %s; the fault applies to %s", (unsigned long long)affected,
                 units[streams][affected == 1], applied.length ? text_get(&applied) : "nothing");
@@ -184,15 +188,30 @@ static int measure_faults(struct real_cluster *cluster, const struct cluster_rul
     return code < 0 ? code : affected > 0;
 }
 
-int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
-                         struct text *evidence, struct error *error)
+int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rule *rule,
+                  struct text *evidence, struct error *error)
 {
     json_t *links = NULL;
     if (rule->fault_count)
-        return measure_faults(cluster, rule, evidence, error);
-    int code = get(cluster, "/v1/links", &links, error);
+        return measure_faults(client, on_routes, rule, evidence, error);
+    int code = get(client, "/v1/links", &links, error);
     proof_read_links(links, rule->links, rule->link_count, false);
     proof_describe_links(rule->links, rule->link_count, evidence);
     json_decref(links);
     return code < 0 ? code : proof_count_effective(rule->links, rule->link_count) > 0;
+}
+
+int cluster_change_rules(struct real_cluster *cluster, const struct cluster_change *change,
+                         struct error *error)
+{
+    for (size_t i = 0; i < change->added_count; i++)
+        expand_partition(cluster, change->added[i]);
+    return rules_change(cluster->client, change, error);
+}
+
+int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
+                         struct text *evidence, struct error *error)
+{
+    bool on_routes = cluster->experiment->cluster.network == EXPERIMENT_ROUTES;
+    return rules_measure(cluster->client, on_routes, rule, evidence, error);
 }

@@ -10,6 +10,12 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
 int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
                          struct text *evidence, struct error *error);
 
+/* These do the same with any severd, for nodes that have no clients. */
+int rules_change(struct wire_client *client, const struct cluster_change *change,
+                 struct error *error);
+int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rule *rule,
+                  struct text *evidence, struct error *error);
+
 /* Fills `now` of each link from the response to GET /v1/links, and `before` too for a baseline.
  * Links that the response lacks keep their values. */
 void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bool baseline);

@@ -140,7 +140,7 @@ static void accept_waiting(int listener)
             poll(NULL, 0, ACCEPT_RETRY_MS); /* no descriptors: the backlog pushes back */
         if (fd < 0)
             return;
-        lab_relay_begin(fd);
+        lab_relay_begin(fd, NULL);
     }
 }
 

@@ -31,11 +31,13 @@ struct flow {
 };
 
 struct relay {
-    struct flow out, in; /* of the node, and into it */
-    bool broken;         /* one end has been reset */
+    struct flow out, in;        /* of the node, and into it */
+    struct address destination; /* It is unset for the same port of the loopback. */
+    bool broken;                /* one end has been reset */
 };
 
 static atomic_uint sending; /* relays whose flow out of the node has not ended */
+static atomic_uint open_relays;
 static atomic_flag shown = ATOMIC_FLAG_INIT;
 static int unprepared; /* -errno: nothing is dialled */
 
@@ -53,12 +55,9 @@ static void set_options(int fd)
     set_whole(fd, false);
 }
 
-static int dial(bool ipv6, uint16_t port)
+static int dial_address(struct address address)
 {
-    struct address address;
     int on = 1;
-    address_parse_host(ipv6 ? "::1" : "127.0.0.1", &address, NULL);
-    address_set_port(&address, port);
     if (unprepared)
         return unprepared;
     int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -71,6 +70,14 @@ static int dial(bool ipv6, uint16_t port)
     int result = -errno;
     close(fd);
     return result;
+}
+
+static int dial(bool ipv6, uint16_t port)
+{
+    struct address address;
+    address_parse_host(ipv6 ? "::1" : "127.0.0.1", &address, NULL);
+    address_set_port(&address, port);
+    return dial_address(address);
 }
 
 /* The client is connected already, and won't try localhost's other address: that is done for it. */
@@ -149,12 +156,14 @@ static void close_relay(struct relay *relay)
         close(relay->out.to);
     end_flow(relay, &relay->out);
     free(relay);
+    atomic_fetch_sub(&open_relays, 1);
 }
 
 static void *run(void *context)
 {
     struct relay *relay = context;
-    relay->out.to = relay->in.from = dial_for(relay->out.from);
+    relay->out.to = relay->in.from =
+        relay->destination.length ? dial_address(relay->destination) : dial_for(relay->out.from);
     while (relay->out.to >= 0 && !(relay->out.ended && relay->in.ended)) {
         struct pollfd polled[] = {awaited_by(&relay->out), awaited_by(&relay->in)};
         poll(polled, 2, -1);
@@ -170,18 +179,28 @@ void lab_relay_prepare(void)
     unprepared = unshare(CLONE_FILES) ? -errno : 0;
 }
 
-void lab_relay_begin(int accepted)
+void lab_relay_begin(int accepted, const struct address *destination)
 {
     pthread_t thread;
     struct relay *relay = memory_allocate_zeroed(1, sizeof(*relay));
     relay->out.from = relay->in.to = accepted;
     relay->out.to = -1;
     set_options(accepted);
+    if (destination)
+        relay->destination = *destination;
     atomic_fetch_add(&sending, 1);
+    atomic_fetch_add(&open_relays, 1);
     if (pthread_create(&thread, NULL, run, relay))
         close_relay(relay);
     else
         pthread_detach(thread);
+}
+
+void lab_relay_await_closed(uint64_t patience_ns)
+{
+    uint64_t end_ns = monotonic_now_ns() + patience_ns;
+    while (atomic_load(&open_relays) > 0 && monotonic_now_ns() < end_ns)
+        poll(NULL, 0, 1);
 }
 
 void lab_relay_drain(void)

@@ -1,15 +1,22 @@
-/* Relays connections from a node's loopback to the same port on this process's loopback. A FIN is
- * forwarded as a FIN, and an RST as an RST. */
+/* Relays connections from a lab node to this process's network. A FIN is forwarded as a FIN, and an
+ * RST as an RST. */
 #ifndef SEVER_CTL_LAB_RELAY_H
 #define SEVER_CTL_LAB_RELAY_H
 
-/* First, on the thread that accepts, which is not the process's first. */
+#include <stdint.h>
+
+#include "proxy/base/address.h"
+
+/* The thread that accepts calls this first. It must not be the process's main thread. */
 void lab_relay_prepare(void);
-/* Takes the socket, and relays on a thread of its own. It is reset when nobody listens here, and
- * standard error is told of the first. */
-void lab_relay_begin(int accepted);
-/* Waits until the node's ends have sent all, for up to 5 s; standard error is told of those that
- * have not, which the end of the process resets. */
+/* Takes over the socket, relays it on a thread of its own, and resets it if the destination does
+ * not accept. A NULL destination means the same port of the loopback, and the first failure is then
+ * reported on standard error. */
+void lab_relay_begin(int accepted, const struct address *destination);
+/* Waits for up to 5 s until the node's ends have sent everything, and reports on standard error how
+ * many have not. The end of the process resets those. */
 void lab_relay_drain(void);
+/* Waits for at most this time until both ends have closed every connection. */
+void lab_relay_await_closed(uint64_t patience_ns);
 
 #endif

@@ -20,11 +20,11 @@
 #include <unistd.h>
 
 #include "proxy/adopt/hook.h"
-#include "proxy/adopt/nft.h"
 #include "proxy/adopt/other_end.h"
 #include "proxy/adopt/space.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/log.h"
+#include "proxy/nft/nft.h"
 
 #include <linux/if_ether.h>
 #include <linux/netfilter.h>
@@ -134,7 +134,7 @@ static int write_table(struct table *table, const char *device, int index,
                        enum packet_direction direction)
 {
     uint32_t taken = hook_mark(index, direction, HOOK_TAKEN);
-    struct nft nft = {.table = table->name};
+    struct nft nft = {.table = table->name, .family = NFPROTO_NETDEV};
     snprintf(table->name, sizeof(table->name), "sever-%s-%d",
              direction == PACKET_OUT ? "out" : "in", index);
     nft_add_table(&nft);
@@ -246,7 +246,7 @@ static int create(const struct hook_request *request, struct hook **out, struct 
 static void set_addresses(struct hook *base, const struct packet_cables *cables)
 {
     const struct table *table = &((struct nftables_hook *)base)->tables[PACKET_OUT];
-    struct nft nft = {.table = table->name};
+    struct nft nft = {.table = table->name, .family = NFPROTO_NETDEV};
     nft_refill_set(&nft, "known");
     for (size_t i = 0; i < cables->count; i++)
         nft_element(&nft, hook_known_mac(cables, i), FRAME_MAC);

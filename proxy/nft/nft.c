@@ -1,5 +1,5 @@
 /* The buffer always has room for the longest message, so adding an attribute cannot fail. */
-#include "proxy/adopt/nft.h"
+#include "proxy/nft/nft.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -27,8 +27,7 @@ static void end_message(struct nft *nft)
 
 static void begin_message(struct nft *nft, int type, int flags)
 {
-    struct nfgenmsg head = {.nfgen_family = NFPROTO_NETDEV,
-                            .res_id = htobe16(NFNL_SUBSYS_NFTABLES)};
+    struct nfgenmsg head = {.nfgen_family = nft->family, .res_id = htobe16(NFNL_SUBSYS_NFTABLES)};
     if (nft->message)
         end_message(nft);
     nft->message = memory_must(nlmsg_alloc_size(MESSAGE_BYTES));
@@ -78,21 +77,32 @@ static void put_data(struct nft *nft, int type, const void *value, size_t size)
     nla_nest_end(nft->message, data);
 }
 
-void nft_add_table(struct nft *nft)
+void nft_add_lasting_table(struct nft *nft)
 {
     begin(nft, NFT_MSG_NEWTABLE, NLM_F_CREATE | NLM_F_EXCL);
+}
+
+void nft_add_table(struct nft *nft)
+{
+    nft_add_lasting_table(nft);
     put_number(nft, NFTA_TABLE_FLAGS, NFT_TABLE_F_OWNER);
+}
+
+void nft_add_ip_chain(struct nft *nft, const char *name, const char *type, uint32_t hook,
+                      int priority)
+{
+    begin(nft, NFT_MSG_NEWCHAIN, NLM_F_CREATE);
+    nla_put_string(nft->message, NFTA_CHAIN_NAME, name);
+    nla_put_string(nft->message, NFTA_CHAIN_TYPE, type);
+    nft->list = nest(nft, NFTA_CHAIN_HOOK);
+    put_number(nft, NFTA_HOOK_HOOKNUM, hook);
+    put_number(nft, NFTA_HOOK_PRIORITY, (uint32_t)priority);
 }
 
 void nft_add_chain(struct nft *nft, const char *name, uint32_t hook, const char *device,
                    int priority)
 {
-    begin(nft, NFT_MSG_NEWCHAIN, NLM_F_CREATE);
-    nla_put_string(nft->message, NFTA_CHAIN_NAME, name);
-    nla_put_string(nft->message, NFTA_CHAIN_TYPE, "filter");
-    nft->list = nest(nft, NFTA_CHAIN_HOOK);
-    put_number(nft, NFTA_HOOK_HOOKNUM, hook);
-    put_number(nft, NFTA_HOOK_PRIORITY, (uint32_t)priority);
+    nft_add_ip_chain(nft, name, "filter", hook, priority);
     nla_put_string(nft->message, NFTA_HOOK_DEV, device);
 }
 
@@ -155,17 +165,23 @@ void nft_add_rule(struct nft *nft, const char *chain)
     nft->list = nest(nft, NFTA_RULE_EXPRESSIONS);
 }
 
-static void load_value(struct nft *nft, uint32_t value)
+static void load_bytes(struct nft *nft, uint32_t which, const void *value, size_t size)
 {
-    struct expression load = open_expression(nft, "immediate", NFTA_IMMEDIATE_DREG, NFT_REG_1);
-    put_data(nft, NFTA_IMMEDIATE_DATA, &value, sizeof(value));
+    struct expression load = open_expression(nft, "immediate", NFTA_IMMEDIATE_DREG, which);
+    put_data(nft, NFTA_IMMEDIATE_DATA, value, size);
     close_expression(nft, load);
 }
 
-static void move_frame(struct nft *nft, uint32_t offset, uint32_t size, int register_type)
+static void load_value(struct nft *nft, uint32_t value)
+{
+    load_bytes(nft, NFT_REG_1, &value, sizeof(value));
+}
+
+static void move_payload(struct nft *nft, uint32_t base, uint32_t offset, uint32_t size,
+                         int register_type)
 {
     struct expression payload = open_expression(nft, "payload", register_type, NFT_REG_1);
-    put_number(nft, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_LL_HEADER);
+    put_number(nft, NFTA_PAYLOAD_BASE, base);
     put_number(nft, NFTA_PAYLOAD_OFFSET, offset);
     put_number(nft, NFTA_PAYLOAD_LEN, size);
     close_expression(nft, payload);
@@ -173,12 +189,17 @@ static void move_frame(struct nft *nft, uint32_t offset, uint32_t size, int regi
 
 void nft_load_frame(struct nft *nft, uint32_t offset, uint32_t size)
 {
-    move_frame(nft, offset, size, NFTA_PAYLOAD_DREG);
+    move_payload(nft, NFT_PAYLOAD_LL_HEADER, offset, size, NFTA_PAYLOAD_DREG);
+}
+
+void nft_load_header(struct nft *nft, uint32_t base, uint32_t offset, uint32_t size)
+{
+    move_payload(nft, base, offset, size, NFTA_PAYLOAD_DREG);
 }
 
 void nft_store_frame(struct nft *nft, uint32_t offset, uint32_t size)
 {
-    move_frame(nft, offset, size, NFTA_PAYLOAD_SREG);
+    move_payload(nft, NFT_PAYLOAD_LL_HEADER, offset, size, NFTA_PAYLOAD_SREG);
 }
 
 static void move_meta(struct nft *nft, uint32_t key, int register_type)
@@ -246,6 +267,19 @@ void nft_forward(struct nft *nft, int device_index)
 {
     load_value(nft, (uint32_t)device_index);
     close_expression(nft, open_expression(nft, "fwd", NFTA_FWD_SREG_DEV, NFT_REG_1));
+}
+
+void nft_translate(struct nft *nft, uint32_t type, const void *host, size_t size, uint16_t port)
+{
+    const uint16_t port_bytes = htobe16(port);
+    load_bytes(nft, NFT_REG_1, host, size);
+    load_bytes(nft, NFT_REG_2, &port_bytes, sizeof(port_bytes));
+    struct expression nat = open_expression(nft, "nat", NFTA_NAT_REG_ADDR_MIN, NFT_REG_1);
+    put_number(nft, NFTA_NAT_TYPE, type);
+    put_number(nft, NFTA_NAT_FAMILY, nft->family);
+    if (port)
+        put_number(nft, NFTA_NAT_REG_PROTO_MIN, NFT_REG_2);
+    close_expression(nft, nat);
 }
 
 void nft_verdict(struct nft *nft, uint32_t verdict)

@@ -1,16 +1,17 @@
-/* Runs netlink transactions on one nftables table of the netdev family. libnftables would open its
- * own socket, but this socket must belong to another namespace and own the table. */
-#ifndef SEVER_ADOPT_NFT_H
-#define SEVER_ADOPT_NFT_H
+/* Runs netlink transactions on one nftables table. libnftables would open its own socket, but this
+ * socket may have to belong to another namespace and own the table. */
+#ifndef SEVER_NFT_NFT_H
+#define SEVER_NFT_NFT_H
 
 #include <stddef.h>
 #include <stdint.h>
 
 #include "proxy/base/text.h"
 
-/* Zero but for the table. */
+/* The caller sets the table and its family, and leaves the rest zero. */
 struct nft {
     const char *table;
+    uint8_t family; /* NFPROTO_ */
     struct text batch;
     struct nl_msg *message; /* the last one, which may still grow */
     struct nlattr *list;    /* its expressions or elements */
@@ -19,7 +20,12 @@ struct nft {
 /* All or nothing; frees what was written. 0 or -errno. fd: a NETLINK_NETFILTER socket. */
 int nft_commit(struct nft *nft, int fd);
 
-void nft_add_table(struct nft *nft); /* which goes with the socket */
+/* The kernel removes the first kind of table with the socket, and the second with the namespace. */
+void nft_add_table(struct nft *nft);
+void nft_add_lasting_table(struct nft *nft);
+/* Adds a chain of an IP family. Its type is "filter" or "nat". */
+void nft_add_ip_chain(struct nft *nft, const char *name, const char *type, uint32_t hook,
+                      int priority);
 void nft_add_chain(struct nft *nft, const char *name, uint32_t hook, const char *device,
                    int priority);
 /* Adds a set of devices or Ethernet addresses. Rules fill a set that has a timeout. */
@@ -32,6 +38,8 @@ void nft_element(struct nft *nft, const void *key, size_t size);
 void nft_add_rule(struct nft *nft, const char *chain);
 void nft_load_meta(struct nft *nft, uint32_t key); /* NFT_META_ */
 void nft_load_frame(struct nft *nft, uint32_t offset, uint32_t size);
+/* Loads from the network or transport header, as `base` (NFT_PAYLOAD_) says. */
+void nft_load_header(struct nft *nft, uint32_t base, uint32_t offset, uint32_t size);
 void nft_store_frame(struct nft *nft, uint32_t offset, uint32_t size);
 void nft_keep_bits(struct nft *nft, const void *mask, uint32_t size); /* of 4 bytes at most */
 void nft_if_equal(struct nft *nft, const void *value, uint32_t size);
@@ -40,6 +48,8 @@ void nft_if_in(struct nft *nft, const char *set);
 void nft_change_set(struct nft *nft, const char *set, uint32_t operation); /* NFT_DYNSET_OP_ */
 void nft_set_mark(struct nft *nft, uint32_t mark);
 void nft_forward(struct nft *nft, int device_index);
+/* Translates the source or destination (NFT_NAT_). A port of 0 keeps the packet's port. */
+void nft_translate(struct nft *nft, uint32_t type, const void *host, size_t size, uint16_t port);
 void nft_verdict(struct nft *nft, uint32_t verdict); /* NF_ */
 
 #endif

@@ -1,0 +1,140 @@
+/* The command line of `sever with`. It has an option for each fault type that has a severctl
+ * command, so a new type needs no change here. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cli/commands.h"
+#include "chaos/with/with.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/random.h"
+#include "proxy/fault/type.h"
+
+enum { OPTION_TEXT_MAX = 96, SEEDS = 1000000 };
+
+struct with_options {
+    struct with_plan plan;
+    bool has_seed;
+    struct option_value faults[WITH_FAULTS_MAX]; /* They are read when all ports are known. */
+    size_t fault_count;
+    struct option_row fault_rows[RULESET_FAULT_TYPES + 1];
+    char names[RULESET_FAULT_TYPES][OPTION_TEXT_MAX], values[RULESET_FAULT_TYPES][OPTION_TEXT_MAX];
+};
+
+static int read_port(const struct option_value *value)
+{
+    return with_plan_add_service(value->field, value->text, value->error);
+}
+
+static int read_nemesis(const struct option_value *value)
+{
+    *(bool *)value->field = strcmp(value->text, "random") == 0;
+    return *(bool *)value->field ? 0 : error_set(value->error, -EINVAL, "write --nemesis random");
+}
+
+static int note_fault(const struct option_value *value)
+{
+    struct with_options *options = value->target;
+    if (options->fault_count == WITH_FAULTS_MAX)
+        return error_set(value->error, -EINVAL, "there can be at most %d faults", WITH_FAULTS_MAX);
+    options->faults[options->fault_count++] = *value;
+    return 0;
+}
+
+#define AT(member) OPTION_FIELD(struct with_options, member)
+static const char *const networks[] = {"auto", "lab", "routes", NULL};
+static const struct option_row rows[] = {
+    {"--port", "[NAME=]PORT[:HOST:PORT]",
+     "send the connections to this TCP port of localhost through severd, to the same port or to "
+     "HOST:PORT; can be repeated",
+     read_port, AT(plan)},
+    {"--network", "KIND", "use a lab, routes, or auto, which is a lab if the machine allows one",
+     option_read_choice, AT(plan.network), .fallback = "auto", .choices = networks},
+    {"--nemesis", "random", "inject random partitions, delays and packet loss", read_nemesis,
+     AT(plan.is_random)},
+    {"--seed", "N", "seed all random decisions", option_read_unsigned, AT(plan.seed),
+     .given = offsetof(struct with_options, has_seed)},
+    {"--cut", "FOR@AT", "cut the network, as in --cut 3s@2s", .read = note_fault},
+    {0}};
+
+/* Turns severctl's "LINK UP [DOWN] | LINK MODEL" into "UP[,DOWN]". */
+static void describe_values(const char *arguments, char *out)
+{
+    const char *next = arguments + strcspn(arguments, " ");
+    size_t length = 0;
+    next += *next == ' ';
+    for (; *next && strncmp(next, " |", 2) != 0 && length + 2 < OPTION_TEXT_MAX; next++) {
+        bool separates = *next == ' ';
+        if (separates && next[1] == '[')
+            out[length++] = *++next;
+        out[length++] = (char)(separates ? ',' : *next);
+    }
+    out[length] = '\0';
+}
+
+static void add_fault_rows(struct with_options *options)
+{
+    size_t count = 0;
+    for (int type = 0; type < RULESET_FAULT_TYPES; type++) {
+        const struct fault_verb *verb = &fault_type_of((enum ruleset_fault_type)type)->verb;
+        if (!verb->summary)
+            continue;
+        snprintf(options->names[type], OPTION_TEXT_MAX, "--%s", verb->word);
+        describe_values(verb->arguments, options->values[type]);
+        options->fault_rows[count++] = (struct option_row){
+            options->names[type], options->values[type][0] ? options->values[type] : "FOR@AT",
+            verb->summary, .read = note_fault};
+    }
+}
+
+static int complete_plan(struct with_options *options, const struct option_words *words,
+                         struct error *error)
+{
+    struct with_plan *plan = &options->plan;
+    int code = 0;
+    if (words->operand_count || !words->rest_count)
+        return error_set(error, -EINVAL,
+                         "write the command after --, as in: sever with --port 6379 -- npm test");
+    if (plan->service_count == 0)
+        return error_set(error, -EINVAL, "name at least one service, as in --port 6379");
+    if (!options->has_seed)
+        plan->seed = random_key_fold(monotonic_now_ns(), (uint64_t)getpid()) % SEEDS;
+    for (size_t i = 0; code == 0 && i < options->fault_count; i++)
+        code = with_plan_add_fault(plan, options->faults[i].row->name + strlen("--"),
+                                   options->faults[i].text, error);
+    return code;
+}
+
+int with_command(int argc, char **argv)
+{
+    struct with_options *options = memory_allocate_zeroed(1, sizeof(*options));
+    const struct command_line line = {
+        .usage = "usage: sever with --port PORT... [OPTION]... -- COMMAND...\n"
+                 "Runs a command, such as a test suite, with faults between it and its services.\n",
+        .options = {rows, options->fault_rows},
+        .notes =
+            "A fault's value is [TARGET,]VALUE,...[,KEY=VALUE,...][,FOR@AT]. The values and keys\n"
+            "are those of severctl. TARGET is a service's name, or one direction such as\n"
+            "'app->db'; the default is every service in both directions. The fault begins AT\n"
+            "after the start and lasts FOR. Without FOR it lasts until the command ends.\n"
+            "\n"
+            "  sever with --port 6379 --delay 200ms --cut 3s@2s -- npm test\n"
+            "  sever with --port db=5432 --port cache=6379 --loss db,5%,10s@1s -- pytest\n"
+            "\n"
+            "The command gets SEVER_URL and SEVER_TOKEN, so it can change faults with severctl.\n"
+            "exit status: the command's, but 2 if it passed and a fault had no effect\n",
+        .maximum = SIZE_MAX,
+        .has_rest = true};
+    struct option_words words;
+    struct error error = {0};
+    add_fault_rows(options);
+    int code = command_parse(&line, argc, argv, options, &words, &error);
+    if (code == 0)
+        code = complete_plan(options, &words, &error);
+    code = code == 0 ? with_run(&options->plan, words.rest) : command_stop(&line, code, &error);
+    with_plan_free(&options->plan);
+    free(options);
+    return code;
+}

@@ -1,0 +1,166 @@
+/* A guard process stands between this process and the command. The guard is a subreaper, so every
+ * descendant of the command stays below it. It kills them all when the command exits or this
+ * process dies, even by SIGKILL. It blocks all signals, and passes on only those that this process
+ * has queued for it. The terminal's signals reach the command directly. */
+#include "chaos/with/command.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/process/proc.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/wire/lab_entry.h"
+
+#define KILL_PATIENCE_NS (5 * NS_PER_S)
+enum { CANNOT_RUN = 2, NOT_EXECUTABLE = 126, NOT_FOUND = 127, BY_SIGNAL = 128 };
+
+static const int forwarded[] = {SIGINT,  SIGQUIT, SIGTERM, SIGHUP,
+                                SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
+
+static _Noreturn void execute(char **arguments, pid_t node, pid_t guard, const sigset_t *mask)
+{
+    struct error error = {0};
+    if (node && (lab_entry_join(node, &error) < 0 || lab_entry_use_network(node, &error) < 0)) {
+        dprintf(STDERR_FILENO, "sever: %s\n", error.message);
+        _exit(CANNOT_RUN);
+    }
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != guard)
+        _exit(CANNOT_RUN);
+    sigprocmask(SIG_SETMASK, mask, NULL);
+    execvp(arguments[0], arguments);
+    int code = errno;
+    dprintf(STDERR_FILENO, "sever: can't run %s: %s\n", arguments[0], strerror(code));
+    _exit(code == ENOENT ? NOT_FOUND : NOT_EXECUTABLE);
+}
+
+/* Returns the command's wait status, or anything if the parent has died. */
+static int supervise(pid_t command, pid_t parent, const sigset_t *all)
+{
+    while (getppid() == parent) {
+        siginfo_t info;
+        int status;
+        for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
+            if (pid == command)
+                return status;
+        if (sigwaitinfo(all, &info) > 0 && info.si_code == SI_QUEUE && info.si_pid == parent)
+            kill(command, info.si_value.sival_int);
+    }
+    return 0;
+}
+
+/* The guard leaves the process group, so that it survives a SIGKILL for the whole group. */
+static _Noreturn void guard(char **arguments, pid_t node, pid_t parent, const sigset_t *mask,
+                            int report)
+{
+    sigset_t all;
+    pid_t self = getpid();
+    int status = W_EXITCODE(CANNOT_RUN, 0);
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    prctl(PR_SET_PDEATHSIG, SIGCHLD);
+    pid_t command = fork();
+    if (command == 0)
+        execute(arguments, node, self, mask);
+    setpgid(0, 0);
+    if (command < 0)
+        dprintf(STDERR_FILENO, "sever: can't start a process: %s\n", strerror(errno));
+    else
+        status = supervise(command, parent, &all);
+    proc_kill_children(KILL_PATIENCE_NS);
+    _exit(write(report, &status, sizeof(status)) < 0);
+}
+
+int with_command_start(struct with_command *command, char **arguments, pid_t node,
+                       struct error *error)
+{
+    sigset_t blocked, before;
+    int report[2] = {-1, -1};
+    pid_t parent = getpid();
+    sigemptyset(&blocked);
+    for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
+        sigaddset(&blocked, forwarded[i]);
+    *command = (struct with_command){.guard = -1, .signals = signalfd(-1, &blocked, SFD_CLOEXEC)};
+    sigaddset(&blocked, SIGPIPE);
+    sigaddset(&blocked, SIGRTMIN);
+    sigprocmask(SIG_BLOCK, &blocked, &before);
+    if (command->signals >= 0 && pipe2(report, O_CLOEXEC) == 0)
+        command->guard = fork();
+    if (command->guard == 0)
+        guard(arguments, node, parent, &before, report[1]);
+    int code = command->guard < 0 ? -errno : 0;
+    kernel_close(&report[1]);
+    command->report = report[0];
+    if (code == 0)
+        return 0;
+    kernel_close(&command->report);
+    kernel_close(&command->signals);
+    return error_set(error, code, "can't start a process: %s", strerror(-code));
+}
+
+void with_command_signal(const struct with_command *command, int number)
+{
+    if (!command->has_ended)
+        sigqueue(command->guard, SIGRTMIN, (union sigval){.sival_int = number});
+}
+
+/* If somebody has killed the guard, the command has died with it. */
+static void collect(struct with_command *command)
+{
+    if (read(command->report, &command->status, sizeof(command->status)) <= 0)
+        command->status = W_EXITCODE(0, SIGKILL);
+    waitpid(command->guard, NULL, 0);
+    kernel_close(&command->report);
+    kernel_close(&command->signals);
+    command->has_ended = true;
+}
+
+/* A terminal signals the whole process group, except that a hangup goes to the session's leader. */
+static void forward_signal(const struct with_command *command)
+{
+    struct signalfd_siginfo info;
+    if (read(command->signals, &info, sizeof(info)) == sizeof(info) &&
+        (info.ssi_code != SI_KERNEL || (info.ssi_signo == SIGHUP && getsid(0) == getpid())))
+        with_command_signal(command, (int)info.ssi_signo);
+}
+
+bool with_command_wait(struct with_command *command, uint64_t until_ns)
+{
+    while (!command->has_ended) {
+        uint64_t now_ns = monotonic_now_ns(), left_ns = until_ns > now_ns ? until_ns - now_ns : 0;
+        struct timespec timeout = {(time_t)(left_ns / NS_PER_S), (long)(left_ns % NS_PER_S)};
+        struct pollfd polled[] = {{.fd = command->report, .events = POLLIN},
+                                  {.fd = command->signals, .events = POLLIN}};
+        if (ppoll(polled, 2, &timeout, NULL) == 0)
+            break;
+        if (polled[1].revents)
+            forward_signal(command);
+        if (polled[0].revents)
+            collect(command);
+    }
+    return command->has_ended;
+}
+
+int with_command_pass_on(int status)
+{
+    sigset_t one;
+    if (!WIFSIGNALED(status))
+        return WEXITSTATUS(status);
+    sigemptyset(&one);
+    sigaddset(&one, WTERMSIG(status));
+    prctl(PR_SET_DUMPABLE, 0); /* Only the command's own core dump is of interest. */
+    sigaction(WTERMSIG(status), &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    sigprocmask(SIG_UNBLOCK, &one, NULL);
+    raise(WTERMSIG(status));
+    return BY_SIGNAL + WTERMSIG(status);
+}

@@ -1,0 +1,28 @@
+/* Starts and stops the private severd of `sever with`. It has a free port and a random token, and
+ * it exits when this process does. */
+#ifndef SEVER_CHAOS_WITH_DAEMON_H
+#define SEVER_CHAOS_WITH_DAEMON_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "proxy/wire/client.h"
+
+struct with_daemon {
+    pid_t pid; /* 0 unless it runs */
+    int log;   /* a file in memory with its output */
+    struct wire_client *client;
+};
+
+/* Sets SEVER_URL and SEVER_TOKEN in the environment. Call with_daemon_stop even after a failure. */
+int with_daemon_start(struct with_daemon *daemon, uint64_t seed, struct error *error);
+/* Returns -ECHILD, with the end of its log, if severd has exited. */
+int with_daemon_check(struct with_daemon *daemon, struct error *error);
+/* Returns when severd and its lab are gone. */
+void with_daemon_stop(struct with_daemon *daemon);
+
+/* Works like wire_client_request, and releases the body. */
+int with_daemon_send(struct with_daemon *daemon, const char *method, const char *path, json_t *body,
+                     json_t **response, struct error *error);
+
+#endif

@@ -1,0 +1,270 @@
+/* The nemesis sees the command and its services as a cluster whose nodes always run. One nemesis
+ * plays the options as a timeline. Another one draws random faults. It needs to know how long a run
+ * is, and the command's length is unknown, so it plays rounds until the command ends. */
+#include "chaos/with/faults.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/rules.h"
+#include "chaos/nemesis/nemesis.h"
+#include "chaos/run/command_support.h"
+#include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/wire/codec.h"
+
+#define INTERVAL_NS (500 * NS_PER_MS)
+#define ROUND_NS (20 * NS_PER_S)
+#define QUIET_NS (5 * NS_PER_S) /* Each round ends with this time without faults. */
+
+struct with_faults {
+    const struct with_plan *plan;
+    struct with_daemon *daemon;
+    bool has_lab;
+    uint64_t start_ns;
+    char nodes[1 + WITH_SERVICES_MAX][RULESET_NAME_MAX];
+    struct experiment_step steps[WITH_FAULTS_MAX];
+    struct experiment timeline, round;
+    struct nemesis *scripted, *random;
+    uint64_t round_count;
+    size_t random_count, random_effective;
+};
+
+/* ---- the cluster ----------------------------------------------------------------------------- */
+
+static uint64_t now(void *context)
+{
+    (void)context;
+    return monotonic_now_ns();
+}
+
+static enum cluster_node_state state(void *context, size_t node)
+{
+    (void)context;
+    (void)node;
+    return CLUSTER_RUNNING;
+}
+
+static int check(void *context, struct error *error)
+{
+    return with_daemon_check(((struct with_faults *)context)->daemon, error);
+}
+
+static void move_to_route(struct ruleset_fault *fault)
+{
+    bool leaves_app = strcmp(fault->link.from, WITH_APP) == 0;
+    memcpy(fault->route, leaves_app ? fault->link.to : fault->link.from, sizeof(fault->route));
+    fault->direction = fault->both_ways ? RULESET_BOTH
+                       : leaves_app     ? RULESET_UPSTREAM
+                                        : RULESET_DOWNSTREAM;
+    fault->link = (struct ruleset_link){0};
+    fault->both_ways = false;
+}
+
+/* A fault that can't act on a lab's packets acts on the route behind the service's node. */
+static int change_network(void *context, const struct cluster_change *change, struct error *error)
+{
+    const struct with_faults *faults = context;
+    for (size_t i = 0; faults->has_lab && i < change->added_count; i++)
+        for (size_t k = 0; k < change->added[i]->fault_count; k++)
+            if (cluster_fault_useless(EXPERIMENT_LAB, &change->added[i]->faults[k]))
+                move_to_route(&change->added[i]->faults[k]);
+    return rules_change(faults->daemon->client, change, error);
+}
+
+static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
+                   struct error *error)
+{
+    const struct with_faults *faults = context;
+    bool on_routes = !faults->has_lab || (rule->fault_count && rule->faults[0].route[0]);
+    return rules_measure(faults->daemon->client, on_routes, rule, evidence, error);
+}
+
+static double seconds_since_start(const struct with_faults *faults)
+{
+    return (double)(monotonic_now_ns() - faults->start_ns) / NS_PER_S;
+}
+
+/* Random faults are printed at once, so that they appear among the tests that they affect. */
+static void print_random_step(void *context, const struct nemesis_record *record)
+{
+    if (!record->is_automatic)
+        command_print_line(stderr, "sever: at %.1f s, for %.1f s: %s", seconds_since_start(context),
+                           (double)record->step->for_ns / NS_PER_S, record->step->text);
+}
+
+static struct nemesis *create_nemesis(struct with_faults *faults, struct experiment *experiment)
+{
+    static const struct cluster_operations operations = {.now = now,
+                                                         .state = state,
+                                                         .check = check,
+                                                         .change_network = change_network,
+                                                         .measure = measure};
+    experiment->cluster.nodes = faults->nodes;
+    experiment->cluster.node_count = 1 + faults->plan->service_count;
+    return nemesis_create(&(struct nemesis_setup){
+        .experiment = experiment,
+        .cluster = {.operations = &operations, .context = faults},
+        .seed = faults->plan->seed + faults->round_count,
+        .start_ns = monotonic_now_ns(),
+        .events = {faults, .on_step = experiment->nemesis.is_random ? print_random_step : NULL}});
+}
+
+/* ---- the timeline ---------------------------------------------------------------------------- */
+
+static void add_group(const struct with_faults *faults, struct experiment_step *step,
+                      const char *name)
+{
+    struct experiment_group group = {0};
+    for (size_t i = 0; i <= faults->plan->service_count; i++) {
+        struct experiment_selector member = {.kind = EXPERIMENT_NODE_NAMED};
+        memcpy(member.name, faults->nodes[i], sizeof(member.name));
+        if (name[0] ? strcmp(name, member.name) == 0 : i > 0)
+            ARRAY_APPEND(group.members, group.count, member);
+    }
+    ARRAY_APPEND(step->groups, step->group_count, group);
+}
+
+/* Only severd can check everything, such as a filter. It must do so before the command starts. */
+static int try_fault(struct with_daemon *daemon, const struct with_fault *fault,
+                     struct error *error)
+{
+    int code = 0;
+    if (fault->table)
+        code = wire_client_request(daemon->client, "POST", "/v1/tables", fault->table, NULL, error);
+    if (code == 0)
+        code = wire_client_request(daemon->client, "POST", "/v1/faults", fault->body, NULL, error);
+    return code < 0 ? code : with_daemon_send(daemon, "DELETE", "/v1/faults", NULL, NULL, error);
+}
+
+static int add_step(struct with_faults *faults, const struct with_fault *fault, struct error *error)
+{
+    struct experiment_step *step = &faults->steps[faults->timeline.step_count++];
+    bool inwards = fault->direction == RULESET_DOWNSTREAM;
+    *step = (struct experiment_step){.at_ns = fault->at_ns,
+                                     .for_ns = fault->for_ns,
+                                     .action = fault->body ? EXPERIMENT_FAULT : EXPERIMENT_CUT,
+                                     .text = memory_copy_text(fault->text),
+                                     .both_ways = fault->direction == RULESET_BOTH};
+    snprintf(step->name, sizeof(step->name), "option-%zu", faults->timeline.step_count);
+    add_group(faults, step, inwards ? fault->service : WITH_APP);
+    add_group(faults, step, inwards ? WITH_APP : fault->service);
+    int code = fault->body ? try_fault(faults->daemon, fault, error) : 0;
+    if (code == 0 && fault->body)
+        code = wire_decode_fault(fault->body, NULL, &step->fault, error);
+    if (code < 0)
+        snprintf(error->place, sizeof(error->place), "%s", fault->text);
+    return code;
+}
+
+int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon, bool has_lab,
+                       struct with_faults **out, struct error *error)
+{
+    struct with_faults *faults = *out = memory_allocate_zeroed(1, sizeof(*faults));
+    int code = 0;
+    faults->plan = plan;
+    faults->daemon = daemon;
+    faults->has_lab = has_lab;
+    snprintf(faults->nodes[0], RULESET_NAME_MAX, WITH_APP);
+    for (size_t i = 0; i < plan->service_count; i++)
+        memcpy(faults->nodes[1 + i], plan->services[i].name, RULESET_NAME_MAX);
+    for (size_t i = 0; code == 0 && i < plan->fault_count; i++)
+        code = add_step(faults, &plan->faults[i], error);
+    faults->timeline.steps = faults->steps;
+    faults->timeline.duration_ns = 2 * RULESET_SPAN_NS_MAX;
+    faults->round.duration_ns = ROUND_NS;
+    faults->round.nemesis = (struct experiment_nemesis){
+        .is_random = true,
+        .kinds = 1U << NEMESIS_PARTITION | 1U << NEMESIS_DELAY | 1U << NEMESIS_LOSS,
+        .interval_ns = INTERVAL_NS,
+        .quiet_ns = QUIET_NS,
+        .spared = 1}; /* Every fault aims at a service, because the command is node 0. */
+    faults->start_ns = monotonic_now_ns();
+    faults->scripted = create_nemesis(faults, &faults->timeline);
+    return code;
+}
+
+/* ---- playing --------------------------------------------------------------------------------- */
+
+static int finish_round(struct with_faults *faults, struct error *error)
+{
+    size_t count;
+    int code = nemesis_finish(faults->random, error);
+    const struct nemesis_record *records = nemesis_records(faults->random, &count);
+    for (size_t i = 0; i < count; i++) {
+        faults->random_count += records[i].began_ns && !records[i].is_automatic;
+        faults->random_effective += records[i].proved_ns && !records[i].is_automatic;
+    }
+    nemesis_destroy(faults->random);
+    faults->random = NULL;
+    faults->round_count++;
+    return code;
+}
+
+int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct error *error)
+{
+    uint64_t random_ns = 0;
+    int code = nemesis_advance(faults->scripted, next_ns, error);
+    if (code == 0 && faults->plan->is_random) {
+        if (!faults->random)
+            faults->random = create_nemesis(faults, &faults->round);
+        code = nemesis_advance(faults->random, &random_ns, error);
+        if (code == 0 && random_ns == 0)
+            code = finish_round(faults, error);
+        *next_ns = random_ns < *next_ns ? random_ns : *next_ns;
+    }
+    if (code < 0)
+        error->place[0] = '\0'; /* The nemesis names a line of an experiment there. */
+    return code;
+}
+
+/* A fault stays proved if the command has removed it with severctl, together with its counter. */
+static bool print_effect(const struct nemesis_record *record, double seconds)
+{
+    const char *option = record->step->text;
+    if (!record->began_ns)
+        command_print_line(stderr,
+                           "sever: %s had no effect: the command ended after %.1f s, before the "
+                           "fault began",
+                           option, seconds);
+    else if (!record->proved_ns)
+        command_print_line(stderr, "sever: %s had no effect: %s", option, record->evidence);
+    else
+        command_print_line(stderr, "sever: %s took effect: %s", option,
+                           record->proof == NEMESIS_PROVED ? record->evidence
+                                                           : "the command removed it afterwards");
+    return record->proved_ns != 0;
+}
+
+int with_faults_finish(struct with_faults *faults, struct error *error)
+{
+    double seconds = seconds_since_start(faults);
+    size_t count;
+    int idle = 0, code = nemesis_finish(faults->scripted, error);
+    if (code == 0 && faults->random)
+        code = finish_round(faults, error);
+    if (code < 0)
+        return code;
+    const struct nemesis_record *records = nemesis_records(faults->scripted, &count);
+    for (size_t i = 0; i < count; i++)
+        idle += !records[i].is_automatic && !print_effect(&records[i], seconds);
+    if (!faults->plan->is_random)
+        return idle;
+    command_print_line(stderr, "sever: %zu of %zu random faults took effect (--seed %llu)",
+                       faults->random_effective, faults->random_count,
+                       (unsigned long long)faults->plan->seed);
+    return idle + (faults->random_effective == 0);
+}
+
+void with_faults_destroy(struct with_faults *faults)
+{
+    if (!faults)
+        return;
+    nemesis_destroy(faults->scripted);
+    nemesis_destroy(faults->random);
+    for (size_t i = 0; i < faults->timeline.step_count; i++)
+        experiment_free_step(&faults->steps[i]);
+    free(faults);
+}

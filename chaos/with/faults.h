@@ -1,0 +1,21 @@
+/* Plays the faults of a plan with the nemesis, and reports what each of them did. */
+#ifndef SEVER_CHAOS_WITH_FAULTS_H
+#define SEVER_CHAOS_WITH_FAULTS_H
+
+#include "chaos/with/daemon.h"
+#include "chaos/with/plan.h"
+
+struct with_faults;
+
+/* Lets severd validate every fault, and starts the clock. The caller destroys *faults even after a
+ * failure. The plan and the daemon must outlive it. */
+int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon, bool has_lab,
+                       struct with_faults **faults, struct error *error);
+/* Begins and ends the faults that are due, and sets *next_ns to the time of the next call. */
+int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct error *error);
+/* Removes the faults, and prints the effect of each on standard error. Returns the number of those
+ * that had none, or a negative errno. The random nemesis counts as one fault. */
+int with_faults_finish(struct with_faults *faults, struct error *error);
+void with_faults_destroy(struct with_faults *faults); /* It accepts NULL. */
+
+#endif

@@ -1,0 +1,54 @@
+/* The plan of `sever with` holds the services and the faults that its options describe. */
+#ifndef SEVER_CHAOS_WITH_PLAN_H
+#define SEVER_CHAOS_WITH_PLAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <jansson.h>
+
+#include "proxy/base/address.h"
+#include "proxy/base/error.h"
+#include "proxy/fault/ruleset.h"
+
+#define WITH_APP "app" /* the node in which the command runs */
+enum { WITH_SERVICES_MAX = 16, WITH_FAULTS_MAX = 64 };
+
+enum with_network { WITH_AUTO, WITH_LAB, WITH_ROUTES };
+
+struct with_service {
+    char name[RULESET_NAME_MAX]; /* of its node and of its route */
+    uint16_t port;               /* the loopback port that the command connects to */
+    char host[ADDRESS_NAME_MAX]; /* the upstream, with brackets around an IPv6 address */
+    uint16_t upstream_port;
+};
+
+struct with_fault {
+    char *text;                     /* the option as it was written, such as "--cut 3s@2s" */
+    json_t *body;                   /* the body of POST /v1/faults, or NULL for a cut */
+    json_t *table;                  /* the body of POST /v1/tables, if the fault needs one */
+    char service[RULESET_NAME_MAX]; /* "" means every service */
+    enum ruleset_direction direction;
+    uint64_t at_ns, for_ns; /* A for_ns of 0 means that it lasts until the command ends. */
+};
+
+struct with_plan {
+    struct with_service services[WITH_SERVICES_MAX];
+    size_t service_count;
+    struct with_fault faults[WITH_FAULTS_MAX];
+    size_t fault_count;
+    bool is_random;
+    uint64_t seed;
+    enum with_network network;
+};
+
+/* Reads [NAME=]PORT[:HOST:PORT]. Returns 0 or -EINVAL. */
+int with_plan_add_service(struct with_plan *plan, const char *text, struct error *error);
+/* Reads [TARGET,]VALUE,...[,FOR@AT] after all services have been added. `verb` is "cut" or the
+ * severctl command of a fault type. Returns 0 or -errno, with the option as the error's place. */
+int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *text,
+                        struct error *error);
+void with_plan_free(struct with_plan *plan);
+
+#endif

@@ -1,0 +1,154 @@
+/* The sequence of `sever with`: it starts severd, builds the network, sets the faults that begin at
+ * once, and starts the command. It then plays the other faults until the command ends. */
+#include "chaos/with/with.h"
+
+#include <ctype.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/run/command_support.h"
+#include "chaos/with/command.h"
+#include "chaos/with/faults.h"
+#include "chaos/with/network.h"
+#include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
+
+#define EXIT_PATIENCE_NS (5 * NS_PER_S)
+enum { KEY_MAX = RULESET_NAME_MAX + 16 };
+
+struct session {
+    const struct with_plan *plan;
+    struct with_daemon daemon;
+    struct with_path path;
+    struct with_faults *faults;
+    struct with_command command;
+};
+
+/* ---- the command's view ---------------------------------------------------------------------- */
+
+/* Returns the length of the service's placeholder at the start of the text, or 0. */
+static size_t match_placeholder(const struct with_service *service, const char *text)
+{
+    char keys[2][KEY_MAX];
+    snprintf(keys[0], KEY_MAX, "{port.%s}", service->name);
+    snprintf(keys[1], KEY_MAX, "{port.%u}", service->port);
+    for (size_t i = 0; i < 2; i++)
+        if (strncmp(text, keys[i], strlen(keys[i])) == 0)
+            return strlen(keys[i]);
+    return 0;
+}
+
+char *with_expand(const struct with_plan *plan, const uint16_t *ports, const char *word)
+{
+    struct text out = {0};
+    while (*word) {
+        size_t length = 0;
+        for (size_t i = 0; *word == '{' && !length && i < plan->service_count; i++)
+            if ((length = match_placeholder(&plan->services[i], word)) > 0)
+                text_append(&out, "%u", ports[i]);
+        if (!length)
+            text_append_bytes(&out, word, length = 1);
+        word += length;
+    }
+    return out.data ? out.data : memory_copy_text("");
+}
+
+static void export_port(const struct with_service *service, uint16_t port)
+{
+    char key[KEY_MAX], value[8];
+    snprintf(value, sizeof(value), "%u", port);
+    snprintf(key, sizeof(key), "SEVER_PORT_%u", service->port);
+    setenv(key, value, 1);
+    snprintf(key, sizeof(key), "SEVER_PORT_%s", service->name);
+    for (char *letter = key; *letter; letter++)
+        *letter = (char)(*letter == '-' ? '_' : toupper((unsigned char)*letter));
+    setenv(key, value, 1);
+}
+
+static void explain_fallback(const struct session *session)
+{
+    command_print_line(stderr, "sever: there is no lab: %s", session->path.why_no_lab.message);
+    command_print_line(stderr, "sever: using routes instead. Faults act on TCP streams and not on "
+                               "packets, so connect() may succeed during a cut.");
+    for (size_t i = 0; i < session->plan->service_count; i++) {
+        unsigned port = session->plan->services[i].port;
+        command_print_line(stderr,
+                           "sever: port %u has NO faults. The command must connect to "
+                           "127.0.0.1:%u, which it gets as $SEVER_PORT_%u or {port.%u}.",
+                           port, session->path.ports[i], port, port);
+    }
+}
+
+static int start_command(struct session *session, char *const *words, struct error *error)
+{
+    char **arguments = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < session->plan->service_count; i++)
+        export_port(&session->plan->services[i], session->path.ports[i]);
+    for (; *words; words++)
+        ARRAY_APPEND(arguments, count, with_expand(session->plan, session->path.ports, *words));
+    ARRAY_APPEND(arguments, count, NULL);
+    int code = with_command_start(&session->command, arguments, session->path.node, error);
+    for (size_t i = 0; i < count; i++)
+        free(arguments[i]);
+    free(arguments);
+    return code;
+}
+
+/* ---- the sequence ---------------------------------------------------------------------------- */
+
+/* Returns the number of faults without an effect, or a negative errno. After a failure the command
+ * would test nothing, so it is ended. */
+static int supervise(struct session *session, uint64_t next_ns, struct error *error)
+{
+    int code = with_relays_start(&session->path.relays, error);
+    while (code == 0 && !with_command_wait(&session->command, next_ns))
+        code = with_faults_advance(session->faults, &next_ns, error);
+    if (code == 0)
+        return with_faults_finish(session->faults, error);
+    with_command_signal(&session->command, SIGTERM);
+    while (!with_command_wait(&session->command, monotonic_now_ns() + EXIT_PATIENCE_NS))
+        with_command_signal(&session->command, SIGKILL);
+    return code;
+}
+
+static int perform(struct session *session, char *const *words, struct error *error)
+{
+    const struct with_plan *plan = session->plan;
+    uint64_t next_ns = 0;
+    int code = with_daemon_start(&session->daemon, plan->seed, error);
+    if (code == 0)
+        code = with_network_build(plan, &session->daemon, &session->path, error);
+    if (code == 0 && session->path.why_no_lab.code)
+        explain_fallback(session);
+    if (code == 0)
+        code = with_faults_create(plan, &session->daemon, session->path.node != 0, &session->faults,
+                                  error);
+    if (code == 0)
+        code = with_faults_advance(session->faults, &next_ns, error);
+    if (code == 0)
+        code = start_command(session, words, error);
+    return code < 0 ? code : supervise(session, next_ns, error);
+}
+
+int with_run(const struct with_plan *plan, char *const *words)
+{
+    struct session session = {.plan = plan};
+    struct error error = {0};
+    sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    int idle = perform(&session, words, &error);
+    with_faults_destroy(session.faults);
+    with_relays_close(&session.path.relays);
+    with_daemon_stop(&session.daemon);
+    if (idle < 0)
+        command_print_error(&error);
+    else if (idle == 0 || session.command.status != 0)
+        return with_command_pass_on(session.command.status);
+    else
+        command_print_line(stderr,
+                           "sever: the command passed, but a fault had no effect. Check that it "
+                           "connects to these ports over TCP while the fault is active.");
+    return REPORT_CANNOT_RUN;
+}

@@ -1,0 +1,1 @@
+$(eval $(call module,proxy/nft,proxy/base,libnl-3.0))
