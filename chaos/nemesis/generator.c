@@ -222,6 +222,8 @@ static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
 static void inject_on_timer(struct generator *generator)
 {
     struct tally tally = count_kinds(generator);
+    if (!tally.owed && tally.proved && lull_play(generator))
+        return;
     uint64_t left_ns = generator->end_ns - generator->now_ns;
     bool is_late = left_ns < generator->end_ns / 3 && tally.proved;
     unsigned kinds = is_late ? tally.proved : generator->options->kinds;
@@ -254,7 +256,7 @@ static void react(struct generator *generator, enum pattern_trigger trigger, siz
     uint64_t interval_ns = generator->options->interval_ns;
     uint64_t budget = EXPERIMENT_STEPS_MAX / 2 * generator->now_ns / generator->end_ns;
     if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
-        count_kinds(generator).owed)
+        count_kinds(generator).owed || generator->now_ns < generator->lull.until_ns)
         return;
     size_t offset = generator_below(generator, pattern_count);
     for (size_t k = 0; k < pattern_count; k++) {
@@ -346,6 +348,7 @@ struct generator *generator_create(struct nemesis *nemesis)
             generator->weights[i] = weight;
     }
     generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
+    lull_plan(generator);
     return generator;
 }
 

@@ -47,6 +47,10 @@ struct generator {
     bool has_started;
     size_t exit_count;                   /* of the exits that it has seen */
     const struct experiment_step *chase; /* the partition that has cut off the last new leader */
+    struct {
+        uint64_t at_ns, length_ns; /* The length is 0 unless a lull is still to come. */
+        uint64_t until_ns;         /* There are no reactions before this time. */
+    } lull;
     struct generator_node {
         uint64_t faulty_until_ns;
         bool leads;
@@ -60,6 +64,11 @@ struct generator {
 struct generator *generator_create(struct nemesis *nemesis);
 /* Adds the steps that begin now, and lowers *next_ns to the time of the next one. */
 void generator_turn(struct generator *generator, uint64_t *next_ns);
+
+/* Decides whether this seed has a lull (lull.c). */
+void lull_plan(struct generator *generator);
+/* Returns true if the lull takes the place of the timer's fault. It then sets the timer. */
+bool lull_play(struct generator *generator);
 
 /* ---- for the patterns ------------------------------------------------------------------------ */
 

@@ -263,6 +263,42 @@ static void the_cluster_must_recover_after_every_heal(void **state)
            .change = recover_late);
 }
 
+/* Refuses everything from the first second until the last 5 s, which are the quiet time. */
+static void recover_only_at_the_end(struct report *report)
+{
+    for (size_t i = 0; i < report->history->count; i++) {
+        struct history_operation *operation = &report->history->operations[i];
+        uint64_t at_ns = operation->invoke_ns - report->start_ns;
+        if (at_ns > NS_PER_S && at_ns < report->experiment->duration_ns - 5 * NS_PER_S)
+            operation->outcome = HISTORY_FAIL;
+    }
+}
+
+static void random_faults_leave_time_to_recover(void **state)
+{
+    (void)state;
+    enum { SEEDS = 16 };
+    static const char text[] = FIXED "nemesis: random\nexpect: [recovers within 2s]";
+    struct experiment experiment;
+    size_t failures[2] = {0};
+    assert_int_equal(experiment_parse(text, strlen(text), "t.yaml", &experiment, NULL), 0);
+    experiment.duration_ns = 20 * NS_PER_S;
+    for (uint64_t run = 0; run < 2 * (uint64_t)SEEDS; run++) {
+        struct sim_result result = {0};
+        struct report report = {0};
+        sim_report_play(&(struct sim_setup){&experiment, .seed = run / 2}, &result, &report);
+        if (run % 2)
+            recover_only_at_the_end(&report);
+        check_report(&report, NULL, NULL);
+        failures[run % 2] += report.results[0].verdict == CHECK_FAIL;
+        report_free(&report);
+        sim_result_free(&result);
+    }
+    assert_int_equal(failures[0], 0);
+    assert_int_not_equal(failures[1], 0);
+    experiment_free(&experiment);
+}
+
 static uint64_t stall_from_ms, stall_until_ms;
 
 static void recover_late_and_stall(struct report *report)
@@ -318,6 +354,7 @@ int main(void)
         cmocka_unit_test(liveness_is_checked_only_while_it_is_owed),
         cmocka_unit_test(defects_are_found_while_liveness_is_owed),
         cmocka_unit_test(the_cluster_must_recover_after_every_heal),
+        cmocka_unit_test(random_faults_leave_time_to_recover),
         cmocka_unit_test(a_stall_explains_only_a_failure_at_its_time),
     };
     return cmocka_run_group_tests_name("verdicts", tests, NULL, NULL);

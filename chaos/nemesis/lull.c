@@ -1,0 +1,73 @@
+/* Dense faults never leave a cluster alone until a deadline has passed, so they can't test its
+ * liveness. If the experiment expects liveness, a third of the seeds therefore have a lull. It
+ * waits for the active faults to end, may isolate the leader without any other fault, and then
+ * leaves the cluster without faults. Each of the two parts outlasts the longest deadline. */
+#include "chaos/check/owed.h"
+#include "chaos/nemesis/generator.h"
+
+enum { LULL_SEEDS_PERCENT = 33, ISOLATION_PERCENT = 50 };
+
+static uint64_t longest_deadline_ns(const struct experiment *experiment)
+{
+    uint64_t longest_ns = 0;
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        enum experiment_expectation_kind kind = experiment->expectations[i].kind;
+        uint64_t deadline_ns = 0;
+        if (kind == EXPECT_AVAILABILITY || kind == EXPECT_LATENCY || kind == EXPECT_TERMS)
+            deadline_ns = OWED_SETTLING_NS;
+        else if (kind == EXPECT_RECOVERS || kind == EXPECT_NEW_LEADER ||
+                 kind == EXPECT_STEPS_DOWN || kind == EXPECT_MINORITY_STOPS ||
+                 kind == EXPECT_SHUTS_DOWN)
+            deadline_ns = experiment->expectations[i].within_ns;
+        longest_ns = deadline_ns > longest_ns ? deadline_ns : longest_ns;
+    }
+    return longest_ns;
+}
+
+void lull_plan(struct generator *generator)
+{
+    uint64_t deadline_ns = longest_deadline_ns(generator->nemesis->setup.experiment);
+    uint64_t length_ns = deadline_ns + NS_PER_S;
+    if (deadline_ns == 0 || 2 * length_ns > generator->end_ns ||
+        !generator_chance(generator, LULL_SEEDS_PERCENT))
+        return;
+    generator->lull.length_ns = length_ns;
+    generator->lull.at_ns = generator_below(generator, generator->end_ns / 2);
+    for (size_t i = 0; i < pattern_count; i++)
+        if (patterns[i].trigger == PATTERN_START) /* Its fault would last for the whole run. */
+            generator->weights[i] = 0;
+}
+
+static void isolate_leader(struct generator *generator)
+{
+    int leader = nemesis_find_leader(generator->nemesis);
+    size_t node = leader == SELECT_NO_LEADER ? generator_below(generator, generator->node_count)
+                                             : (size_t)leader;
+    node_set victim = generator_victims(generator, node, 1, generator->all);
+    struct experiment_step step = {
+        .action = EXPERIMENT_SPLIT, .both_ways = true, .for_ns = generator->lull.length_ns};
+    if (generator_add(generator, step, victim, victim, generator->all & ~victim))
+        generator->next_fault_ns += step.for_ns;
+}
+
+bool lull_play(struct generator *generator)
+{
+    uint64_t now_ns = generator->now_ns, healed_ns = now_ns;
+    if (generator->lull.length_ns == 0 || now_ns < generator->lull.at_ns)
+        return false;
+    if (generator->lull.until_ns == 0) {
+        for (size_t i = 0; i < generator->node_count; i++)
+            if (generator->nodes[i].faulty_until_ns > healed_ns)
+                healed_ns = generator->nodes[i].faulty_until_ns;
+        generator->next_fault_ns = healed_ns + NS_PER_S; /* A leader can emerge meanwhile. */
+        generator->lull.until_ns = UINT64_MAX;
+        return true;
+    }
+    generator->next_fault_ns = now_ns + generator->lull.length_ns;
+    if (generator->options->kinds >> NEMESIS_PARTITION & 1 &&
+        generator_chance(generator, ISOLATION_PERCENT))
+        isolate_leader(generator);
+    generator->lull.until_ns = generator->next_fault_ns;
+    generator->lull.length_ns = 0;
+    return true;
+}
