@@ -113,8 +113,6 @@ int cluster_node_status(const struct real_cluster *cluster, size_t node);
 /* Why a fault can do nothing on this kind of network; NULL when it can. */
 const char *cluster_fault_useless(enum experiment_network network,
                                   const struct ruleset_fault *fault);
-/* Returns whether severd has the library that shifts the clocks of nodes. */
-bool cluster_can_shift_clocks(const struct real_cluster *cluster);
 /* Why severd can't do it on this machine; NULL when it can. */
 const char *cluster_fault_unavailable(const struct real_cluster *cluster,
                                       const struct ruleset_fault *fault);

@@ -61,11 +61,6 @@ static const char *clock_library(const struct real_cluster *cluster)
     return json_string_value(json_object_get(clock, "library"));
 }
 
-bool cluster_can_shift_clocks(const struct real_cluster *cluster)
-{
-    return clock_library(cluster) && access(clock_library(cluster), R_OK) == 0;
-}
-
 static bool shifts_clocks(const struct experiment *experiment)
 {
     for (size_t i = 0; i < experiment->step_count; i++)
@@ -83,7 +78,7 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
     bool wanted = shifts_clocks(cluster->experiment);
     if (!wanted && cluster->experiment->duration_ns != 0)
         return;
-    if (!page || !cluster_can_shift_clocks(cluster))
+    if (!page || !library || access(library, R_OK) < 0)
         return;
     /* Only a command that the library can't reach is worth no_new_privs. */
     struct clock_program program = clock_program_inspect_path(node->arguments[0]);

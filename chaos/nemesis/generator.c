@@ -227,10 +227,12 @@ static void inject_on_timer(struct generator *generator)
     uint64_t left_ns = generator->end_ns - generator->now_ns;
     bool is_late = left_ns < generator->end_ns / 3 && tally.proved;
     unsigned kinds = is_late ? tally.proved : generator->options->kinds;
-    unsigned wanted = tally.owed ? tally.owed : tally.proved ? 0 : kinds;
+    /* A kind that keeps failing must leave some turns to the others. */
+    bool insists = tally.owed && (is_late || generator_chance(generator, 80));
+    unsigned wanted = insists ? tally.owed : tally.proved ? 0 : kinds;
     int leader = nemesis_find_leader(generator->nemesis);
     const struct pattern *pattern = draw_pattern(generator, wanted ? wanted : kinds, wanted != 0);
-    generator->needs_proof = tally.owed != 0;
+    generator->needs_proof = insists;
     generator->next_fault_ns =
         generator->now_ns + draw_gap_ns(generator, tally.owed ? tally.owed : wanted != 0);
     /* A long fault must not keep the kinds that are still owed from having an effect. */
@@ -317,8 +319,8 @@ static void note_exits(struct generator *generator)
         const struct nemesis_exit *exit = &nemesis->exits[generator->exit_count];
         struct generator_node *node = &generator->nodes[exit->node];
         node->plan = exit->excused ? restart_node : NULL;
-        node->plan_ns =
-            node->faulty_until_ns > generator->now_ns ? node->faulty_until_ns : generator->now_ns;
+        uint64_t later_ns = generator->now_ns + generator->options->interval_ns;
+        node->plan_ns = later_ns < generator->end_ns ? later_ns : generator->end_ns;
     }
 }
 

@@ -128,17 +128,14 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
 
 /* ---- nodes that end by themselves ------------------------------------------------------------ */
 
-/* Random faults can also take the majority from a node by stopping or slowing its peers. */
+/* Random faults can also take the majority from a node by stopping or slowing its peers, or by
+ * killing one new leader after another. */
 static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
 {
     const struct periods *periods = &nemesis->periods;
-    for (size_t i = periods->count; nemesis->setup.experiment->random_faults && i-- > 0;) {
-        if (!periods->items[i].undisturbed)
-            return true;
-        if (periods->items[i].begin_ns + EXIT_GRACE_NS < at_ns)
-            break;
-    }
-    return false;
+    const struct check_period *last = &periods->items[periods->count - 1];
+    return nemesis->setup.experiment->random_faults &&
+           (!last->undisturbed || (periods->count > 1 && last->begin_ns + EXIT_GRACE_NS >= at_ns));
 }
 
 /* A node without a majority may shut down, but it may not crash. Shutting down can take a moment,

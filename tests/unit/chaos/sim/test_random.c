@@ -117,6 +117,25 @@ static void a_spared_majority_stays_connected_and_a_spared_node_untouched(void *
     }
 }
 
+static void a_node_that_shuts_down_without_a_majority_is_restarted(void **state)
+{
+    (void)state;
+    char option[] = "--on-minority", value[] = "exit";
+    size_t exits = 0;
+    for (uint64_t seed = 1; seed <= 6; seed++) {
+        struct played played;
+        play_with(CLUSTER("3") LIGHT "nemesis: {quiet: 2s}\n", seed, (char *[]){option, value}, 2,
+                  &played);
+        assert_int_equal(played.code, 0);
+        const struct periods *periods = &played.result.periods;
+        for (size_t i = 0; i < 3; i++)
+            assert_true(periods->items[periods->count - 1].alive[i]);
+        exits += played.result.exit_count;
+        forget(&played);
+    }
+    assert_compare(exits, >, 0u);
+}
+
 static void a_cluster_and_a_nemesis_are_a_whole_experiment(void **state)
 {
     (void)state;
@@ -182,6 +201,7 @@ int main(void)
         cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
         cmocka_unit_test(every_listed_kind_has_an_effect_before_the_quiet_time),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
+        cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),
         cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
         cmocka_unit_test(an_unsupported_kind_is_refused_only_if_it_is_listed),
         cmocka_unit_test(mistakes_are_refused),
