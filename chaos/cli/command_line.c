@@ -25,8 +25,10 @@ int command_parse(const struct command_line *line, int argc, char **argv, void *
 {
     static const struct option_row help[] = {{"--help", .read = stop_parsing, .letter = 'h'}, {0}};
     char advice[128];
-    snprintf(advice, sizeof(advice), "see sever %s --help%s", argv[0],
-             line->has_rest ? ", and put the nodes' arguments after --" : "");
+    size_t length = (size_t)snprintf(advice, sizeof(advice), "see sever %s --help", argv[0]);
+    if (line->has_rest)
+        snprintf(advice + length, sizeof(advice) - length, ", and put %s after --",
+                 line->rest_name ? line->rest_name : "the nodes' arguments");
     struct option_syntax syntax = {{line->options[0], line->options[1], help}, .advice = advice};
     syntax.style = line->options[0] ? OPTION_STYLE_DASHES_NO_VALUE : OPTION_STYLE_DASHED_OPERANDS;
     if (option_parse(&syntax, argc, argv, target, words, error) < 0)

@@ -28,7 +28,8 @@ struct command_line {
     const struct option_row *options[2];
     const char *notes;
     size_t minimum, maximum; /* the number of operands */
-    bool has_rest; /* the words after "--" are for the nodes; otherwise they are operands */
+    bool has_rest;         /* the words after "--" are for the nodes; otherwise they are operands */
+    const char *rest_name; /* what errors call those words, unless they are the nodes' arguments */
 };
 
 enum { COMMAND_HELP = 1, COMMAND_USAGE };

@@ -126,7 +126,8 @@ int with_command(int argc, char **argv)
             "The command gets SEVER_URL and SEVER_TOKEN, so it can change faults with severctl.\n"
             "exit status: the command's, but 2 if it passed and a fault had no effect\n",
         .maximum = SIZE_MAX,
-        .has_rest = true};
+        .has_rest = true,
+        .rest_name = "the command"};
     struct option_words words;
     struct error error = {0};
     add_fault_rows(options);

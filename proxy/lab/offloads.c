@@ -21,6 +21,7 @@
 #include <linux/ethtool.h>
 #include <linux/sockios.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/packet/probe.h"
 
 enum { FEATURES_MAX = 256, WORD_BITS = 32, WORDS = FEATURES_MAX / WORD_BITS };
@@ -89,7 +90,8 @@ static int limit_features(int fd, const char *device, uint32_t count)
     int result = read_names(fd, device, count, names);
     if (result)
         return result;
-    bool has_udp_gso = packet_probe_udp();
+    /* The probe takes about 15 ms, so it runs only where the result is not known. */
+    bool has_udp_gso = kernel_is_from(6, 2) || packet_probe_udp();
     off.head.cmd = ETHTOOL_SFEATURES;
     off.head.size = (count + WORD_BITS - 1) / WORD_BITS;
     for (uint32_t i = 0; i < count; i++)

@@ -1,0 +1,269 @@
+"""The cases of test_with.c. Each runs `sever with` against echo servers on free ports.
+
+    with_cases.py CASE              runs one case
+    with_cases.py client CODE       runs CODE as the command, with this file's functions
+"""
+
+import contextlib
+import json
+import os
+import pty
+import select
+import shutil
+import signal
+import socket
+import socketserver
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.request
+
+PATIENCE_S = 25
+
+
+class Echo(socketserver.BaseRequestHandler):
+    def handle(self):
+        with contextlib.suppress(OSError):
+            while data := self.request.recv(65536):
+                self.request.sendall(data)
+
+
+class UpperCase(socketserver.BaseRequestHandler):
+    def handle(self):
+        self.request[1].sendto(self.request[0].upper(), self.client_address)
+
+
+def start_server(server):
+    server.daemon_threads = True
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return server
+
+
+def serve(host='127.0.0.1'):
+    """Starts an echo server and returns its port."""
+    return start_server(socketserver.ThreadingTCPServer((host, 0), Echo)).server_address[1]
+
+
+def has_ipv6():
+    with contextlib.suppress(OSError), socket.create_server(('::1', 0), family=socket.AF_INET6):
+        return True
+    return False
+
+
+# ---- for the command -----------------------------------------------------------------------------
+
+def echo(port, host='127.0.0.1'):
+    """Returns the time that a connection with one exchange takes."""
+    start = time.monotonic()
+    with socket.create_connection((host, int(port)), PATIENCE_S) as connection:
+        connection.sendall(b'x')
+        assert connection.recv(1) == b'x'
+    return time.monotonic() - start
+
+
+def expect_connect_timeout(port, host='127.0.0.1'):
+    with contextlib.suppress(socket.timeout):
+        socket.create_connection((host, port), 0.1)
+        sys.exit(f'connect() to {host} succeeded during a cut')
+
+
+def call_api(method, path):
+    request = urllib.request.Request(
+        os.environ['SEVER_URL'] + '/v1/' + path, method=method,
+        headers={'Authorization': 'Bearer ' + os.environ['SEVER_TOKEN']})
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
+        return json.loads(response.read() or 'null')
+
+
+# ---- for the cases -------------------------------------------------------------------------------
+
+def client(code):
+    return [sys.executable, __file__, 'client', code]
+
+
+def start(options, command, before=(), **settings):
+    return subprocess.Popen([*before, 'sever', 'with', *options.split(), '--', *command], text=True,
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **settings)
+
+
+def finish(process, status, *parts, given=None):
+    output = process.communicate(given, PATIENCE_S)[0]
+    assert process.returncode == status, f'status {process.returncode}, not {status}: {output}'
+    for part in parts:
+        assert part in output, f'{part!r} is missing from: {output}'
+    return output
+
+
+def descendants(pid):
+    found = []
+    for task in os.listdir(f'/proc/{pid}/task'):
+        with open(f'/proc/{pid}/task/{task}/children') as children:
+            for child in map(int, children.read().split()):
+                found += [child, *descendants(child)]
+    return found
+
+
+def faults_act_on_packets():
+    db, cache, other = serve(), serve(), serve()
+    hosts = ['127.0.0.1', 'localhost'] + ['::1'] * has_ipv6()
+    ports = f'--network lab --port db={db} --port cache={cache}'
+    delayed = start(f'{ports} --delay db,40ms --slice cache->app,1', client(
+        f'for host in {hosts}: assert echo({db}, host) >= 0.16\n'
+        f'echo({cache}); assert os.getuid() == {os.getuid()}'))
+    cut = start(f'{ports} --cut db', client(
+        f'for host in {hosts}: expect_connect_timeout({db}, host)\n'
+        f'echo({cache}); echo({other})'))
+    finish(delayed, 0, '--delay db,40ms took effect', 'applies to the route')
+    finish(cut, 0, '--cut db took effect: dropped')
+
+
+def the_command_changes_faults():
+    db = serve()
+    finish(start(f'--network lab --port db={db}', client(
+        f'subprocess.run("severctl cut app db".split(), check=True); expect_connect_timeout({db})\n'
+        f'call_api("DELETE", "partitions"); echo({db})')), 0)
+
+
+def a_fault_ends_by_itself():
+    db = serve()
+    finish(start(f'--network lab --port {db} --cut 300ms --cut @1h', client(
+        f'echo({db}); sys.exit(7)')), 7, '--cut @1h had no effect: the command ended after')
+
+
+def a_fault_without_effect_is_no_pass():
+    db, cache = serve(), serve()
+    idle = start(f'--port db={db} --port cache={cache} --delay 1ms --loss cache,100% --cut cache',
+                 client(f'echo({db})'))
+    late = start(f'--port {db} --reset @1h', ['true'])
+    finish(idle, 2, '--delay 1ms took effect', '--loss cache,100% had no effect: affected 0',
+           '--cut cache had no effect: no traffic', 'the command passed, but')
+    finish(late, 2, 'before the fault began')
+
+
+def the_random_nemesis_proves_its_faults():
+    db = serve()
+    knock = client(
+        'while not (any(link["dropped"]["cut"] for link in call_api("GET", "links")["links"]) or\n'
+        '           any(fault["touched"] for fault in call_api("GET", "faults")["faults"])):\n'
+        '    with contextlib.suppress(OSError):\n'
+        f'        socket.create_connection(("127.0.0.1", {db}), 0.1)\n'
+        '    time.sleep(0.05)')
+    busy = start(f'--port {db} --nemesis random --seed 1', knock)
+    idle = start(f'--port {db} --nemesis random --seed 1', ['true'])
+    finish(busy, 0, 'sever: at ', 'random faults took effect (--seed 1)')
+    finish(idle, 2, 'sever: 0 of ')
+
+
+def the_command_keeps_its_files_and_status():
+    options = f'--port {serve()}'
+    with tempfile.TemporaryFile() as file:
+        script = f'read line; echo "$line $WORD" >/dev/fd/{file.fileno()}; exit 3'
+        finish(start(options, ['sh', '-c', script], stdin=subprocess.PIPE, pass_fds=[file.fileno()],
+                     env={**os.environ, 'WORD': 'world'}), 3, given='hello\n')
+        assert file.read() == b'hello world\n'
+    finish(start(options, ['sh', '-c', 'kill -USR1 $$']), -signal.SIGUSR1)
+    finish(start(options, ['no-such-program']), 127, "can't run no-such-program")
+    finish(start(f'{options} --delay 1ms,match=nonsense@', ['echo', 'ran']), 2, '--delay 1ms,match')
+
+
+def signals_reach_the_command_once():
+    port = serve()
+    counter = client(
+        'signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT, signal.SIGTERM])\n'
+        'print("ready", os.tcgetpgrp(0) == os.getpgrp(), flush=True)\n'
+        f'signal.sigwait([signal.SIGINT]); echo({port}); print("interrupted", flush=True)\n'
+        'sys.exit(signal.sigwait([signal.SIGINT, signal.SIGTERM]))')
+    pid, terminal = pty.fork()
+    if pid == 0:
+        os.execvp('sever', ['sever', 'with', '--port', str(port), '--', *counter])
+    with open(terminal, closefd=False) as screen:
+        assert screen.readline() == 'ready True\n'
+        os.write(terminal, b'\x03')
+        assert 'interrupted' in screen.readline()
+    os.kill(pid, signal.SIGTERM)
+    assert os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == signal.SIGTERM
+
+
+def nothing_is_left_behind():
+    script = '(setsid sleep 600 &); sleep 600 & echo ready; read line'
+    for ending in 'exit', 'kill', 'kill group':
+        process = start(f'--port {serve()}', ['sh', '-c', script], stdin=subprocess.PIPE,
+                        start_new_session=True)
+        assert process.stdout.readline() == 'ready\n'
+        processes = [os.pidfd_open(pid) for pid in descendants(process.pid)]
+        assert len(processes) >= 5
+        if ending != 'exit':
+            (os.kill if ending == 'kill' else os.killpg)(process.pid, signal.SIGKILL)
+            process.wait()
+        finish(process, 0 if ending == 'exit' else -signal.SIGKILL, given='\n')
+        for pidfd in processes:
+            assert select.select([pidfd], [], [], PATIENCE_S)[0], f'a process survived: {ending}'
+
+
+def in_own_namespaces(case):
+    user = [] if os.getuid() == 0 and case != 'without_namespaces' else ['--map-root-user']
+    subprocess.run(['unshare', *user, '--net', '--mount', 'sh', '-ec',
+                    'ip link set lo up; ip address add 192.0.2.1/32 dev lo; exec "$@"', 'sh',
+                    sys.executable, __file__, case], check=True)
+
+
+def with_other_machines():
+    remote, other = serve('192.0.2.1'), serve('192.0.2.1')
+    start_server(socketserver.ThreadingUDPServer(('192.0.2.1', 53), UpperCase))
+    with tempfile.NamedTemporaryFile('w') as resolv_conf:
+        print('nameserver 192.0.2.1', file=resolv_conf, flush=True)
+        subprocess.run(['mount', '--bind', resolv_conf.name, '/etc/resolv.conf'], check=True)
+    finish(start(f'--network lab --port db=5432:192.0.2.1:{remote} --delay 40ms', client(
+        f'assert echo(5432) >= 0.16 and echo({remote}, "192.0.2.1") >= 0.16\n'
+        f'subprocess.run("severctl cut app db".split(), check=True); echo({other}, "192.0.2.1")\n'
+        'udp = socket.socket(type=socket.SOCK_DGRAM); udp.settimeout(PATIENCE_S)\n'
+        'udp.connect(("192.0.2.1", 53)); udp.send(b"query"); assert udp.recv(9) == b"QUERY"\n'
+        'subprocess.run("severctl heal".split(), check=True)')), 0)
+
+
+def other_machines_stay_reachable():
+    in_own_namespaces('with_other_machines')
+
+
+def without_namespaces():
+    with open('/proc/sys/user/max_user_namespaces', 'w') as limit:  # This limits only our own.
+        limit.write('0')
+    before = ['setpriv', '--bounding-set=-all', '--inh-caps=-all']
+    db = serve()
+    command = client(f'assert os.environ["SEVER_PORT_MY_DB"] == os.environ["SEVER_PORT_{db}"]\n'
+                     f'assert echo({{port.my-db}}) >= 0.08 and {{port.{db}}} != {db}')
+    finish(start(f'--port my-db={db} --delay 40ms', command, before), 0, 'there is no lab: ',
+           f'port {db} has NO faults', 'took effect')
+    finish(start(f'--port {db} --delay 1ms', client(f'echo({db})'), before), 2, 'had no effect')
+    assert 'ran' not in finish(start(f'--port {db} --network lab', ['echo', 'ran'], before), 2,
+                               'user namespace').split()
+
+
+def routes_replace_a_forbidden_lab():
+    in_own_namespaces('without_namespaces')
+
+
+def a_node_of_wrap_uses_the_users_token():
+    directory = tempfile.mkdtemp()
+    os.environ.update(SEVER_TOKEN='my-token', SEVER_URL=f'unix:{directory}/severd.sock')
+    wrap = subprocess.Popen(['sever', 'wrap', '--nodes', 'db', '--out', directory, '--', 'sh', '-c',
+                             'echo "token: $SEVER_TOKEN."; exec sleep 600'], stdout=subprocess.PIPE)
+    try:
+        assert any(b'Ctrl-C' in line for line in wrap.stdout)
+        inside, cut = 'severctl lab exec client-1 --'.split(), 'severctl cut client-1 db'.split()
+        assert subprocess.run(inside + cut).returncode != 0
+        subprocess.run([*inside, 'env', 'SEVER_TOKEN=my-token', *cut], check=True)
+    finally:
+        wrap.terminate()
+        wrap.communicate()
+    with open(f'{directory}/db/log') as log:
+        assert 'my-token' not in log.read()
+    shutil.rmtree(directory)
+
+
+if sys.argv[1] == 'client':
+    exec(sys.argv[2])
+else:
+    globals()[sys.argv[1]]()
