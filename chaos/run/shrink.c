@@ -280,6 +280,15 @@ static void plan(struct shrink *shrink, size_t first, bool is_retry)
     }
 }
 
+/* A shorter or lighter real run must fail twice, or the result would rarely reproduce. */
+static bool needs_confirmation(const struct shrink *shrink, size_t index)
+{
+    struct experiment candidate = shrinker_candidate(shrink->shrinker, index);
+    free(candidate.steps);
+    return !shrink->simulated && (candidate.duration_ns < shrink->best->duration_ns ||
+                                  !shrinker_changes_faults(shrink->shrinker, index));
+}
+
 /* Accepts the first candidate of the sweep that fails. Returns 1, or 0 if none does. */
 static int advance(struct shrink *shrink, bool is_retry, struct error *error)
 {
@@ -294,8 +303,7 @@ static int advance(struct shrink *shrink, bool is_retry, struct error *error)
         if (code < 0 || !tally.failures)
             return code;
         struct attempt found = shrink->attempts[tally.first];
-        /* A shorter or lighter real run must fail twice, or the result would rarely reproduce. */
-        if (!shrink->simulated && !shrinker_changes_faults(shrink->shrinker, found.candidate)) {
+        if (needs_confirmation(shrink, found.candidate)) {
             code = repeat(shrink, found.candidate, 0, 1, &tally, error);
             shrink->runs += tally.runs;
         }
