@@ -42,9 +42,9 @@ struct generator {
     uint64_t now_ns, limit_ns; /* A new fault has to end before the limit. */
     node_set all, healthy;     /* A healthy node runs, responds, and has no signal coming. */
     bool needs_proof;          /* The next fault should be certain to have an effect. */
+    bool has_started;          /* This is false in the first turn. */
 
     uint64_t next_fault_ns, next_poll_ns;
-    bool has_started;
     size_t exit_count;                   /* of the exits that it has seen */
     const struct experiment_step *chase; /* the partition that has cut off the last new leader */
     struct {
