@@ -218,7 +218,7 @@ static int check_bypass(struct real_cluster *cluster, struct error *error)
 
 static const char *useless(const struct ruleset_fault *fault)
 {
-    return ruleset_fault_acts_on(fault->type, RULESET_UDP) || fault->type == RULESET_RESET_PEER
+    return fault_acts_on_packets(fault->type)
                ? NULL
                : "this fault acts on TCP streams, but adopted nodes exchange packets (it needs "
                  "network: routes)";

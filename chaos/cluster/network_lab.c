@@ -190,7 +190,7 @@ static void append_clients(const struct real_cluster *cluster, size_t node, json
 
 static const char *useless(const struct ruleset_fault *fault)
 {
-    return ruleset_fault_acts_on(fault->type, RULESET_UDP) || fault->type == RULESET_RESET_PEER
+    return fault_acts_on_packets(fault->type)
                ? NULL
                : "this fault acts on TCP streams, but a lab forwards packets (it needs network: "
                  "routes)";

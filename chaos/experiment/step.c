@@ -150,8 +150,8 @@ static bool same_group(const struct experiment_group *a, const struct experiment
 static bool same_fault(const struct ruleset_fault *a, const struct ruleset_fault *b)
 {
     return a->type == b->type && ruleset_same_parameters(a, b) && a->spared_ppb == b->spared_ppb &&
-           a->first_connections == b->first_connections && a->after_ns == b->after_ns &&
-           strcmp(a->match, b->match) == 0;
+           a->first_connections == b->first_connections && a->open_now == b->open_now &&
+           a->after_ns == b->after_ns && strcmp(a->match, b->match) == 0;
 }
 
 bool step_equal(const struct experiment_step *a, const struct experiment_step *b)

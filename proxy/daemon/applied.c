@@ -163,6 +163,13 @@ static unsigned met_by(const struct ruleset *ruleset, const struct ruleset_fault
     return lab ? met | packet_carriers(ruleset, lab, link) : met; /* the same in both directions */
 }
 
+/* Returns whether this is a reject that also ends the open connections of a TCP route. */
+static bool resets_open(const struct ruleset_fault *fault)
+{
+    return fault->type == RULESET_REJECT && !fault->after_ns &&
+           fault->reject.probability_ppb == RULESET_PROBABILITY_MAX;
+}
+
 /* Where its type, its match and the machine let it act; *why: what keeps it from the rest. */
 static unsigned can_act(const struct ruleset_fault *fault,
                         const struct applied_mechanisms *mechanisms, const char **why)
@@ -177,6 +184,10 @@ static unsigned can_act(const struct ruleset_fault *fault,
         *why = "it is for streams";
     if ((can & STREAMS) && fault->match[0]) {
         *why = "a match is for datagrams";
+        return can & (UDP | PACKETS);
+    }
+    if (fault->open_now && fault_type_of(fault->type)->of_connections && !resets_open(fault)) {
+        *why = "on tcp routes it acts only on new connections, which open_now excludes";
         return can & (UDP | PACKETS);
     }
     if (fault->type == RULESET_LOSS && !mechanisms->segment_filters) {
@@ -215,6 +226,10 @@ static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
                    : "on udp routes: dropped without an ICMP answer";
     if (fault->type == RULESET_RESET_PEER && (acts & PACKETS))
         return "an idle connection is reset when it sends its next packet";
+    if (fault->type == RULESET_IDLE_TIMEOUT && (acts & STREAMS) && !mechanisms->segment_filters)
+        return "without socket filters, a forgotten connection stalls";
+    if (fault->open_now && (acts & PACKETS))
+        return "between nodes, open_now selects only TCP connections";
     return "";
 }
 

@@ -1,4 +1,6 @@
-/* Theory of operation. A worker takes an entry by swapping its key for KEY_BUSY, fills it in, and
+/* Implements the table of connections that all workers share.
+ *
+ * Theory of operation. A worker takes an entry by swapping its key for KEY_BUSY, fills it in, and
  * then publishes the new key. Every field is atomic, so a worker that still uses an entry while it
  * is replaced mishandles at most the one packet that it is processing. */
 #include "proxy/fault/connections.h"
@@ -52,6 +54,11 @@ static bool begins_anew(struct fault_connection *entry, const struct fault_packe
     return packet->kind == FAULT_PACKET_SYN && packet->handshake != LOAD(entry->handshake);
 }
 
+static bool is_start(const struct fault_packet *packet)
+{
+    return packet->kind == FAULT_PACKET_SYN || packet->kind == FAULT_PACKET_SESSION;
+}
+
 /* Returns false if another worker was faster. */
 static bool take(struct fault_connection *entry, uint64_t key, const struct fault_packet *packet,
                  uint64_t now_ns)
@@ -62,7 +69,8 @@ static bool take(struct fault_connection *entry, uint64_t key, const struct faul
     STORE(entry->begun_ns, now_ns);
     STORE(entry->seen_ns, now_ns);
     STORE(entry->handshake, packet->handshake);
-    STORE(entry->number, NUMBER_NONE);
+    STORE(entry->active_ns, 0);
+    STORE(entry->number, is_start(packet) ? NUMBER_NONE : FAULT_REACH_UNCOUNTED);
     atomic_store_explicit(&entry->key, key, memory_order_release);
     return true;
 }
@@ -75,8 +83,9 @@ static void note_packet(struct fault_connection *entry, const struct fault_packe
         STORE(entry->seen_ns, ends ? 0 : now_ns); /* the last ACK doesn't revive a connection */
 }
 
-struct fault_connection *fault_connections_track(struct fault_connections *table, uint64_t fault,
-                                                 const struct fault_packet *packet, uint64_t now_ns)
+static struct fault_connection *track(struct fault_connections *table, uint64_t fault,
+                                      const struct fault_packet *packet, bool may_add,
+                                      uint64_t now_ns)
 {
     uint64_t key = random_key_fold(fault, packet->connection) | KEY_USED;
     struct fault_connection *set = table->sets[random_below(key, FAULT_CONNECTION_SETS)];
@@ -86,7 +95,7 @@ struct fault_connection *fault_connections_track(struct fault_connections *table
             note_packet(entry, packet, now_ns);
             return entry;
         }
-        if (packet->kind != FAULT_PACKET_SYN && packet->kind != FAULT_PACKET_SESSION)
+        if (!may_add)
             return NULL;
         if (!entry)
             entry = find_oldest(set);
@@ -94,6 +103,20 @@ struct fault_connection *fault_connections_track(struct fault_connections *table
             return entry;
     }
     return NULL;
+}
+
+struct fault_connection *fault_connections_track(struct fault_connections *table, uint64_t fault,
+                                                 const struct fault_packet *packet, uint64_t now_ns)
+{
+    return track(table, fault, packet, is_start(packet), now_ns);
+}
+
+struct fault_connection *fault_connections_add_older(struct fault_connections *table,
+                                                     uint64_t fault,
+                                                     const struct fault_packet *packet,
+                                                     uint64_t begun_ns)
+{
+    return track(table, fault, packet, true, begun_ns);
 }
 
 bool fault_connection_number(struct fault_connection *connection, struct fault_state *state,

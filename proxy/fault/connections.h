@@ -36,12 +36,14 @@ struct fault_packet {
     enum fault_packet_kind kind;
     uint64_t connection; /* a hash that is the same in both directions */
     uint32_t handshake;  /* of a SYN: the client's initial sequence number */
+    bool refuses;        /* It is the RST that answers a SYN. */
 };
 
 struct fault_connection {
     _Atomic uint64_t key; /* 0 if the entry is free */
     _Atomic uint64_t begun_ns;
-    _Atomic uint64_t seen_ns; /* 0 after a FIN or RST */
+    _Atomic uint64_t seen_ns;   /* 0 after a FIN or RST */
+    _Atomic uint64_t active_ns; /* It starts as 0, and only stage_idle_timeout.c uses it. */
     _Atomic uint32_t handshake;
     _Atomic uint32_t number;
 };
@@ -57,6 +59,13 @@ struct fault_connections {
 struct fault_connection *fault_connections_track(struct fault_connections *table, uint64_t fault,
                                                  const struct fault_packet *packet,
                                                  uint64_t now_ns);
+
+/* Creates the entry of a TCP connection for which fault_connections_track returned NULL. It gets no
+ * number, and counts as begun at begun_ns. Returns NULL if other workers keep taking the room. */
+struct fault_connection *fault_connections_add_older(struct fault_connections *table,
+                                                     uint64_t fault,
+                                                     const struct fault_packet *packet,
+                                                     uint64_t begun_ns);
 
 /* Stores the connection's number among those that have met the fault, which the first call takes
  * from `state`. Returns false while another worker is taking it. */

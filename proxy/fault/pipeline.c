@@ -32,12 +32,7 @@ const char *fault_cause_name(enum fault_cause cause)
     return (unsigned)cause < FAULT_CAUSES ? names[cause] : "unknown";
 }
 
-bool fault_acts_on_packets(enum ruleset_fault_type type)
-{
-    return fault_type_of(type)->on_datagrams || type == RULESET_RESET_PEER;
-}
-
-static void touch(struct fault_pipeline *pipeline, const struct fault_stage *stage)
+void pipeline_touch(struct fault_pipeline *pipeline, const struct fault_stage *stage)
 {
     if (pipeline->sink.touched)
         pipeline->sink.touched(pipeline->sink.context, stage->fault_slot);
@@ -148,7 +143,7 @@ static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_
             continue;
         enum stage_verdict verdict = decide(pipeline, stage, unit, &outcome);
         if (verdict != STAGE_PASS)
-            touch(pipeline, stage);
+            pipeline_touch(pipeline, stage);
         if (!obey(pipeline, i, unit, verdict, &outcome))
             return;
     }
@@ -164,7 +159,7 @@ static void release(struct fault_pipeline *pipeline, size_t index, uint64_t unti
     assert(until_ns < FAULT_NEVER);
     if (stage->alarm_ns <= until_ns) {
         stage->alarm_ns = FAULT_NEVER;
-        touch(pipeline, stage);
+        pipeline_touch(pipeline, stage);
         pipeline_end(pipeline, stage);
     }
     while ((next = queue_peek(&stage->queue)) && next->due_ns <= until_ns) {

@@ -12,11 +12,11 @@
  * The caller embeds struct fault_unit in its own buffer, and gets each unit back exactly once,
  * through deliver or through drop.
  *
- * A stage is idle on a flow that its fault spares (toxicity, first_connections). A unit bypasses a
- * stage, and is not part of its sequence, if it arrives before after_ns, does not match, or is of a
- * medium that the fault ignores. The end of a stream can only be delayed. On a link that carries
- * packets, these restrictions and reset_peer apply to each packet's connection instead
- * (pipeline_packets.c).
+ * A stage is idle on a flow that its fault spares (toxicity, first_connections, open_now). A unit
+ * bypasses a stage, and is not part of its sequence, if it arrives before after_ns, does not match,
+ * or is of a medium that the fault ignores. The end of a stream can only be delayed. On a link that
+ * carries packets, these restrictions, reset_peer and idle_timeout apply to each packet's
+ * connection instead (pipeline_packets.c).
  *
  * The stages treat a unit that arrives at time t as follows.
  *
@@ -113,13 +113,10 @@ struct fault_unit {
      * packets makes the checksums right before it leaves, and the length fields of one cut short
      * (packet/repair.h). Who delivers payloads (a UDP route) has nothing to do. */
     bool repair;
-    /* Set by reset_peer on a TCP segment: whoever delivers it resets its connection instead. */
+    /* A stage sets this on a TCP segment. Whoever delivers it resets its connection instead. */
     bool resets;
     uint16_t reset_by; /* the slot of that fault */
 };
-
-/* Whether faults of this type act on a link that carries packets. */
-bool fault_acts_on_packets(enum ruleset_fault_type type);
 
 enum fault_medium {
     FAULT_STREAM,   /* bytes must all arrive, in order: a stage may only delay */
@@ -181,6 +178,7 @@ struct fault_queue { /* queue.h */
 struct fault_reach {
     uint32_t toxicity_draw; /* 0 .. RANDOM_PPB_ONE - 1 */
     uint32_t number;        /* of the connection, among those that have met the fault */
+    bool is_later;          /* The connection began after the fault was set. */
 };
 
 /* One fault on one flow. Internal to proxy/fault but for type, fault_slot and idle. */
@@ -240,6 +238,9 @@ struct fault_flow {
      * is NULL, the flow is one connection. */
     struct fault_connections *connections;
 };
+
+/* Returns whether the flow's connection began after the entry's fault was set. */
+bool fault_flow_is_later(const struct fault_flow *flow, const struct fault_entry *entry);
 
 struct fault_pipeline {
     struct fault_stage stages[FAULT_CHAIN_MAX];
@@ -305,6 +306,12 @@ uint32_t fault_loss_mean_ppb(const struct ruleset_fault *spec);
 uint32_t fault_loss_either_ppb(uint32_t a_ppb, uint32_t b_ppb);
 uint32_t fault_pipeline_loss_ppb(const struct fault_pipeline *pipeline, uint64_t now_ns,
                                  uint16_t *slot, uint64_t *change_ns);
+
+/* Applies the idle timeouts of a stream whose connection last carried traffic at active_ns. Returns
+ * whether one of them has forgotten the connection, so that the caller must let nothing pass. One
+ * that resets calls sink.end instead. *next_ns is lowered to the time of the next check. */
+bool fault_pipeline_check_idle(struct fault_pipeline *pipeline, uint64_t active_ns, uint64_t now_ns,
+                               uint64_t *next_ns);
 
 /* Whether a shaping stage holds as much as its queue may (queue_bytes, or the same default as for
  * datagrams). A stream should not push before some of it has left, so that its sender feels the

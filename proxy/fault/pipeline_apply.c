@@ -85,8 +85,7 @@ static void adopt(const struct fault_pipeline *pipeline, struct fault_stage *sta
     if (!stage->per_connection)
         stage->tracked_ns = now_ns;
     stage->per_connection = pipeline_is_per_connection(pipeline, entry->spec);
-    stage->acts =
-        stage_acts(stage, pipeline) || (stage->per_connection && stage->type == RULESET_RESET_PEER);
+    stage->acts = stage_acts(stage, pipeline) || (stage->per_connection && type->push_segment);
     stage->idle = !stage->per_connection && fault_reach_spares(&stage->reach, entry->spec);
     stage->met_ns = was_idle ? now_ns : stage->met_ns;
     stage->from_ns = entry->spec->after_ns && !stage->per_connection

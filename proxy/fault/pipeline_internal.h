@@ -8,6 +8,8 @@
 uint64_t pipeline_advance(struct fault_pipeline *pipeline, uint64_t now_ns);
 /* Sends what stage `index` holds on from it, at now_ns, and the stage is empty. */
 void pipeline_flush(struct fault_pipeline *pipeline, size_t index, uint64_t now_ns);
+/* Counts one effect of the stage's fault. */
+void pipeline_touch(struct fault_pipeline *pipeline, const struct fault_stage *stage);
 /* The fault of this stage ends the connection, unless one has already. */
 void pipeline_end(struct fault_pipeline *pipeline, const struct fault_stage *stage);
 /* Whether the unit passes the filter of the stage's fault, if that has one. */

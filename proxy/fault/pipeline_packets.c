@@ -1,13 +1,16 @@
 /* Faults that act per connection on a link that carries packets.
  *
  * Theory of operation. Such a link has one pipeline for all its connections. A stage whose fault
- * is restricted by toxicity, first_connections or after_ns is therefore never idle. Instead, it
- * looks up the connection of each packet (connections.h), and decides for that packet.
+ * is restricted by toxicity, first_connections, open_now or after_ns is therefore never idle.
+ * Instead, it looks up the connection of each packet (connections.h), and decides for that packet.
  *
  * The toxicity is drawn from the seed, the fault's name and the connection's number. Neither the
  * direction nor the client's random port is part of the key, so both directions agree, and a run
  * can be repeated. A connection that was open before the fault has no number, and draws by its
- * ports. Its age is unknown, so it counts from when the stage began to track connections. */
+ * ports. Its age is unknown, so it counts from when the stage began to track connections.
+ *
+ * With open_now, a TCP connection is older than the fault if the table has not seen its SYN. UDP
+ * has no handshake that could tell an old session from a new one, so all sessions are spared. */
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline_internal.h"
 #include "proxy/fault/reach.h"
@@ -18,27 +21,8 @@ bool pipeline_is_per_connection(const struct fault_pipeline *pipeline,
 {
     if (!pipeline->flow.connections || !fault_acts_on_packets(spec->type))
         return false;
-    return spec->type == RULESET_RESET_PEER || spec->spared_ppb || spec->first_connections ||
-           spec->after_ns;
-}
-
-/* Lets the handshake and RSTs pass. Until the reset is due, it holds data and lets acknowledgements
- * of the opposite direction pass. A packet that it marks leaves as a reset. With wait_for_data,
- * the time counts from each packet with data or a FIN, so the first of them causes the reset. */
-static enum stage_verdict push_reset(const struct fault_stage *stage, struct fault_unit *unit,
-                                     enum fault_packet_kind kind, uint64_t from_ns)
-{
-    bool waits = stage->spec->reset_peer.wait_for_data;
-    uint64_t due_ns =
-        stage_time_add(waits ? unit->at_ns : from_ns, stage->spec->reset_peer.timeout_ns);
-    bool is_due = due_ns <= unit->at_ns;
-    if (kind == FAULT_PACKET_SYN || kind == FAULT_PACKET_RST ||
-        (kind == FAULT_PACKET_ACK && (waits || !is_due)))
-        return STAGE_PASS;
-    unit->resets = true;
-    unit->reset_by = stage->fault_slot;
-    unit->due_ns = due_ns;
-    return is_due ? STAGE_TOUCH : STAGE_HOLD_LOOSE;
+    return fault_type_of(spec->type)->on_segments || spec->spared_ppb || spec->first_connections ||
+           spec->open_now || spec->after_ns;
 }
 
 static bool is_spared(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
@@ -48,6 +32,7 @@ static bool is_spared(const struct fault_pipeline *pipeline, const struct fault_
     struct fault_reach reach = {.number = FAULT_REACH_UNCOUNTED};
     if (connection && !fault_connection_number(connection, state, &reach.number))
         return true;
+    reach.is_later = reach.number != FAULT_REACH_UNCOUNTED || packet->refuses;
     uint64_t ordinal = reach.number == FAULT_REACH_UNCOUNTED ? packet->connection : reach.number;
     reach.toxicity_draw = fault_reach_draw(random_key_fold(stage->fault_key, ordinal));
     return fault_reach_spares(&reach, stage->spec);
@@ -57,16 +42,19 @@ enum stage_verdict pipeline_push_per_connection(const struct fault_pipeline *pip
                                                 struct fault_stage *stage, struct fault_unit *unit,
                                                 struct stage_outcome *outcome)
 {
-    bool resets = stage->type == RULESET_RESET_PEER;
+    const struct stage_operations *type = stage_operations_of(stage->type);
     struct fault_packet packet;
     if (!pipeline->sink.identify(pipeline->sink.context, unit, &packet) ||
-        (resets && packet.kind == FAULT_PACKET_SESSION))
+        (type->push_segment && packet.kind == FAULT_PACKET_SESSION))
         return STAGE_PASS;
     /* The filter may not match the SYN, so every connection is tracked. Only those with a packet
      * that matches get a number. */
     uint64_t fault = (uint64_t)stage->generation << 16 | stage->fault_slot;
     struct fault_connection *connection =
         fault_connections_track(pipeline->flow.connections, fault, &packet, unit->at_ns);
+    if (!connection && type->tracks_all && !packet.refuses)
+        connection = fault_connections_add_older(pipeline->flow.connections, fault, &packet,
+                                                 stage->tracked_ns);
     if (!pipeline_matches(pipeline, stage, unit) || is_spared(pipeline, stage, &packet, connection))
         return STAGE_PASS;
     uint64_t begun_ns = connection
@@ -75,8 +63,11 @@ enum stage_verdict pipeline_push_per_connection(const struct fault_pipeline *pip
     uint64_t from_ns = stage_time_add(begun_ns, stage->spec->after_ns);
     if (stage->spec->after_ns && unit->at_ns < from_ns)
         return STAGE_PASS;
+    if (!type->push_segment)
+        return pipeline_push_stage(pipeline, stage, unit, outcome);
     /* Another worker's clock may have been read later than this packet arrived. */
-    if (resets)
-        return push_reset(stage, unit, packet.kind, from_ns < unit->at_ns ? from_ns : unit->at_ns);
-    return pipeline_push_stage(pipeline, stage, unit, outcome);
+    struct stage_segment segment = {.kind = packet.kind,
+                                    .from_ns = from_ns < unit->at_ns ? from_ns : unit->at_ns,
+                                    .connection = connection};
+    return type->push_segment(stage, unit, &segment, outcome);
 }

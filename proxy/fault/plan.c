@@ -70,11 +70,12 @@ struct fault_plan {
     struct fault_lists lists;
 };
 
+/* A change of open_now makes a new fault, so that "now" is the moment of that change. */
 static bool same_target(const struct ruleset_fault *a, const struct ruleset_fault *b)
 {
     return a->type == b->type && a->both_ways == b->both_ways && a->direction == b->direction &&
            strcmp(a->link.from, b->link.from) == 0 && strcmp(a->link.to, b->link.to) == 0 &&
-           strcmp(a->route, b->route) == 0;
+           strcmp(a->route, b->route) == 0 && a->open_now == b->open_now;
 }
 
 /* The slot of `name` in a plan's slots, SLOTS_NONE when it has none. */

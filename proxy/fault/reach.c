@@ -1,3 +1,4 @@
+/* Decides which connections a fault affects (reach.h). */
 #include "proxy/fault/reach.h"
 
 #include <assert.h>
@@ -18,10 +19,13 @@ static uint32_t number_of_opposite(const struct fault_entry *entry, const struct
     return FAULT_REACH_UNCOUNTED;
 }
 
-/* Versions, not times: a turn of the loop has one timestamp, but may see two plans. */
-static bool began_since(const struct fault_state *state, const struct fault_flow *flow)
+/* This compares versions, because a turn of the loop has one timestamp but may see two plans. */
+bool fault_flow_is_later(const struct fault_flow *flow, const struct fault_entry *entry)
 {
-    return flow->begun_version >= atomic_load_explicit(&state->since_version, memory_order_relaxed);
+    return flow->states &&
+           flow->begun_version >=
+               atomic_load_explicit(&flow->states->by_slot[entry->slot].since_version,
+                                    memory_order_relaxed);
 }
 
 /* The counter stops far above every first_connections, so that it never wraps. */
@@ -42,8 +46,9 @@ struct fault_reach fault_reach_meet(const struct fault_entry *entry, const struc
                                     uint64_t key)
 {
     struct fault_reach reach = {.toxicity_draw = fault_reach_draw(key),
-                                .number = FAULT_REACH_UNCOUNTED};
-    if (!flow->states || !began_since(&flow->states->by_slot[entry->slot], flow))
+                                .number = FAULT_REACH_UNCOUNTED,
+                                .is_later = fault_flow_is_later(flow, entry)};
+    if (!reach.is_later)
         return reach;
     reach.number = number_of_opposite(entry, flow);
     if (reach.number == FAULT_REACH_UNCOUNTED)
@@ -54,5 +59,6 @@ struct fault_reach fault_reach_meet(const struct fault_entry *entry, const struc
 bool fault_reach_spares(const struct fault_reach *reach, const struct ruleset_fault *spec)
 {
     return reach->toxicity_draw >= RANDOM_PPB_ONE - spec->spared_ppb ||
+           (spec->open_now && reach->is_later) ||
            (spec->first_connections > 0 && reach->number >= spec->first_connections);
 }

@@ -1,5 +1,5 @@
-/* Decides from toxicity and first_connections whether a fault acts on a connection. This header is
- * internal to proxy/fault, where pipelines and admission use it.
+/* Decides from toxicity, first_connections and open_now whether a fault acts on a connection. This
+ * header is internal to proxy/fault, where pipelines and admission use it.
  *
  * The random draw and the connection's number are fixed when the fault first sees the connection,
  * and are then compared with the current parameters. No other change causes a new draw. Raising the

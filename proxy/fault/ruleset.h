@@ -140,8 +140,9 @@ struct ruleset_fault {
     /* For which connections (UDP: sessions), from when, for which units. */
     uint32_t spared_ppb; /* 1 - toxicity: it leaves this part of the connections alone, decided once
                             per connection and direction, from the seed */
-    uint32_t first_connections;    /* only so many that begin after it was set; 0: all */
-    uint64_t after_ns;             /* for each connection: only from this long after it began */
+    uint32_t first_connections; /* only so many that begin after it was set; 0: all */
+    bool open_now;              /* It affects only the connections that began before it was set. */
+    uint64_t after_ns;          /* for each connection: only from this long after it began */
     char match[RULESET_MATCH_MAX]; /* libpcap filter expression; "": every unit; not for streams */
 
     union {
@@ -361,6 +362,9 @@ const char *ruleset_format_link(const struct ruleset_link *link, bool both_ways,
 /* Whether the fault can act on routes of this protocol (streams: tcp and unix). Loss acts on tcp
  * only where the kernel lets severd drop segments. */
 bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol protocol);
+
+/* Returns whether faults of this type act on a link that carries packets. */
+bool fault_acts_on_packets(enum ruleset_fault_type type);
 
 /* Names of the enumerations ("latency", "loss", ...; "uniform", ...; "tcp", ...), and back:
  * -EINVAL with the list of what is allowed. */

@@ -393,6 +393,11 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
     if (fault->first_connections > RULESET_CONNECTIONS_MAX)
         return refuse(checker, -EINVAL, "first_connections must be at most 10^9",
                       "faults[%zu].first_connections", index);
+    if (fault->open_now && fault->first_connections)
+        return refuse(checker, -EINVAL,
+                      "open_now selects the open connections and first selects the next ones, so "
+                      "they can't be combined",
+                      "faults[%zu].open_now", index);
     if (fault->after_ns > RULESET_DELAY_NS_MAX)
         return refuse(checker, -EINVAL, "after_ns must be at most one hour", "faults[%zu].after_ns",
                       index);

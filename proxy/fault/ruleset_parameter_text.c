@@ -1,3 +1,4 @@
+/* Parses fault parameters from text, and lists their names. */
 #include "proxy/fault/ruleset_parameter_text.h"
 
 #include <errno.h>
@@ -17,6 +18,7 @@ const struct ruleset_parameter ruleset_reach[] = {
      "after must be at most one hour"},
     {"match", RULESET_PARAMETER_TABLE, AT(match), 0, 0, false, 0,
      "a match must be a libpcap filter expression"},
+    {"open_now", RULESET_PARAMETER_FLAG, AT(open_now), 0, 1, false, 0, "true or false"},
 };
 const size_t ruleset_reach_count = sizeof(ruleset_reach) / sizeof(ruleset_reach[0]);
 

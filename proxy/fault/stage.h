@@ -25,6 +25,13 @@ struct stage_outcome {
     struct fault_unit *copy;
 };
 
+/* Describes a TCP segment on a link that carries packets. */
+struct stage_segment {
+    enum fault_packet_kind kind;
+    uint64_t from_ns;                    /* The fault has applied to its connection since then. */
+    struct fault_connection *connection; /* NULL if the table has no entry for it */
+};
+
 /* What a stage takes no part in is NULL. */
 struct stage_operations {
     bool on_streams, on_datagrams; /* otherwise all units pass, and push is never called */
@@ -32,6 +39,11 @@ struct stage_operations {
      * Units come in arrival order, and everything due by then has left the queue. */
     enum stage_verdict (*push)(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                                struct fault_unit *unit, struct stage_outcome *outcome);
+    /* Replaces push for a type that is on_segments. It gets only TCP segments. */
+    enum stage_verdict (*push_segment)(const struct fault_stage *stage, struct fault_unit *unit,
+                                       const struct stage_segment *segment,
+                                       struct stage_outcome *outcome);
+    bool tracks_all; /* It needs an entry even for a connection whose SYN was not seen. */
     /* The stage is new, with spec, table, key and met_ns. */
     void (*begin)(struct fault_stage *stage, const struct fault_pipeline *pipeline);
     /* The parameters change from those of stage->spec to those of `after` at now_ns. May move the

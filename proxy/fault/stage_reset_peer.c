@@ -25,6 +25,28 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
     return stage_silence(stage, pipeline, unit, outcome);
 }
 
+/* Lets the handshake and RSTs pass. Until the reset is due, it holds data and lets acknowledgements
+ * of the opposite direction pass. A packet that it marks leaves as a reset. With wait_for_data,
+ * the time counts from each packet with data or a FIN, so the first of them causes the reset. */
+static enum stage_verdict push_segment(const struct fault_stage *stage, struct fault_unit *unit,
+                                       const struct stage_segment *segment,
+                                       struct stage_outcome *outcome)
+{
+    (void)outcome;
+    enum fault_packet_kind kind = segment->kind;
+    bool waits = stage->spec->reset_peer.wait_for_data;
+    uint64_t due_ns =
+        stage_time_add(waits ? unit->at_ns : segment->from_ns, stage->spec->reset_peer.timeout_ns);
+    bool is_due = due_ns <= unit->at_ns;
+    if (kind == FAULT_PACKET_SYN || kind == FAULT_PACKET_RST ||
+        (kind == FAULT_PACKET_ACK && (waits || !is_due)))
+        return STAGE_PASS;
+    unit->resets = true;
+    unit->reset_by = stage->fault_slot;
+    unit->due_ns = due_ns;
+    return is_due ? STAGE_TOUCH : STAGE_HOLD_LOOSE;
+}
+
 static bool has_dropped(const struct fault_stage *stage)
 {
     return stage->sequence > 0;
@@ -32,6 +54,7 @@ static bool has_dropped(const struct fault_stage *stage)
 
 static const struct stage_operations stage = {.on_streams = true,
                                               .push = push,
+                                              .push_segment = push_segment,
                                               .alarm = reset_alarm,
                                               .leaves_gap = has_dropped,
                                               .end = FAULT_END_RESET};
@@ -44,6 +67,7 @@ static const struct ruleset_parameter parameters[] = {
 const struct fault_type fault_type_reset_peer = {
     .name = "reset_peer",
     .on_streams = true,
+    .on_segments = true,
     PARAMETERS(parameters),
     .verb = {.word = "reset",
              .arguments = "LINK [DURATION]",

@@ -33,6 +33,12 @@ bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol p
     return protocol == RULESET_TCP ? row->on_streams : row->on_datagrams;
 }
 
+bool fault_acts_on_packets(enum ruleset_fault_type type)
+{
+    const struct fault_type *row = fault_type_of(type);
+    return row->on_datagrams || row->on_segments;
+}
+
 const struct ruleset_parameter *ruleset_parameters(enum ruleset_fault_type type, size_t *count)
 {
     const struct fault_type *row = fault_type_of(type);

@@ -21,6 +21,7 @@
     TYPE(ACCEPT_DELAY, accept_delay)                                                               \
     TYPE(REJECT, reject)                                                                           \
     TYPE(NOOP, noop)                                                                               \
-    TYPE(NTP, ntp)
+    TYPE(NTP, ntp)                                                                                 \
+    TYPE(IDLE_TIMEOUT, idle_timeout)
 
 #endif

@@ -1,9 +1,9 @@
+/* Opens sockets, and reads and sets their options. */
 #include "proxy/io/socket.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <linux/sockios.h>
+#include <linux/tcp.h>
 
 #include "proxy/base/kernel.h"
 
@@ -212,11 +213,12 @@ void socket_set_segment_bytes(int fd, int bytes)
 
 int socket_segment_bytes(int fd)
 {
+    enum { STATE_SYN_SENT = 2, STATE_CLOSE = 7 }; /* linux/tcp.h does not name the states. */
     struct tcp_info info = {0};
     socklen_t length = sizeof(info);
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &length))
         return -errno;
-    if (info.tcpi_state == TCP_CLOSE || info.tcpi_state == TCP_SYN_SENT)
+    if (info.tcpi_state == STATE_CLOSE || info.tcpi_state == STATE_SYN_SENT)
         return -ENOTCONN;
     uint32_t allowed = info.tcpi_snd_mss < info.tcpi_advmss ? info.tcpi_snd_mss : info.tcpi_advmss;
     return (int)(allowed > info.tcpi_rcv_mss ? allowed : info.tcpi_rcv_mss);
@@ -303,6 +305,13 @@ int socket_receive_bytes(int fd)
     socklen_t size = sizeof(bytes);
     getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, &size);
     return bytes;
+}
+
+uint32_t socket_segments_received(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t size = sizeof(info);
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_segs_in : 0;
 }
 
 void socket_prepare_probing(int fd)

@@ -55,6 +55,9 @@ void socket_set_segment_bytes(int fd, int bytes);
  * both ends allow, or more if more has been seen. -errno; -ENOTCONN before that
  * is known. */
 int socket_segment_bytes(int fd);
+/* Counts the segments that a TCP socket has received, including keep-alive probes and
+ * acknowledgements. The count wraps. It is 0 for other sockets. */
+uint32_t socket_segments_received(int fd);
 /* Connected datagram socket. */
 int socket_connect_datagram(const struct address *address, struct error *error);
 /* Accepts one connection: descriptor, -EAGAIN when there is none, other -errno. peer may be NULL.

@@ -1,3 +1,4 @@
+/* Finds the connection to which a packet belongs. */
 #include "proxy/packet/identify.h"
 
 #include <netinet/in.h>
@@ -20,6 +21,7 @@ static void read_tcp(const unsigned char *tcp, bool has_data, struct fault_packe
     unsigned flags = tcp[13];
     if (flags & TCP_RST) {
         packet->kind = FAULT_PACKET_RST;
+        packet->refuses = (flags & TCP_ACK) && bytes_get32(tcp + 4) == 0; /* RFC 9293, 3.10.7.1 */
     } else if (flags & TCP_SYN) {
         packet->kind = FAULT_PACKET_SYN;
         packet->handshake = flags & TCP_ACK ? bytes_get32(tcp + 8) - 1 : bytes_get32(tcp + 4);

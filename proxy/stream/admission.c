@@ -25,7 +25,7 @@ static bool is_unbounded_reject(const struct ruleset_fault *fault)
 
 bool stream_fault_refuses_all(const struct ruleset_fault *fault)
 {
-    return is_unbounded_reject(fault) && fault->spared_ppb == 0;
+    return is_unbounded_reject(fault) && fault->spared_ppb == 0 && !fault->open_now;
 }
 
 /* Asks the fault engine whether to admit the connection, and counts the result. */
@@ -75,7 +75,9 @@ void stream_connection_review(struct stream_connection *connection,
     for (size_t i = 0; i < count; i++) {
         if (entries[i].spec->type == RULESET_ACCEPT_DELAY)
             delay_ns += entries[i].spec->accept_delay.delay_ns;
-        if (is_unbounded_reject(entries[i].spec))
+        bool is_spared =
+            entries[i].spec->open_now && fault_flow_is_later(&description, &entries[i]);
+        if (is_unbounded_reject(entries[i].spec) && !is_spared)
             rejects[reject_count++] = entries[i];
     }
     description.states = NULL; /* it has been counted, if it is to be */

@@ -64,6 +64,7 @@ void stream_connection_end(struct stream_connection *connection, bool reset, con
     enum fault_cause cause =
         connection->state == STREAM_CLOSING ? FAULT_CAUSE_DISCARD : FAULT_CAUSES;
     loop_timer_cancel(&connection->timer);
+    loop_timer_cancel(&connection->idle_timer);
     stream_connection_stop_dialling(connection);
     relaxed_add(&connection->flows[STREAM_UP].route->ended, 1);
     for (int i = 0; i < STREAM_FLOWS; i++)
@@ -180,6 +181,7 @@ static void connection_apply_flows(struct stream_connection *connection, uint16_
     uint16_t to = connection->listener->spec->to;
     stream_flow_apply(&connection->flows[STREAM_UP], from, to);
     stream_flow_apply(&connection->flows[STREAM_DOWN], to, from);
+    stream_connection_watch_idle(connection);
 }
 
 /* A flow that is cut by this is still watched as before: its next event finds it cut. */

@@ -188,7 +188,7 @@ static void start_probing(struct stream_end *end)
 }
 
 /* No peer could reply during a cut. This runs long before the first probe is due. */
-static void stop_probing(struct stream_end *end)
+void stream_end_stop_probing(struct stream_end *end)
 {
     if (end->probing)
         socket_set_probing(end->fd, false);
@@ -241,7 +241,7 @@ static void count_on_timer(struct loop_timer *timer)
             any |= end->filtered_ppb > 0;
             stream_end_count_dropped(end);
             if (end->filtered_cut)
-                stop_probing(end);
+                stream_end_stop_probing(end);
         }
     for (uint32_t i = 0; i < plane->listeners_end; i++)
         if (plane->listeners[i].spec && plane->listeners[i].filtered) {
@@ -328,7 +328,7 @@ static uint32_t syn_loss_ppb(const struct stream_listener *listener, uint16_t fr
     for (size_t i = 0; i < count; i++) {
         const struct ruleset_fault *fault = entries[i].spec;
         if (fault->type != RULESET_LOSS || fault->spared_ppb || fault->first_connections ||
-            fault->after_ns)
+            fault->after_ns || fault->open_now)
             continue;
         if (ppb == 0)
             *slot = entries[i].slot;

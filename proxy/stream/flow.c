@@ -169,9 +169,11 @@ void stream_flow_init(struct stream_flow *flow, struct stream_connection *connec
     source->in = sink->out = flow;
 }
 
-static void flow_set_cut(struct stream_flow *flow, bool cut)
+void stream_flow_update_cut(struct stream_flow *flow)
 {
     struct stream_plane *plane = flow->connection->plane;
+    bool cut = fault_plan_is_cut(plane->plan, flow->from, flow->to) ||
+               (flow->forgotten && flow->connection->state != STREAM_CLOSING);
     if (cut && !flow->cut) {
         relaxed_add(&flow->counters->held_connections, 1);
         relaxed_add(&flow->counters->held_bytes, flow->queued_bytes);
@@ -219,7 +221,7 @@ void stream_flow_apply(struct stream_flow *flow, uint16_t from, uint16_t to)
     flow->log_pending =
         log_shows(LOG_LEVEL_DEBUG); /* by its timer: a change doesn't wait for the log */
     flow->counters = fault_counters_link(plane->counters, from, to);
-    flow_set_cut(flow, fault_plan_is_cut(plane->plan, from, to));
+    stream_flow_update_cut(flow);
     if (connection->state == STREAM_CLOSING)
         return; /* its pipelines are empty already */
     size_t count = fault_plan_chain(plane->plan, from, to, connection->listener->spec->slot,

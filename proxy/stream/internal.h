@@ -53,8 +53,9 @@ struct stream_end {
     bool probing, probing_prepared; /* after a cut; the latter once */
     bool inherited; /* from the listener, as it was at the handshake: not known what, if anything */
     bool tcp;
-    bool broken;          /* a write has failed */
-    int64_t dropped_seen; /* by the kernel's count, and counted here */
+    bool broken;            /* a write has failed */
+    uint32_t segments_seen; /* It had received this many at the last check (idle.c). */
+    int64_t dropped_seen;   /* by the kernel's count, and counted here */
 };
 
 /* One direction. */
@@ -86,10 +87,11 @@ struct stream_flow {
     bool chained;            /* the pipeline has stages */
     bool piped;              /* and units must cross them */
     bool cut;
-    bool blocked; /* the sink takes no more until epoll says so */
-    bool starved; /* wants to read, has no memory to; on the plane's list */
-    bool ended;   /* FIN or RST has come: nothing more to read */
-    bool stopped; /* the last chunk that a fault lets pass has been delivered */
+    bool forgotten; /* An idle timeout has cut this flow. */
+    bool blocked;   /* the sink takes no more until epoll says so */
+    bool starved;   /* wants to read, has no memory to; on the plane's list */
+    bool ended;     /* FIN or RST has come: nothing more to read */
+    bool stopped;   /* the last chunk that a fault lets pass has been delivered */
     bool reset_due;
     bool fin_due; /* FIN is in the ready queue, or sent */
     bool fin_sent;
@@ -141,6 +143,8 @@ struct stream_connection {
     int dial_error;                   /* This is the -errno of the first attempt that failed. */
     /* HELD: dial_ns. CLOSING: when to stop waiting for the peers. */
     struct loop_timer timer;
+    struct loop_timer idle_timer; /* It runs while an idle timeout applies. */
+    uint64_t active_ns;           /* The connection was last seen to carry traffic then. */
     struct stream_end ends[STREAM_ENDS];
     struct stream_flow flows[STREAM_FLOWS];
 };
@@ -204,6 +208,11 @@ void stream_connection_enter(struct stream_connection *connection, enum stream_s
 void stream_flow_report(struct stream_flow *flow);
 const char *stream_end_name(const struct stream_end *end); /* "client" or "server" */
 
+/* idle.c */
+
+/* Schedules a check of the connection's idle timeouts after a change of its faults. */
+void stream_connection_watch_idle(struct stream_connection *connection);
+
 /* connection.c */
 
 /* Takes an accepted socket. The table must have room (plane->free). */
@@ -264,6 +273,8 @@ void stream_connection_stop_lingering(struct stream_connection *connection);
 
 /* flow.c */
 
+/* Cuts or heals the flow, as the plan and its idle timeouts require. */
+void stream_flow_update_cut(struct stream_flow *flow);
 void stream_flow_init(struct stream_flow *flow, struct stream_connection *connection, uint8_t way,
                       struct stream_end *source, struct stream_end *sink);
 /* Takes the link's counters, cut and faults. Makes no system call: what follows from a change (to
@@ -351,6 +362,8 @@ void stream_filters_destroy(struct stream_filters *filters);              /* NUL
 void stream_end_filter(struct stream_end *end);
 /* Before it is closed. */
 void stream_end_unfilter(struct stream_end *end);
+/* Stops the keep-alive probes that severd sends after a cut. */
+void stream_end_stop_probing(struct stream_end *end);
 /* Counts what the kernel has dropped; before the socket is closed. */
 void stream_end_count_dropped(struct stream_end *end);
 /* Leaves the socket as it was found. */

@@ -46,6 +46,8 @@ static uint64_t flow_allowance(const struct stream_flow *flow, uint32_t piece_by
 static size_t flow_received(struct stream_flow *flow, ssize_t received, bool *alive)
 {
     *alive = true;
+    if (received >= 0)
+        flow->connection->active_ns = loop_now_ns(flow->connection->plane->loop);
     if (received > 0)
         return (size_t)received;
     if (received == 0) {
@@ -176,6 +178,7 @@ static bool flow_read_piped(struct stream_flow *flow)
         }
         relaxed_add(&flow->route->received[flow->way], (uint64_t)received);
         stream_flow_restore(flow, stream_chunk_data(chunk), (size_t)received, true);
+        flow->connection->active_ns = loop_now_ns(plane->loop);
         chunk = stream_chunk_fill(flow, chunk, (uint32_t)received);
         fault_pipeline_push(flow->pipeline, &chunk->unit, loop_arrival_ns(plane->loop));
         total += (size_t)received;

@@ -59,7 +59,8 @@ static void list_keys(enum ruleset_fault_type type, const char *keys[KEYS_MAX])
     static const char *const common[] = {"name",      "type",      "link",
                                          "route",     "direction", "set_by",
                                          "set_at_ns", "toxicity",  "first_connections",
-                                         "after_ns",  "match",     "for_ns"};
+                                         "after_ns",  "match",     "for_ns",
+                                         "open_now"};
     size_t rows, count = sizeof(common) / sizeof(common[0]);
     const struct ruleset_parameter *parameters = ruleset_parameters(type, &rows);
     memcpy(keys, common, sizeof(common));
@@ -161,6 +162,7 @@ static void read_reach(struct reader *reader, struct ruleset_fault *fault)
     reader_unsigned(reader, "first_connections", false, &first);
     if (first > RULESET_CONNECTIONS_MAX)
         reader_fail(reader, "first_connections", "first_connections must be at most 10^9");
+    reader_bool(reader, "open_now", &fault->open_now);
     reader_unsigned(reader, "after_ns", false, &fault->after_ns);
     reader_text(reader, "match", false, fault->match, sizeof(fault->match));
     fault->spared_ppb = RANDOM_PPB_ONE - toxicity_ppb;

@@ -192,6 +192,8 @@ static void set_reach(json_t *json, const struct ruleset_fault *fault)
         set(json, "after_ns", encode_count(fault->after_ns));
     if (fault->match[0])
         set(json, "match", json_string(fault->match));
+    if (fault->open_now)
+        set(json, "open_now", json_true());
 }
 
 json_t *wire_encode_fault(const struct ruleset_fault *fault)

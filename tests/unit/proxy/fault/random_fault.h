@@ -75,6 +75,7 @@ static inline void random_reach(struct random_stream *dice, struct ruleset_fault
         fault->after_ns = random_within(dice, 1, RULESET_DELAY_NS_MAX);
     if (random_below(random_next(dice), 2))
         fault->span.for_ns = random_within(dice, RULESET_SPAN_NS_MAX / 2, RULESET_SPAN_NS_MAX);
+    fault->open_now = !fault->first_connections && random_below(random_next(dice), 2);
 }
 
 #endif

@@ -1,6 +1,8 @@
 /* Faults that act per connection on the links of a lab. Two workers carry the two directions. */
 #include "tests/unit/proxy/packet/traffic.h"
 
+#include "proxy/fault/ruleset_parameter_text.h"
+
 enum { PORT = 7001, CONNECTIONS = 24 };
 
 static const struct rig_options two_workers = {.nodes = 2, .workers = 2};
@@ -188,6 +190,58 @@ static void a_reset_that_waits_for_data_loses_only_the_response(void **state)
     rig_close(&rig);
 }
 
+static void an_idle_connection_is_forgotten_or_reset(void **state)
+{
+    (void)state;
+    for (size_t resets = 0; resets < 2; resets++) {
+        struct rig rig;
+        char byte;
+        struct ruleset_fault fault = {.name = "f", .type = RULESET_IDLE_TIMEOUT, .both_ways = true};
+        const struct ruleset_parameter *timeout = ruleset_parameter_find(fault.type, "timeout", 7);
+        ruleset_parameter_set(timeout, &fault, 20 * NS_PER_MS);
+        ruleset_parameter_set(ruleset_parameter_find(fault.type, "reset", 5), &fault, resets);
+        rig_open(&rig, two_workers);
+        struct connection idle = connect_nodes(&rig, 0, 1, families[resets]);
+        rig_add_fault(&rig, 0, 1, fault);
+        uint64_t begin_ns = monotonic_now_ns();
+        await(&rig, monotonic_now_ns() - begin_ns > 30 * NS_PER_MS);
+        if (resets) {
+            expect_reset(&rig, &idle);
+        } else {
+            assert_int_equal(send(idle.client, "?", 1, 0), 1);
+            await(&rig, rig_dropped(&rig, 0, 1, FAULT_CAUSE_CUT) > 0);
+            assert_int_equal(recv(idle.server, &byte, 1, 0), -1);
+            assert_int_equal(pending_error(idle.client), 0);
+        }
+        assert_compare(rig_touched(&rig, "f"), >, 0);
+        ruleset_parameter_set(timeout, ruleset_find_fault(&rig.ruleset, "f"), RULESET_DELAY_NS_MAX);
+        rig_apply(&rig);
+        struct connection later = connect_nodes(&rig, 0, 1, families[resets]);
+        exchange(&rig, &later);
+        disconnect(&idle);
+        disconnect(&later);
+        rig_close(&rig);
+    }
+}
+
+static void open_now_leaves_later_connections_alone(void **state)
+{
+    (void)state;
+    struct rig rig;
+    struct ruleset_fault fault = refusal;
+    rig_open(&rig, two_workers);
+    struct connection older = connect_nodes(&rig, 0, 1, AF_INET);
+    fault.open_now = fault.both_ways = true;
+    rig_add_fault(&rig, 0, 1, fault);
+    struct connection later = connect_nodes(&rig, 0, 1, AF_INET);
+    exchange(&rig, &later);
+    assert_int_equal(send(older.client, "?", 1, 0), 1);
+    await(&rig, pending_error(older.client) == ECONNRESET);
+    disconnect(&older);
+    disconnect(&later);
+    rig_close(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +251,8 @@ int main(void)
         cmocka_unit_test(after_counts_from_the_start_of_each_connection),
         cmocka_unit_test(reset_ends_both_sides_when_it_is_due),
         cmocka_unit_test(a_reset_that_waits_for_data_loses_only_the_response),
+        cmocka_unit_test(an_idle_connection_is_forgotten_or_reset),
+        cmocka_unit_test(open_now_leaves_later_connections_alone),
     };
     return cmocka_run_group_tests_name("proxy/packet/connections", tests, NULL, NULL);
 }
