@@ -77,7 +77,8 @@ bool doctor_ipv6(const struct doctor *doctor, char *found)
     int result = address_parse("[::1]:0", &loopback, NULL);
     if (result == 0)
         result = socket_listen(&loopback, false, &bound, NULL);
-    kernel_close(&result);
+    if (result >= 0)
+        close(result);
     return doctor_report(found, result < 0 ? "cannot listen on ::1" : "there",
                          result < 0 ? result : 0);
 }
@@ -90,6 +91,7 @@ bool doctor_reuse_port(const struct doctor *doctor, char *found)
     int first = result ? result : socket_listen(&any, true, &bound, NULL);
     int second = first < 0 ? first : socket_listen(&bound, true, NULL, NULL);
     kernel_close(&first);
-    kernel_close(&second);
+    if (second >= 0)
+        close(second);
     return doctor_report(found, second < 0 ? "refused" : "allowed", second < 0 ? second : 0);
 }

@@ -163,7 +163,8 @@ static bool is_dead(const struct place *place)
                  place->name) >= (int)sizeof(un->sun_path))
         return false;
     int fd = socket_connect(&address, NULL, NULL);
-    kernel_close(&fd);
+    if (fd >= 0)
+        close(fd);
     return fd == -ECONNREFUSED;
 }
 

@@ -73,7 +73,8 @@ static int open_node(pid_t pid, struct error *error)
         result = -ESRCH;
     if (result == 0)
         return ended.fd;
-    kernel_close(&ended.fd);
+    if (ended.fd >= 0)
+        close(ended.fd);
     return ended.fd >= 0 && result != -ESRCH
                ? result
                : error_set(error, result, "cannot open the node's init process (pid %d): %s",

@@ -36,7 +36,7 @@ static void impossible_steps_are_refused(void **state)
         {"kill: followers", "'followers' needs the key 'leader'"},
         {"kill: majorty", "did you mean 'majority'?"},
         {"kill: \"n1,+3\"", "the kill needs 4 nodes"},
-        {"kill: []", "the nodes"},
+        {"kill: []", "the list of nodes has 0 entries"},
         {"split: ring", "'ring' needs at least 4 nodes, and the cluster has 3"},
         {"split: bridge rest", "each place of a shape takes one node"},
         {"split: \"halves n1,n1\"", "twice"},
