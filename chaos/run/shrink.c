@@ -209,7 +209,10 @@ static int run_batch(struct shrink *shrink, bool all, struct tally *tally, struc
             end = 0;
         }
         children_cancel(&children, end);
-        if (next < end && children.count < shrink->setup.jobs) {
+        /* A real repetition is not begun if the time limit would certainly cut it off. */
+        bool fits = !all || shrink->simulated ||
+                    monotonic_now_ns() + shrink->best->duration_ns < shrink->deadline_ns;
+        if (next < end && fits && children.count < shrink->setup.jobs) {
             code = start(shrink, &children, next++, error);
         } else if (!children.count) {
             break;
@@ -456,7 +459,10 @@ void shrink_print(const json_t *summary)
     print_size("shrunk:  ", json_object_get(summary, "after"));
     for (size_t i = 0; i < json_array_size(timeline); i++)
         command_print_line(stdout, "  - %s", json_string_value(json_array_get(timeline, i)));
-    if (json_is_true(json_object_get(summary, "simulated")))
+    if (!repetitions)
+        command_print_line(stdout, "result:  '%s' failed, but no time was left to repeat that",
+                           expectation);
+    else if (json_is_true(json_object_get(summary, "simulated")))
         command_print_line(stdout,
                            "result:  '%s' fails with seed %" PRIu64 ", and with %" PRIu64
                            " of %" PRIu64 " other seeds",
