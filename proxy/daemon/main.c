@@ -25,6 +25,7 @@
 #include "proxy/daemon/health.h"
 #include "proxy/daemon/options.h"
 #include "proxy/daemon/parent.h"
+#include "proxy/daemon/ready.h"
 #include "proxy/daemon/token.h"
 #include "proxy/datagram/datagram.h"
 #include "proxy/io/filter.h"
@@ -177,7 +178,11 @@ static int serve(struct daemon *daemon, struct error *error)
     if (result)
         return result;
     log_ready(daemon);
-    result = control_serve(control, error);
+    if (daemon->options.ready_fd)
+        result = ready_report(daemon->options.ready_fd, daemon->bound, daemon->options.listen_count,
+                              &daemon->ruleset, &api, error);
+    if (!result)
+        result = control_serve(control, error);
     control_destroy(control);
     return result;
 }
@@ -225,6 +230,8 @@ int main(int argc, char **argv)
     char text[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
     lab_supervisor_main(argc, argv);
     int result = options_parse(argc, argv, count_cores(), &daemon.options, &error);
+    if (!result && daemon.options.ready_fd)
+        result = ready_check(daemon.options.ready_fd, &error);
     if (result) {
         fprintf(stderr, "severd: %s\n", error_text(&error, text, sizeof(text)));
         return EXIT_BAD_USAGE;

@@ -35,6 +35,7 @@ struct options {
     bool seed_given;
     bool die_with_parent;
     pid_t parent; /* who that is; 0: not said */
+    int ready_fd; /* This is 0 if --ready-fd was not given. */
     enum log_level log_level;
     bool log_level_given;
 };

@@ -1,0 +1,20 @@
+/* Implements --ready-fd, which tells the program that started severd where severd listens. */
+#ifndef SEVER_DAEMON_READY_H
+#define SEVER_DAEMON_READY_H
+
+#include <stddef.h>
+
+#include "proxy/api/api.h"
+#include "proxy/base/address.h"
+#include "proxy/base/error.h"
+
+/* Checks that `fd` is open for writing. Call this before severd opens anything, because one of its
+ * own files could otherwise get that number. */
+int ready_check(int fd, struct error *error);
+
+/* Writes one line of JSON with the control addresses and the routes of `ruleset`, and closes `fd`.
+ * Standard error stays open for the log. Returns 0 or -errno. */
+int ready_report(int fd, const struct address *bound, size_t count, const struct ruleset *ruleset,
+                 const struct api_backend *backend, struct error *error);
+
+#endif
