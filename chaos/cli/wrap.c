@@ -5,6 +5,7 @@
  * process (chaos/cluster/process). The user injects faults with severctl, through severd's socket
  * in the output directory. The first signal asks the nodes to exit, and a second one kills them. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,16 +13,19 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/cli/wrap_json.h"
 #include "chaos/cli/wrap_options.h"
 #include "chaos/cli/wrap_watch.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/process.h"
+#include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/address.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab.h"
+#include "proxy/wire/wrap_record.h"
 
 struct wrap {
     struct wrap_options options;
@@ -32,6 +36,8 @@ struct wrap {
     char *absolute;
     char *file_directory; /* NULL without a file */
     int abort_fd;
+    int json_fd; /* With --json, this is the original standard output. */
+    struct wrap_record record;
     struct real_cluster *cluster;
     bool
         begun; /* the first node, or what severd says of its own end: the directory has something */
@@ -100,9 +106,13 @@ static void print_hints(const struct wrap *wrap)
                wrap->options.page_port, cluster_token(wrap->cluster));
     struct text directory = {0};
     report_append_shell_word(&directory, wrap->absolute);
-    printf("\nTo inject faults, run these commands in another terminal:\n"
-           "  export SEVER_URL=unix:%s/severd.sock\n",
+    printf("\n%s:\n  export SEVER_URL=unix:%s/severd.sock\n",
+           wrap->record.path.length
+               ? "severctl finds this lab by itself. If you also run severd or another lab, select "
+                 "it with"
+               : "To select this lab for severctl, run",
            text_get(&directory));
+    printf("\nTo inject faults, run these commands in another terminal:\n");
     text_free(&directory);
     if (cluster_node_count(wrap->cluster) > 1) {
         const char *second = cluster_node_name(wrap->cluster, 1);
@@ -189,6 +199,9 @@ static int print_lab(struct wrap *wrap, struct error *error)
         printf("\nCtrl-C ends everything.\n");
         fflush(stdout);
     }
+    if (code == 0 && wrap->options.json)
+        code = wrap_json_write(wrap->json_fd, wrap->cluster, made, wrap->absolute,
+                               wrap->options.page_port, error);
     json_decref(response);
     free(made);
     return code;
@@ -207,6 +220,19 @@ static bool is_program(const char *name)
     return found;
 }
 
+/* Nodes are asked for their roles at the port of the workload. A file for `sever wrap` needs no
+ * valid workload, and the port is then the one named "client". */
+static void choose_status_port(struct wrap *wrap, const char *content, size_t length)
+{
+    struct experiment whole = {0};
+    struct error ignored = {0};
+    bool is_valid = experiment_parse(content, length, wrap->options.file, &whole, &ignored) == 0;
+    snprintf(wrap->experiment.workload.port, sizeof(wrap->experiment.workload.port), "%s",
+             is_valid ? whole.workload.port : "client");
+    if (is_valid)
+        experiment_free(&whole);
+}
+
 static int read_cluster(struct wrap *wrap, struct error *error)
 {
     const struct wrap_options *options = &wrap->options;
@@ -219,6 +245,8 @@ static int read_cluster(struct wrap *wrap, struct error *error)
     int code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &content, &length, error);
     if (code == 0)
         code = experiment_parse_cluster(content, length, options->file, &wrap->experiment, error);
+    if (code == 0 && options->page_port)
+        choose_status_port(wrap, content, length);
     free(content);
     if (code == 0 && wrap->experiment.cluster.network == EXPERIMENT_ADOPT)
         return error_set_at(error, -EINVAL, options->file,
@@ -300,6 +328,27 @@ static void print_progress(void *context, const char *what, double seconds)
     fflush(stdout);
 }
 
+/* This must precede cluster_create, which may move the process into other namespaces. */
+static void create_record(struct wrap *wrap)
+{
+    struct text socket_path = {0};
+    struct error error = {0};
+    text_append(&socket_path, "%s/severd.sock", wrap->absolute);
+    if (wrap_record_create(text_get(&socket_path), &wrap->record, &error) < 0)
+        command_print_line(stdout, "warning: severctl will need SEVER_URL, because %s",
+                           error.message);
+    text_free(&socket_path);
+}
+
+/* Reserves standard output for the line of JSON, and sends all other text to standard error. */
+static int reserve_output(struct wrap *wrap, struct error *error)
+{
+    wrap->json_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    if (wrap->json_fd < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
+        return error_set(error, -errno, "--json needs an open standard output and standard error");
+    return 0;
+}
+
 static int bring_up(struct wrap *wrap, struct error *error)
 {
     struct cluster_setup setup = {
@@ -337,10 +386,17 @@ static enum report_outcome perform(struct wrap *wrap)
 {
     struct error error = {0};
     enum report_outcome outcome = REPORT_CANNOT_RUN;
-    if (bring_up(wrap, &error) < 0)
+    create_record(wrap);
+    int code = bring_up(wrap, &error);
+    if (wrap->options.json)
+        close(wrap->json_fd);
+    if (code < 0)
         command_print_error(&error);
     else
-        outcome = wrap_watch(wrap->cluster, wrap->abort_fd);
+        outcome =
+            wrap_watch(wrap->cluster, wrap->options.page_port ? &wrap->experiment.cluster : NULL,
+                       wrap->abort_fd);
+    wrap_record_remove(&wrap->record);
     if (outcome != REPORT_PASS && wrap->begun)
         directory_print_if_closed(wrap->absolute, wrap->experiment.cluster.user);
     if (wrap->cluster) {
@@ -360,7 +416,9 @@ int wrap_command(int argc, char **argv)
     int code = wrap_parse_options(&wrap_command_line, argc, argv, &wrap.options, &error);
     if (code != 0)
         return command_stop(&wrap_command_line, code, &error);
-    code = wrap.abort_fd = signals_open(&error);
+    code = wrap.options.json ? reserve_output(&wrap, &error) : 0;
+    if (code == 0)
+        code = wrap.abort_fd = signals_open(&error);
     if (code >= 0)
         code = read_cluster(&wrap, &error);
     if (code == 0)

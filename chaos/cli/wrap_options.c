@@ -69,12 +69,16 @@ static const struct option_row lab_options[] = {
      "A new or empty directory for logs and data. The default is a new directory, "
      "./sever-results/wrap-COMMAND.",
      option_read_nonempty, AT(out)},
+    {"--json", NULL,
+     "When the nodes have started, print severd's URL and their addresses as one line of JSON. All "
+     "other output goes to standard error.",
+     option_read_flag, AT(json)},
     {0}};
 
 const struct command_line wrap_command_line = {
     .usage = "usage: sever wrap [OPTION]... -- COMMAND...\n"
              "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
-             "                  [-- ARGUMENT...]\n\n"
+             "                  [--json] [-- ARGUMENT...]\n\n"
              "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
              "and all traffic between nodes passes through severd. From another terminal, use\n"
              "severctl to inject partitions, latency and packet loss. Ctrl-C stops everything.\n"

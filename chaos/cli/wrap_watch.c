@@ -4,14 +4,20 @@
  *
  * When the last node exits there is normally nothing left to do, and the exit statuses decide that
  * of `sever wrap`. During a partition, however, every node may shut down for lack of a majority.
- * The user will want to heal the partition and restart them, so the lab stays up. */
+ * The user will want to heal the partition and restart them, so the lab stays up.
+ *
+ * For the web UI, an observer polls the nodes for their roles. Its threads only set flags, and the
+ * main thread reports them, because the client of severd belongs to that thread. */
 #include "chaos/cli/wrap_watch.h"
 
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
 
+#include "chaos/cluster/observer.h"
+#include "chaos/nemesis/verdict.h"
 #include "chaos/run/command_support.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/monotonic.h"
@@ -31,11 +37,11 @@ static size_t count_running(const struct real_cluster *cluster)
     return count;
 }
 
-/* failure: why a restart failed, or "". */
-static int report_process(struct real_cluster *cluster, size_t node, const char *failure,
-                          struct error *error)
+/* `failure` says why a restart failed, or is empty. */
+static int report_process(struct real_cluster *cluster, size_t node, bool leads,
+                          const char *failure, struct error *error)
 {
-    struct wire_process process = {.pid = cluster_node_pid(cluster, node)};
+    struct wire_process process = {.pid = cluster_node_pid(cluster, node), .leader = leads};
     char path[RULESET_NAME_MAX + 32];
     if (cluster_node_state(cluster, node) == CLUSTER_DOWN) {
         int status = cluster_node_status(cluster, node);
@@ -55,7 +61,7 @@ int wrap_report_processes(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;
     for (size_t i = 0; code == 0 && i < cluster_node_count(cluster); i++)
-        code = report_process(cluster, i, "", error);
+        code = report_process(cluster, i, false, "", error);
     return code;
 }
 
@@ -67,7 +73,7 @@ static size_t report_exits(struct real_cluster *cluster)
     size_t count = 0;
     for (int node; (node = cluster_poll_exit(cluster, what, sizeof(what))) >= 0; count++) {
         const char *name = cluster_node_name(cluster, (size_t)node);
-        bool reported = report_process(cluster, (size_t)node, "", NULL) == 0;
+        bool reported = report_process(cluster, (size_t)node, false, "", NULL) == 0;
         printf("%s %s\n", name, what);
         if (reported && count_running(cluster) > 0)
             printf("  To start it again, run: severctl lab restart %s\n", name);
@@ -107,7 +113,7 @@ static void restart_requested(struct real_cluster *cluster)
             printf("%s was restarted (pid %d)\n", name, (int)cluster_node_pid(cluster, i));
         else
             command_print_line(stdout, "%s could not be restarted: %s", name, failure.message);
-        report_process(cluster, i, code == 0 ? "" : failure.message, NULL);
+        report_process(cluster, i, false, code == 0 ? "" : failure.message, NULL);
     }
     json_decref(response);
 }
@@ -167,7 +173,34 @@ static void survey_when_due(const struct real_cluster *cluster, struct survey *s
     survey->pause_ns = 2 * survey->pause_ns < SURVEY_MAX_NS ? 2 * survey->pause_ns : SURVEY_MAX_NS;
 }
 
-static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, struct survey *survey)
+struct leaders {
+    const struct experiment_cluster *section;
+    atomic_bool leads[EXPERIMENT_NODES_MAX];
+    bool reported[EXPERIMENT_NODES_MAX];
+};
+
+static void note_role(void *context, const struct observer_change *change)
+{
+    struct leaders *leaders = context;
+    atomic_store(&leaders->leads[change->node],
+                 verdict_is_leader(leaders->section, change->now.role));
+}
+
+static void report_leaders(struct real_cluster *cluster, struct leaders *leaders)
+{
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        bool is_down = cluster_node_state(cluster, i) == CLUSTER_DOWN;
+        if (is_down)
+            atomic_store(&leaders->leads[i], false);
+        bool leads = !is_down && atomic_load(&leaders->leads[i]);
+        if (!is_down && leads != leaders->reported[i])
+            report_process(cluster, i, leads, "", NULL);
+        leaders->reported[i] = leads;
+    }
+}
+
+static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, struct survey *survey,
+                                 struct leaders *leaders)
 {
     struct error error = {0};
     for (;;) {
@@ -189,6 +222,7 @@ static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, str
                 "All nodes have exited during a partition. The lab stays up: run severctl heal,\n"
                 "and then severctl lab restart NODE for each node.\n");
         }
+        report_leaders(cluster, leaders);
         restart_requested(cluster);
         survey_when_due(cluster, survey);
         fflush(stdout);
@@ -197,11 +231,20 @@ static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, str
     }
 }
 
-enum report_outcome wrap_watch(struct real_cluster *cluster, int abort_fd)
+enum report_outcome wrap_watch(struct real_cluster *cluster,
+                               const struct experiment_cluster *section, int abort_fd)
 {
     uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
     struct survey survey = {.last_ns = monotonic_now_ns(), .pause_ns = NS_PER_S / 2};
-    enum report_outcome outcome = watch(cluster, abort_fd, &survey);
+    struct leaders leaders = {.section = section};
+    struct observer *observer = NULL;
+    struct error error = {0};
+    if (section && section->leader_line &&
+        observer_start(cluster, section->system, note_role, &leaders, &observer, &error) < 0)
+        command_print_line(stdout, "warning: the web UI can't show the leader: %s", error.message);
+    enum report_outcome outcome = watch(cluster, abort_fd, &survey, &leaders);
+    if (observer)
+        observer_stop(observer);
     text_clear(&survey.warnings);
     cluster_warn_of_long_logs(cluster, &survey.warnings, intact_bytes);
     print_warnings(text_get(&survey.warnings));

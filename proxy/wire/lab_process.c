@@ -1,3 +1,4 @@
+/* Converts the state of a wrapped process to and from JSON. */
 #include "proxy/wire/lab_process.h"
 
 #include <errno.h>
@@ -35,7 +36,8 @@ static unsigned read_number(struct reader *reader, const char *key, bool require
 
 int wire_decode_process(json_t *json, struct wire_process *out, struct error *error)
 {
-    static const char *const keys[] = {"state", "pid", "exit_status", "signal", "error", NULL};
+    static const char *const keys[] = {"state", "pid",    "exit_status", "signal",
+                                       "error", "leader", NULL};
     struct wire_process process = {0};
     struct error ignored = {0};
     struct reader reader;
@@ -54,6 +56,9 @@ int wire_decode_process(json_t *json, struct wire_process *out, struct error *er
         reader_fail(&reader, "state",
                     "a process that has exited needs either exit_status or signal, and a running "
                     "one has neither");
+    reader_bool(&reader, "leader", &process.leader);
+    if (reader.code == 0 && process.leader && state != WIRE_PROCESS_RUNNING)
+        reader_fail(&reader, "leader", "only a running process can be the leader");
     if (reader.code == 0)
         *out = process;
     return reader.code;
@@ -67,6 +72,8 @@ json_t *wire_encode_process(const struct wire_process *process)
     else
         json_object_set_new(json, process->signal ? "signal" : "exit_status",
                             json_integer(process->signal ? process->signal : process->exit_status));
+    if (process->leader)
+        json_object_set_new(json, "leader", json_true());
     if (process->error[0])
         json_object_set_new(json, "error", json_string(process->error));
     return json;

@@ -3,6 +3,7 @@
 #ifndef SEVER_WIRE_LAB_PROCESS_H
 #define SEVER_WIRE_LAB_PROCESS_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 #include <jansson.h>
@@ -18,7 +19,8 @@ enum wire_process_state {
 
 struct wire_process {
     enum wire_process_state state;
-    pid_t pid; /* of a running process */
+    pid_t pid;   /* of a running process */
+    bool leader; /* The running process claims to be the leader of its cluster. */
     /* The rest describes a process that is not running. */
     unsigned exit_status, signal;  /* signal is 0 unless a signal ended it */
     char error[ERROR_MESSAGE_MAX]; /* why the last restart failed, or "" */

@@ -8,7 +8,7 @@ import {type AddressInfo, createServer} from 'node:net';
 import {join} from 'node:path';
 import {across, cable, card, choose, download, drag, outward, press, sees, seesCuts, server}
   from 'tests/browser/hands';
-import {expectFits, folder, open, program, test} from 'tests/browser/rig';
+import {expectFits, folder, open, program, source, test} from 'tests/browser/rig';
 
 const NODES = ['n1', 'n2', 'n3'];
 const TOKEN = 'a-token-for-this-test-alone';
@@ -175,5 +175,20 @@ test('in a wrapped cluster, a capture has the packet that a dragged-out node los
     assert.ok(input.includes('n1->n2 dropped'));
     assert.match(String(execFileSync('tcpdump', ['-nr', '-'], {input, stdio: 'pipe'})),
       /10.77.0.2.9: UDP, length 1000/);
+  });
+});
+
+test('the page marks the leader of a wrapped cluster, and both leaders of a split brain', async () => {
+  const wrap = spawn(program('sever'), ['wrap', join(source, 'examples/split-brain/three.yaml'),
+    '--page', String(await freePort()), '--out', join(folder, 'leader'), '--',
+    '--bug', 'no-check-quorum']);
+  await beside(wrap, async (url) => {
+    const page = await open(url, {reducedMotion: true});
+    const leaders = page.locator('.server.leader');
+    const first = await leaders.first().getAttribute('data-name') ?? '';
+    await sees(page, card(first), 'leader');
+    const {origin, hash} = new URL(url);
+    await asker(origin, hash.replace('#token=', ''))('POST', 'partitions', {isolate: first});
+    await leaders.nth(1).waitFor();
   });
 });

@@ -62,12 +62,14 @@ static pid_t look_up_node(struct api_call *call, struct error *error)
     return pid;
 }
 
-static void publish(struct api_call *call, const struct api_lab_process *slot)
+static void publish(struct api_call *call, const struct api_lab_process *slot, bool changed_role)
 {
     struct text news = {0};
     text_append(&news, "process of %s: ", slot->node);
     if (slot->process.state == WIRE_PROCESS_EXITED)
         wire_describe_exit(&slot->process, &news);
+    else if (changed_role)
+        text_append(&news, slot->process.leader ? "became the leader" : "stopped being the leader");
     else
         text_append(&news, slot->process.state == WIRE_PROCESS_RUNNING ? "started" : "restarting");
     api_listeners_report_news(&call->api->listeners, api_current(call)->version, "lab", call->by,
@@ -87,9 +89,10 @@ int api_put_lab_process(struct api_call *call, struct error *error)
     if (!slot)
         slot = find(call->api, "", 0);
     assert(slot);
+    bool changed_role = slot->process.pid == process.pid && slot->process.leader != process.leader;
     *slot = (struct api_lab_process){.node_pid = pid, .process = process};
     snprintf(slot->node, sizeof(slot->node), "%.*s", RULESET_NAME_MAX - 1, call->name);
-    publish(call, slot);
+    publish(call, slot, changed_role);
     return API_OK;
 }
 
@@ -113,6 +116,6 @@ int api_restart_lab_process(struct api_call *call, struct error *error)
                          call->name, (int)slot->process.pid);
     slot->process.state = WIRE_PROCESS_RESTARTING;
     slot->process.error[0] = '\0';
-    publish(call, slot);
+    publish(call, slot, false);
     return API_ACCEPTED;
 }

@@ -50,6 +50,13 @@ export interface Clock {
   slew_ppb?: number;
 }
 
+interface LabNode {
+  name: string;
+  running: boolean;
+  /** Only the nodes of `sever wrap` have a process. */
+  process?: {state: 'running' | 'exited' | 'restarting'; leader?: boolean};
+}
+
 interface Lists {
   nodes: Node[];
   links: LinkState[];
@@ -61,7 +68,7 @@ interface Lists {
 
 export interface Snapshot extends Lists {
   status: {program_version: string; uptime_ns: number; ruleset_version: number; nodes: number};
-  lab: {up: boolean; nodes?: {name: string; running: boolean}[]};
+  lab: {up: boolean; nodes?: LabNode[]};
   /** Whether clients may be shown or not. */
   hasChoice: boolean;
   /** How many nodes found no room. */

@@ -35,14 +35,17 @@ function serverOf(node: Node, snapshot: Snapshot, cuts: Link[], rates: Rates): L
   const {name} = node;
   const names = snapshot.nodes.map((other) => other.name);
   const lost = names.filter((other) => touches(cuts, [name, other]));
-  const ended = snapshot.lab.nodes?.some((other) => other.name === name && !other.running);
+  const inLab = snapshot.lab.nodes?.find((other) => other.name === name);
+  const ended = inLab && (!inLab.running || inLab.process?.state === 'exited');
+  const leads = inLab?.process?.leader;
   const total = (linkTo: (other: string) => string) =>
     `${bytes(names.reduce((sum, other) => sum + rates.of(linkTo(other)), 0))}/s`;
   const clocks = snapshot.clocks.filter((clock) => clock.node === name).map(describeClock);
   return {
     name,
-    look: node.kind === 'client' ? 'client' : ended ? 'down' : 'plain',
-    badge: ended ? 'ended' : node.kind === 'client' ? 'client' : node.addresses[0] ?? 'member',
+    look: node.kind === 'client' ? 'client' : ended ? 'down' : leads ? 'leader' : 'plain',
+    badge: ended ? 'ended' : leads ? 'leader'
+      : node.kind === 'client' ? 'client' : node.addresses[0] ?? 'member',
     words: lost.length > 0 ? `Cut off from ${list(lost)}.` : 'None of its links is cut.',
     notes: [
       `sends ${total((other) => `${name}->${other}`)}`,
