@@ -19,6 +19,7 @@
     ROW(VERSION, version, "--version", NULL, "print the version")                                  \
     ROW(NAME, name, "--name", "NAME", "set the name (default: cut-1, latency-1, ...)")             \
     ROW(FOR, span, "--for", "DURATION", "remove it automatically after this time")                 \
+    ROW(WAIT, wait, "--wait", NULL, "with --for, return only when it has been removed")            \
     ROW(ADDRESS, address, "--address", "ADDRESS", "add a source address of the node (up to 4)")    \
     ROW(CLIENT, client, "--client", NULL, "make the node a client, not a cluster member")          \
     ROW(FROM, from, "--from", "NODE", "name the connecting node (default: by source address)")     \
@@ -28,6 +29,8 @@
     ROW(CLOSE_UNREACHED, close_unreached, "--close-unreached", NULL,                               \
         "send FIN, not RST, if the upstream is unreachable")                                       \
     ROW(JITTER, jitter, "--jitter", "DURATION", "vary the time randomly by this much")             \
+    ROW(ROUND_TRIP, round_trip, "--round-trip", NULL,                                              \
+        "add the time to a round trip, not to each direction")                                     \
     ROW(DISTRIBUTION, distribution, "--distribution", "D",                                         \
         "draw jitter as uniform, normal, pareto or paretonormal")                                  \
     ROW(TABLE, table, "--table", "FILE", "draw jitter from a netem distribution file (.dist)")     \

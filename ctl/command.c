@@ -1,6 +1,7 @@
 /* Finds the command that the user asked for, and runs it or prints its help. The completion script
  * reads the lists under "Commands:", "Options:" and "Types:" from that help. */
 #include "ctl/command.h"
+#include "ctl/connect.h"
 #include "ctl/input/fault_words.h"
 #include "ctl/synonyms.h"
 
@@ -14,7 +15,6 @@
 #include <unistd.h>
 
 #include "proxy/fault/ruleset_parameter_text.h"
-#include "proxy/wire/token.h"
 
 const struct command *command_find(const char *name)
 {
@@ -141,32 +141,6 @@ static bool all_text(const struct arguments *arguments)
     return true;
 }
 
-/* option: --url, NULL when it isn't given. A relative socket path begins at the current directory:
- * the client wants it whole. */
-static int connect_session(struct session *session, const char *option)
-{
-    const char *environment = getenv("SEVER_URL");
-    const char *url = environment && environment[0] ? environment : WIRE_DEFAULT_URL;
-    if (option && !option[0])
-        return session_usage(session,
-                             "--url is empty: give the address of severd, or omit the option");
-    if (option)
-        url = option;
-    struct text absolute = {0};
-    if (strncmp(url, "unix:", 5) == 0 && url[5] && url[5] != '/') {
-        char *directory = getcwd(NULL, 0);
-        text_append(&absolute, "unix:%s/%s", directory ? directory : "", url + 5);
-        free(directory);
-        url = text_get(&absolute);
-    }
-    int code = wire_client_create(url, "severctl", &session->client, &session->error);
-    text_free(&absolute);
-    if (option) /* everybody can read our arguments */
-        wire_token_hide((char *)(uintptr_t)option);
-    wire_token_forget(); /* the client has it, and what exec starts is not to */
-    return code ? SESSION_USAGE : SESSION_DONE;
-}
-
 static int run_command(struct session *session, const struct command *command,
                        const struct arguments *arguments)
 {
@@ -181,10 +155,14 @@ static int run_command(struct session *session, const struct command *command,
                              command->example);
     if (!all_text(arguments))
         return session_usage(session, "the command line is not UTF-8 text");
+    if (arguments->given & OPTION_WAIT && !arguments->span)
+        return session_usage(session, "--wait needs --for, as in --for 3s --wait");
     int code = connect_session(session, arguments->url);
     if (code)
         return code;
     code = command->run(session, arguments);
+    if (!code && arguments->given & OPTION_WAIT)
+        code = session_wait_for_expiry(session);
     wire_client_destroy(session->client);
     return code;
 }

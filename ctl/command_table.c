@@ -36,22 +36,24 @@ static const struct command others[] = {
      "severctl routes add n2 127.0.1.102:7001 127.0.1.2:7001 --to n2",
      OPTION_FROM | OPTION_TO | OPTION_UDP | OPTION_SPREAD | OPTION_CLOSE_UNREACHED, 0, 4,
      run_routes},
-    {"cut", "A B | 'A->B'", "cut the link between two nodes",
+    {"cut", "A B | 'A->B' | --route NAME", "cut the link between two nodes",
      "A B cuts both directions, and 'A->B' cuts one. No data that arrives after the command has "
      "returned crosses the link. Partitions may overlap, and a link is open only while no "
      "partition contains it. Use severctl heal to remove the cut, or --for to let severd remove "
-     "it.",
-     "severctl cut n1 n2 --for 30s", OPTION_NAME | OPTION_FOR, 1, 2, run_cut},
+     "it. --route cuts the link that a route carries. If the route has no nodes, it gets the nodes "
+     "NAME-client and NAME-server.",
+     "severctl cut n1 n2 --for 30s",
+     OPTION_NAME | OPTION_FOR | OPTION_WAIT | OPTION_ROUTE | OPTION_DIRECTION, 0, 2, run_cut},
     {"split", "A,B / C,D[ / ...]", "partition the network into groups of nodes",
      "Every link between the groups is cut, atomically. Separate groups with a slash, and nodes "
      "with commas or spaces. Nodes that are in no group keep all their links. Use severctl heal to "
      "remove the partition. severctl partition is a synonym.",
-     "severctl split n1,n2 / n3,n4,n5", OPTION_NAME | OPTION_FOR, 1, ARGUMENTS_WORDS_MAX,
-     run_split},
+     "severctl split n1,n2 / n3,n4,n5", OPTION_NAME | OPTION_FOR | OPTION_WAIT, 1,
+     ARGUMENTS_WORDS_MAX, run_split},
     {"isolate", "NODE", "cut a node off from every other cluster member",
      "The node keeps its links to clients. Use severctl cut to cut those, and severctl heal to "
      "remove the partition.",
-     "severctl isolate n3", OPTION_NAME | OPTION_FOR, 1, 1, run_isolate},
+     "severctl isolate n3", OPTION_NAME | OPTION_FOR | OPTION_WAIT, 1, 1, run_isolate},
     {"heal", "[NAME]", "remove one partition, or all of them",
      "Without NAME, every cut, split and isolation is removed. heal all does the same, unless a "
      "partition is named all. Faults and clock skew are not affected.",
@@ -66,9 +68,10 @@ static const struct command others[] = {
      "type's own command does. faults set changes an active fault, and keeps the parameters that "
      "you don't name.",
      "severctl faults set latency-1 delay=120ms toxicity=50%",
-     OPTION_NAME | OPTION_FOR | OPTION_ROUTE | OPTION_DIRECTION | OPTION_TOXICITY | OPTION_FIRST |
-         OPTION_AFTER | OPTION_MATCH | OPTION_JITTER | OPTION_DISTRIBUTION | OPTION_TABLE |
-         OPTION_CORRELATION | OPTION_REORDER | OPTION_BURST | OPTION_QUEUE | OPTION_SHARED,
+     OPTION_NAME | OPTION_FOR | OPTION_WAIT | OPTION_ROUTE | OPTION_DIRECTION | OPTION_TOXICITY |
+         OPTION_FIRST | OPTION_AFTER | OPTION_MATCH | OPTION_JITTER | OPTION_DISTRIBUTION |
+         OPTION_TABLE | OPTION_CORRELATION | OPTION_REORDER | OPTION_BURST | OPTION_QUEUE |
+         OPTION_SHARED,
      0, FAULT_WORDS, run_faults},
     {"tables", "[add NAME FILE | remove NAME]",
      "list, add or remove jitter distributions and link traces",
@@ -144,7 +147,8 @@ static const struct command others[] = {
     {"watch", "", "show live traffic and ruleset changes",
      "On a terminal, the display is redrawn every second. It shows the busiest links first, with "
      "their traffic, their drops by cause and their configured latency, followed by the latest "
-     "changes. If the output is not a terminal, each change is printed as one line. With --json, "
+     "changes. Press q to exit. If the output is not a terminal, each change is printed as one "
+     "line. With --json, "
      "each line is a JSON object.",
      "severctl watch --json", 0, 0, 0, run_watch},
     {"apply", "FILE", "replace the ruleset with one from a file",
@@ -176,7 +180,8 @@ static struct command command_of(enum ruleset_fault_type type)
                             .summary = verb->summary,
                             .details = verb->details,
                             .example = verb->example,
-                            .options = fault_words_options(type),
+                            .options = fault_words_options(type) | OPTION_WAIT |
+                                       (type == RULESET_LATENCY ? OPTION_ROUND_TRIP : 0),
                             .maximum = FAULT_WORDS,
                             .run = run_fault};
 }

@@ -1,3 +1,4 @@
+/* Sends the requests of a command, and collects and writes its output. */
 #include "ctl/session.h"
 
 #include <errno.h>
@@ -9,6 +10,9 @@
 
 #include "ctl/format/format.h"
 #include "ctl/format/table.h"
+#include "proxy/base/monotonic.h"
+
+#define WAIT_PAUSE_NS (100 * NS_PER_MS)
 
 static int exit_code_of(int code)
 {
@@ -156,4 +160,27 @@ int session_remove_named(struct session *session, const char *collection, const 
     char path[SESSION_PATH_MAX], done[SESSION_PATH_MAX];
     snprintf(done, sizeof(done), "%s %s removed", thing, name);
     return session_remove(session, session_path(path, collection, name), name, done);
+}
+
+int session_wait_for_expiry(struct session *session)
+{
+    int code = session_write(session);
+    while (!code) {
+        json_t *item = NULL;
+        struct error error = {0};
+        int result =
+            wire_client_request(session->client, "GET", session->expiring, NULL, &item, &error);
+        bool expires = json_object_get(item, "left_ns") != NULL;
+        uint64_t left_ns = (uint64_t)format_number(item, "left_ns") + NS_PER_MS;
+        json_decref(item);
+        if (result && result != -ENOENT) {
+            session->error = error;
+            return exit_code_of(result);
+        }
+        if (!expires)
+            break;
+        monotonic_sleep_until(monotonic_now_ns() +
+                              (left_ns < WAIT_PAUSE_NS ? left_ns : WAIT_PAUSE_NS));
+    }
+    return code;
 }

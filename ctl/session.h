@@ -29,6 +29,7 @@ struct session {
     bool changed;    /* a request that changes something has succeeded */
     bool painted;    /* `out` is a picture of watch's, which is plain and has codes of its own */
     struct text out; /* printed by main when the command has returned 0 */
+    char expiring[SESSION_PATH_MAX]; /* This is the path of the partition or fault that was set. */
     struct error error;
 };
 
@@ -77,5 +78,9 @@ int session_remove(struct session *session, const char *path, const char *name, 
 /* session_remove of "/v1/COLLECTION/NAME", which is done with "THING NAME removed". */
 int session_remove_named(struct session *session, const char *collection, const char *thing,
                          const char *name);
+
+/* Implements --wait. It writes the output so far, and then waits until the partition or fault at
+ * session->expiring has been removed or has no time limit any more. */
+int session_wait_for_expiry(struct session *session);
 
 #endif

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proxy/base/units.h"
+
 enum { USAGE_MAX = 256 };
 
 /* Says what the fault really does, when that is less or other than its place promises. */
@@ -22,10 +24,44 @@ static void append_applied(struct text *text, const char *applied)
         text_append(text, "applies to %s\n", applied);
 }
 
+/* Returns how many of the two directions of a round trip the fault is on. */
+static json_int_t count_directions(json_t *fault)
+{
+    const char *link = json_text_at(fault, "link");
+    bool both = strstr(link, "<->") || strcmp(link, "*->*") == 0 ||
+                strcmp(json_text_at(fault, "direction"), "both") == 0;
+    return both ? 2 : 1;
+}
+
+/* Implements --round-trip, which shares the delay and its jitter among the directions. */
+static void share_round_trip(json_t *body)
+{
+    static const char *const keys[] = {"delay_ns", "jitter_ns"};
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        json_t *value = json_object_get(body, keys[i]);
+        if (value)
+            json_integer_set(value, json_integer_value(value) / count_directions(body));
+    }
+}
+
+static void append_round_trip(struct text *text, json_t *fault)
+{
+    char time[UNITS_TEXT_MAX];
+    json_int_t directions = count_directions(fault);
+    if (strcmp(json_text_at(fault, "type"), "latency") != 0 ||
+        strncmp(json_text_at(fault, "applied"), "nothing", strlen("nothing")) == 0)
+        return;
+    units_format_duration((uint64_t)(format_number(fault, "delay_ns") * directions), time);
+    text_append(text, "adds %s%s to a round trip%s\n",
+                format_number(fault, "jitter_ns") ? "about " : "", time,
+                directions == 2 ? ", half in each direction" : "");
+}
+
 /* "loss on n1<->n2: 5% as loss-1 (ruleset 9)". */
 static void print_fault(struct session *session, json_t *fault, const char *place)
 {
     struct text parameters = {0};
+    session_path(session->expiring, "faults", json_text_at(fault, "name"));
     if (session->json) {
         session_print_json(session, fault);
         return;
@@ -35,6 +71,7 @@ static void print_fault(struct session *session, json_t *fault, const char *plac
                 parameters.length ? ": " : "", text_get(&parameters), json_text_at(fault, "name"));
     format_span(&session->out, fault);
     session_end_line(session);
+    append_round_trip(&session->out, fault);
     append_applied(&session->out, json_text_at(fault, "applied"));
     text_free(&parameters);
 }
@@ -73,6 +110,8 @@ static int set_fault(struct session *session, const struct arguments *arguments,
             : SESSION_DONE;
     if (!code && target_parse_span(arguments, body, &session->error))
         code = SESSION_USAGE;
+    if (!code && arguments->given & OPTION_ROUND_TRIP)
+        share_round_trip(body);
     if (!code && arguments->name)
         json_object_set_new(body, "name", json_string(arguments->name));
     if (!code)
@@ -148,6 +187,8 @@ int run_faults(struct session *session, const struct arguments *arguments)
         return add_fault(session, arguments);
     if (strcmp(verb, "set") == 0)
         return change_fault(session, arguments);
+    if (arguments->given & OPTION_WAIT)
+        return session_usage(session, "--wait applies only to faults add and faults set");
     if (strcmp(verb, "list") == 0 && arguments->word_count <= 2)
         return session_list(session, "/v1/faults", format_faults);
     bool all = arguments->word_count == 2 ||

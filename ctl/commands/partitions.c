@@ -1,5 +1,6 @@
 /* Implements the three commands that create a named partition, and `heal`, which removes it. */
 #include "ctl/command.h"
+#include "ctl/commands/route_link.h"
 #include "ctl/format/format.h"
 #include "ctl/input/target.h"
 
@@ -37,6 +38,7 @@ static bool has_routes(struct session *session)
 static int report(struct session *session, json_t *partition, const char *verb, const char *target,
                   bool counted)
 {
+    session_path(session->expiring, "partitions", json_text_at(partition, "name"));
     if (session->json) {
         session_print_json(session, partition);
         json_decref(partition);
@@ -65,22 +67,50 @@ static int report(struct session *session, json_t *partition, const char *verb, 
     return SESSION_DONE;
 }
 
+static struct ruleset_link reverse(const struct ruleset_link *link)
+{
+    struct ruleset_link back;
+    memcpy(back.from, link->to, sizeof(back.from));
+    memcpy(back.to, link->from, sizeof(back.to));
+    return back;
+}
+
+/* Finds the link of `cut --route`. The other options are checked first, because this may add
+ * nodes. */
+static int find_route_link(struct session *session, const struct arguments *arguments,
+                           struct target_link *link)
+{
+    char described[RULESET_LINK_TEXT_MAX];
+    json_t *parsed = json_object();
+    struct ruleset_link upstream;
+    int code = target_parse_fault(arguments, arguments->words + 1, arguments->word_count - 1,
+                                  parsed, described, sizeof(described), &session->error) ||
+                       target_parse_span(arguments, parsed, &session->error)
+                   ? SESSION_USAGE
+                   : route_link_find(session, arguments->route, &upstream);
+    if (!code) {
+        const char *direction = json_text_at(parsed, "direction");
+        link->both_ways = strcmp(direction, "both") == 0;
+        link->link = strcmp(direction, "downstream") == 0 ? reverse(&upstream) : upstream;
+        ruleset_format_link(&link->link, link->both_ways, link->text);
+    }
+    json_decref(parsed);
+    return code;
+}
+
 int run_cut(struct session *session, const struct arguments *arguments)
 {
     struct target_link link;
-    if (target_parse_link(arguments->words + 1, arguments->word_count - 1, &link, &session->error))
-        return SESSION_USAGE;
-    char text[RULESET_LINK_TEXT_MAX];
-    json_t *links = json_array();
-    json_array_append_new(links, json_string(ruleset_format_link(&link.link, false, text)));
-    if (link.both_ways) {
-        struct ruleset_link back;
-        snprintf(back.from, sizeof(back.from), "%s", link.link.to);
-        snprintf(back.to, sizeof(back.to), "%s", link.link.from);
-        json_array_append_new(links, json_string(ruleset_format_link(&back, false, text)));
-    }
+    int code = SESSION_DONE;
+    if (arguments->route || arguments->direction)
+        code = find_route_link(session, arguments, &link);
+    else if (target_parse_link(arguments->words + 1, arguments->word_count - 1, &link,
+                               &session->error))
+        code = SESSION_USAGE;
+    if (code)
+        return code;
     json_t *partition = NULL;
-    int code = set_partition(session, arguments, json_pack("{s:o}", "links", links), &partition);
+    code = set_partition(session, arguments, json_pack("{s:[s]}", "links", link.text), &partition);
     return code ? code : report(session, partition, "cut", link.text, false);
 }
 

@@ -2,15 +2,18 @@
  * 200 ms without an event. On a terminal it redraws the live view (live.h) every second, with data
  * from a second connection, and at once after an event or a resize. Rates are measured from the
  * last second's responses, or from those before if that second has only just ended. Elsewhere, and
- * with --json, each event is a line. SIGINT and SIGTERM end the command with exit code 0. */
+ * with --json, each event is a line. The key q, SIGINT and SIGTERM end the command with exit code
+ * 0. */
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 #include "ctl/format/live.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "proxy/base/monotonic.h"
@@ -30,6 +33,8 @@ struct watch {
     struct sample samples[2];   /* of the last two full seconds, the newer first */
     bool due;                   /* something has changed: draw at once */
     struct text events[EVENTS_SHOWN]; /* the newest first */
+    bool changed_terminal;
+    struct termios terminal; /* These settings are restored at the end. */
 };
 
 static volatile sig_atomic_t interrupted, resized;
@@ -159,9 +164,32 @@ static bool draw(struct watch *watch)
     return answered && print_now(watch);
 }
 
+/* Makes the terminal deliver single keys, and looks for a q. The mode is checked every time,
+ * because a shell resets it after Ctrl-Z. A background job must leave the terminal alone. */
+static bool is_quit_pressed(struct watch *watch)
+{
+    struct termios mode;
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    char keys[64];
+    if (tcgetpgrp(STDIN_FILENO) != getpgrp() || tcgetattr(STDIN_FILENO, &mode) < 0)
+        return false;
+    if (mode.c_lflag & ICANON) {
+        watch->terminal = mode;
+        watch->changed_terminal = true;
+        mode.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
+        mode.c_cc[VMIN] = 1;
+        mode.c_cc[VTIME] = 0;
+        tcsetattr(STDIN_FILENO, TCSANOW, &mode);
+    }
+    ssize_t count = poll(&input, 1, 0) == 1 ? read(STDIN_FILENO, keys, sizeof(keys)) : 0;
+    return count > 0 && memchr(keys, 'q', (size_t)count);
+}
+
 static bool on_event(void *context, const char *event, json_t *data)
 {
     struct watch *watch = context;
+    if (watch->redraw && is_quit_pressed(watch))
+        interrupted = 1;
     if (interrupted)
         return false;
     if (event && !show_event(watch, event, data))
@@ -197,6 +225,8 @@ int run_watch(struct session *session, const struct arguments *arguments)
     session->painted = watch.redraw;
     show_cursor(&watch, false);
     int result = wire_client_events(session->client, on_event, &watch, &session->error);
+    if (watch.changed_terminal && tcgetpgrp(STDIN_FILENO) == getpgrp())
+        tcsetattr(STDIN_FILENO, TCSANOW, &watch.terminal);
     show_cursor(&watch, true);
     wire_client_destroy(watch.second);
     json_decref(watch.samples[0].links);

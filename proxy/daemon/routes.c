@@ -57,10 +57,15 @@ static bool same_socket(const struct entry *entry, const struct ruleset_route *r
             (entry->sockets && strcmp(entry->sockets->text, route->listen) == 0));
 }
 
+/* Open connections follow a route that gets a node at an end where it had none. */
+static bool keeps_end(const char *old_name, uint16_t old_slot, const char *name, uint16_t slot)
+{
+    return old_name[0] == '\0' || (strcmp(old_name, name) == 0 && old_slot == slot);
+}
+
 static bool same_route(const struct entry *entry, const struct ruleset_route *route)
 {
     return same_socket(entry, route) && strcmp(entry->route.upstream, route->upstream) == 0 &&
-           strcmp(entry->route.from, route->from) == 0 && strcmp(entry->route.to, route->to) == 0 &&
            entry->route.close_unreached == route->close_unreached;
 }
 
@@ -234,8 +239,9 @@ static int add_entry(struct routes *next, const struct ruleset_route *route, siz
     }
     if (old && same_socket(old, route))
         entry->sockets = sockets_share(old->sockets);
-    bool goes_on = old && same_route(old, route) && old->spec.from == entry->spec.from &&
-                   old->spec.to == entry->spec.to;
+    bool goes_on = old && same_route(old, route) &&
+                   keeps_end(old->route.from, old->spec.from, route->from, entry->spec.from) &&
+                   keeps_end(old->route.to, old->spec.to, route->to, entry->spec.to);
     entry->spec.serial = goes_on ? old->spec.serial : ++next->serials;
     return 0;
 }

@@ -11,6 +11,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -45,11 +46,21 @@ def check_links():
     print(len(links), 'links are intact')
 
 
+def is_default_address_free():
+    with socket.socket() as probe:
+        try:
+            probe.bind(('127.0.0.1', 8474))
+        except OSError:
+            return False
+    return True
+
+
 def start_wrap(command):
     process = subprocess.Popen(['bash', '-c', 'exec ' + command], stdout=subprocess.PIPE, text=True)
     for line in process.stdout:
         if found := re.search(r"export SEVER_URL='?([^'\n]*)", line):
-            os.environ['SEVER_URL'] = found[1]
+            # severctl must find the lab by itself, unless the developer runs a severd of their own.
+            os.environ['SEVER_URL'] = '' if is_default_address_free() else found[1]
             return process
     sys.exit(f'{command}: it printed no SEVER_URL')
 
@@ -79,6 +90,7 @@ def run_command(command):
 
 def run_document(name, directory):
     os.chdir(directory)
+    os.environ['XDG_RUNTIME_DIR'] = directory  # This hides the labs of other tests from severctl.
     os.symlink(SOURCE / 'examples', 'examples')
     wrap, count = None, 0
     for block in FENCE.finditer((SOURCE / name).read_text()):

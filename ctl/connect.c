@@ -1,0 +1,77 @@
+/* Chooses severd's address from the command line, the environment and the running `sever wrap`
+ * commands, and creates the client. */
+#include "ctl/connect.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proxy/base/plain.h"
+#include "proxy/wire/token.h"
+#include "proxy/wire/wrap_record.h"
+
+/* The client needs an absolute socket path, so a relative one starts at the current directory. */
+static int create_client(struct session *session, const char *url)
+{
+    struct text absolute = {0};
+    if (strncmp(url, "unix:", 5) == 0 && url[5] && url[5] != '/') {
+        char *directory = getcwd(NULL, 0);
+        text_append(&absolute, "unix:%s/%s", directory ? directory : "", url + 5);
+        free(directory);
+        url = text_get(&absolute);
+    }
+    int code = wire_client_create(url, "severctl", &session->client, &session->error);
+    text_free(&absolute);
+    return code ? SESSION_USAGE : SESSION_DONE;
+}
+
+static void print_url(const char *before, const char *url)
+{
+    char *plain = plain_copy(url, PLAIN_LINE);
+    fprintf(stderr, "%s%s\n", before, plain);
+    free(plain);
+}
+
+static int use_wrap(struct session *session, const char *urls, size_t count)
+{
+    wire_client_destroy(session->client);
+    session->client = NULL;
+    if (count == 1) {
+        print_url("severctl: using the sever wrap at ", urls);
+        return create_client(session, urls);
+    }
+    fprintf(stderr,
+            "severctl: %zu sever wrap commands are running. Choose one with --url or SEVER_URL:\n",
+            count);
+    for (; count > 0; count--, urls += strlen(urls) + 1)
+        print_url("  ", urls);
+    return SESSION_UNREACHABLE;
+}
+
+static int connect_by_default(struct session *session)
+{
+    struct text urls = {0};
+    struct error ignored;
+    int code = create_client(session, WIRE_DEFAULT_URL);
+    size_t count = code ? 0 : wrap_record_find(&urls);
+    if (count > 0 && wire_client_request(session->client, "GET", "/v1/status", NULL, NULL,
+                                         &ignored) == -ECONNREFUSED)
+        code = use_wrap(session, text_get(&urls), count);
+    text_free(&urls);
+    return code;
+}
+
+int connect_session(struct session *session, const char *option)
+{
+    const char *url = option ? option : getenv("SEVER_URL");
+    if (option && !option[0])
+        return session_usage(session,
+                             "--url is empty: give the address of severd, or omit the option");
+    int code = url && url[0] ? create_client(session, url) : connect_by_default(session);
+    if (option) /* Other users can read the arguments of this process. */
+        wire_token_hide((char *)(uintptr_t)option);
+    wire_token_forget(); /* Programs that severctl starts must not inherit the token. */
+    return code;
+}
