@@ -221,6 +221,7 @@ int api_get_adopted(struct api_call *call, struct error *error);
 int api_adopt(struct api_call *call, struct error *error);
 int api_release(struct api_call *call, struct error *error);
 int api_get_doctor(struct api_call *call, struct error *error);
+int api_get_openapi(struct api_call *call, struct error *error);
 int api_get_events(struct api_call *call, struct error *error);
 int api_get_capture(struct api_call *call, struct error *error);
 

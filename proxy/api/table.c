@@ -24,6 +24,7 @@ static const struct api_need changing = {"changing a lab", API_ABOUT_LAB},
 const struct api_path api_paths[] = {
     {"GET", "/v1/status", api_get_status, NULL, NULL},
     {"GET", "/v1/doctor", api_get_doctor, NULL, NULL},
+    {"GET", "/v1/openapi.json", api_get_openapi, NULL, NULL},
     {"GET", "/v1/ruleset", api_get_ruleset, NULL, NULL},
     {"PUT", "/v1/ruleset", api_put_ruleset, NULL, NULL},
     {"GET", "/v1/nodes", api_list_nodes, NULL, NULL},
