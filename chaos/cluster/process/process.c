@@ -349,7 +349,8 @@ int process_start(const struct process_setup *setup, struct process *process, st
     int code = reaper < 0 ? -errno : 0;
     close(log_fd);
     close(report[1]);
-    kernel_close(&shared->tracer);
+    if (shared->tracer >= 0) /* The child still reads this number from the shared memory. */
+        close(shared->tracer);
     if (reaper > 0) {
         code = -await_exec(report[0]);
         *process = (struct process){
@@ -381,7 +382,6 @@ static void take_status(struct process *process, int reaper_status)
     munmap(process->shared, sizeof(*process->shared));
     process->shared = NULL;
     kernel_close(&process->home_fd);
-    process->home_fd = -1;
 }
 
 bool process_poll(struct process *process)
