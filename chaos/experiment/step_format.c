@@ -66,6 +66,8 @@ static void append_number(struct text *out, enum ruleset_parameter_kind kind, ui
         text_append(out, "%s", ruleset_distribution_name((enum ruleset_distribution)value));
     else if (kind == RULESET_PARAMETER_LOSS_MODEL)
         text_append(out, "%s", ruleset_loss_model_name((enum ruleset_loss_model)value));
+    else if (kind == RULESET_PARAMETER_REPLY)
+        text_append(out, "%s", ruleset_reply_name((enum ruleset_reply)value));
     else
         text_append(out, "%" PRIu64, value);
 }

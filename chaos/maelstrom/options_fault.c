@@ -101,7 +101,8 @@ static int read_type(struct fault_reading *self, const char *word)
             continue;
         if (!row->on_datagrams)
             return error_set(self->error, -EINVAL,
-                             "this fault acts on connections, which Maelstrom nodes do not have");
+                             "this fault acts on %s, which Maelstrom nodes do not have",
+                             row->on_packets ? "IP packets" : "connections");
         self->rule->type = type;
         for (size_t i = 0; i < FAULT_VALUES_MAX && row->verb.values[i].usual; i++)
             set(self, row->verb.values[i].key, row->verb.values[i].usual);

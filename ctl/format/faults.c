@@ -71,6 +71,9 @@ static void append_other(struct formatting *formatting, const struct ruleset_par
         (strcmp(json_string_value(value), "random") == 0 ||
          is_something(json_object_get(formatting->fault, "every"))))
         return; /* "every 10" says it */
+    if (parameter->kind == RULESET_PARAMETER_REPLY &&
+        strcmp(json_string_value(value), ruleset_reply_name(RULESET_REPLY_REFUSED)) == 0)
+        return;
     separate(formatting);
     if (strcmp(parameter->key, "queue_packets") == 0) { /* beside a queue in bytes */
         text_append(formatting->text, "queue ");

@@ -1,3 +1,4 @@
+/* Converts the parameters of a fault between the command line and JSON. */
 #include "ctl/input/parameters.h"
 
 #include <inttypes.h>
@@ -19,6 +20,7 @@ json_t *parameter_parse(const struct ruleset_parameter *parameter, const char *t
         return json_boolean(value);
     case RULESET_PARAMETER_DISTRIBUTION:
     case RULESET_PARAMETER_LOSS_MODEL:
+    case RULESET_PARAMETER_REPLY:
         return json_string(text);
     case RULESET_PARAMETER_PROBABILITY:
         return json_real((double)value / RANDOM_PPB_ONE);
@@ -74,6 +76,7 @@ void parameter_format(const struct ruleset_parameter *parameter, json_t *value, 
         break;
     case RULESET_PARAMETER_DISTRIBUTION:
     case RULESET_PARAMETER_LOSS_MODEL:
+    case RULESET_PARAMETER_REPLY:
     case RULESET_PARAMETER_TABLE:
         text_append(text, "%s", json_string_value(value) ? json_string_value(value) : "");
         break;

@@ -178,12 +178,14 @@ static unsigned can_act(const struct ruleset_fault *fault,
     can |= ruleset_fault_acts_on(fault->type, RULESET_UDP) ? UDP : 0;
     can |= fault_acts_on_packets(fault->type) ? PACKETS : 0;
     *why = "";
-    if (!(can & STREAMS))
+    if (can == PACKETS)
+        *why = "it acts on IP packets, which routes do not carry";
+    else if (!(can & STREAMS))
         *why = "a stream would be corrupted by it";
     else if (!(can & UDP))
         *why = "it is for streams";
-    if ((can & STREAMS) && fault->match[0]) {
-        *why = "a match is for datagrams";
+    if ((can & STREAMS) && ruleset_fault_needs_packets(fault)) {
+        *why = fault->match[0] ? "a match is for datagrams" : "tcp routes cannot send ICMP errors";
         return can & (UDP | PACKETS);
     }
     if (fault->open_now && fault_type_of(fault->type)->of_connections && !resets_open(fault)) {
@@ -220,6 +222,9 @@ static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
         return "on tcp routes order is kept";
     if (fault_type_of(fault->type)->stream_note && (acts & STREAMS))
         return fault_type_of(fault->type)->stream_note;
+    if (fault->type == RULESET_REJECT && (acts & UDP) && mechanisms->icmp_unreachable &&
+        fault->reject.with != RULESET_REPLY_REFUSED)
+        return "on udp routes: dropped, and answered with that ICMP error";
     if (fault->type == RULESET_REJECT && (acts & UDP))
         return mechanisms->icmp_unreachable
                    ? "on udp routes: dropped, and answered with ICMP port unreachable"

@@ -195,9 +195,16 @@ static bool sender_of(struct datagram_flow *flow, uint16_t port, struct address 
     return getsockname(fd, (struct sockaddr *)&destination->storage, &destination->length) == 0;
 }
 
-/* That nobody takes its datagram. */
-static void report_sender(struct datagram_flow *flow, const struct datagram_unit *unit)
+/* Tells the sender that this fault has rejected its datagram. */
+static void report_sender(struct datagram_flow *flow, const struct datagram_unit *unit,
+                          const struct ruleset_fault *spec)
 {
+    static const enum unreachable_what replies[RULESET_REPLIES] = {
+        [RULESET_REPLY_REFUSED] = UNREACHABLE_PORT,
+        [RULESET_REPLY_HOST_UNREACHABLE] = UNREACHABLE_HOST,
+        [RULESET_REPLY_NETWORK_UNREACHABLE] = UNREACHABLE_NETWORK};
+    enum unreachable_what what =
+        spec->type == RULESET_REJECT ? replies[spec->reject.with] : UNREACHABLE_PORT;
     struct datagram_session *session = flow->session;
     struct datagram_plane *plane = session->plane;
     struct address source, destination;
@@ -205,7 +212,7 @@ static void report_sender(struct datagram_flow *flow, const struct datagram_unit
         !sender_of(flow, unit->port, &source, &destination))
         return;
     if (answer_limit_allow(&session->listener->limit, ANSWER_LIMIT_BURST, loop_now_ns(plane->loop)))
-        unreachable_send(&plane->unreachable, &source, &destination, unit->length);
+        unreachable_send(&plane->unreachable, &source, &destination, unit->length, what);
     else
         relaxed_add(&route_counters(flow)->untold, 1);
 }
@@ -233,10 +240,9 @@ static void sink_drop(void *context, struct fault_unit *fault_unit, enum fault_c
 {
     struct datagram_flow *flow = context;
     struct datagram_unit *unit = unit_of(fault_unit);
-    (void)fault_slot;
     count_drop(flow, cause, 1);
     if (cause == FAULT_CAUSE_REJECT)
-        report_sender(flow, unit);
+        report_sender(flow, unit, fault_pipeline_fault(flow->pipeline, fault_slot));
     unit_release(flow, unit);
 }
 

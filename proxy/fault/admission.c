@@ -1,3 +1,4 @@
+/* Applies reject and accept_delay to a new connection (admission.h). */
 #include "proxy/fault/admission.h"
 
 #include "proxy/base/random.h"
@@ -20,7 +21,7 @@ static bool is_meant(const struct fault_entry *entry, const struct fault_flow *f
                      uint64_t now_ns)
 {
     struct fault_reach reach = fault_reach_meet(entry, flow, key);
-    return !fault_reach_spares(&reach, entry->spec) && entry->spec->match[0] == '\0' &&
+    return !fault_reach_spares(&reach, entry->spec) && !ruleset_fault_needs_packets(entry->spec) &&
            is_time(entry, flow, now_ns);
 }
 

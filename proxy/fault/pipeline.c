@@ -175,6 +175,16 @@ void fault_pipeline_init(struct fault_pipeline *pipeline, const struct fault_flo
     *pipeline = (struct fault_pipeline){.flow = *flow, .sink = *sink};
 }
 
+const struct ruleset_fault *fault_pipeline_fault(const struct fault_pipeline *pipeline,
+                                                 uint16_t fault_slot)
+{
+    size_t i = 0;
+    while (i < pipeline->stage_count && pipeline->stages[i].fault_slot != fault_slot)
+        i++;
+    assert(i < pipeline->stage_count);
+    return pipeline->stages[i].spec;
+}
+
 bool fault_pipeline_is_needed(const struct fault_pipeline *pipeline)
 {
     for (size_t i = 0; i < pipeline->stage_count; i++)

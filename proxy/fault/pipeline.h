@@ -137,6 +137,9 @@ const char *fault_cause_name(enum fault_cause cause);
 /* How a fault ends a connection. */
 enum fault_end { FAULT_END_CLOSE, FAULT_END_RESET };
 
+/* Says which rules apply to a packet that is too large for a path. */
+enum fault_ip { FAULT_IP_OTHER, FAULT_IPV4_DONT_FRAGMENT, FAULT_IPV6 };
+
 /* Where units go. Called from push, run, apply and clear, with the unit's at_ns set; ownership
  * returns to the caller. touched: a fault affected a unit (delayed, changed or dropped it), once
  * per unit and fault, before deliver or drop, or its time has come to end the connection; may be
@@ -162,6 +165,8 @@ struct fault_sink {
     /* Finds the unit's connection, or returns false if it has none. Required with a table of
      * connections. */
     bool (*identify)(void *context, const struct fault_unit *unit, struct fault_packet *packet);
+    /* Reads the IP header of a packet, for the mtu fault. */
+    enum fault_ip (*classify)(void *context, const struct fault_unit *unit);
     /* A stream's connection is to end now, both its directions; from push, run or apply, and at
      * most once in a pipeline's life. Streams only. */
     void (*end)(void *context, enum fault_end how, uint16_t fault_slot);
@@ -265,6 +270,18 @@ void fault_pipeline_init(struct fault_pipeline *pipeline, const struct fault_flo
  * returns. */
 void fault_pipeline_apply(struct fault_pipeline *pipeline, const struct fault_entry *entries,
                           size_t count, uint64_t now_ns);
+
+/* Returns the fault of the stage with this slot, which must exist. A sink may call this from drop,
+ * to learn how to answer the sender. */
+const struct ruleset_fault *fault_pipeline_fault(const struct fault_pipeline *pipeline,
+                                                 uint16_t fault_slot);
+
+/* Returns the path MTU that an mtu fault imposes. IPv6 never goes below 1280 bytes (RFC 8200,
+ * 5). */
+static inline uint32_t fault_path_mtu(const struct ruleset_fault *spec, bool is_ipv6)
+{
+    return is_ipv6 && spec->mtu.bytes < 1280 ? 1280 : (uint32_t)spec->mtu.bytes;
+}
 
 /* False when every stage is idle and will stay so: units may pass by the pipeline. */
 bool fault_pipeline_is_needed(const struct fault_pipeline *pipeline);

@@ -123,6 +123,13 @@ enum ruleset_loss_model {
     RULESET_LOSS_EVERY,  /* the n-th, 2n-th, ... unit */
     RULESET_LOSS_MODELS
 };
+/* A reject fault answers the sender in one of these ways. */
+enum ruleset_reply {
+    RULESET_REPLY_REFUSED, /* TCP gets a RST, and other protocols get ICMP port unreachable. */
+    RULESET_REPLY_HOST_UNREACHABLE,
+    RULESET_REPLY_NETWORK_UNREACHABLE,
+    RULESET_REPLIES
+};
 /* On a route: upstream is client->server, downstream server->client. */
 enum ruleset_direction { RULESET_BOTH, RULESET_UPSTREAM, RULESET_DOWNSTREAM };
 
@@ -229,7 +236,12 @@ struct ruleset_fault {
         } accept_delay;
         struct {
             uint32_t probability_ppb; /* of each new connection, or datagram */
+            enum ruleset_reply with;
         } reject;
+        struct {
+            uint64_t bytes;  /* This is the largest IP packet that passes. */
+            bool black_hole; /* The sender of a larger packet gets no ICMP error. */
+        } mtu;
         /* A type whose parameters are used only in its own file keeps one in each element, and
          * names the indexes there. Only the types above need members of their own. */
         union {
@@ -365,12 +377,15 @@ bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol p
 
 /* Returns whether faults of this type act on a link that carries packets. */
 bool fault_acts_on_packets(enum ruleset_fault_type type);
+/* Returns whether a parameter keeps the fault from acting on streams: a match or an ICMP reply. */
+bool ruleset_fault_needs_packets(const struct ruleset_fault *fault);
 
 /* Names of the enumerations ("latency", "loss", ...; "uniform", ...; "tcp", ...), and back:
  * -EINVAL with the list of what is allowed. */
 const char *ruleset_fault_type_name(enum ruleset_fault_type type);
 const char *ruleset_distribution_name(enum ruleset_distribution distribution);
 const char *ruleset_loss_model_name(enum ruleset_loss_model model);
+const char *ruleset_reply_name(enum ruleset_reply reply);
 const char *ruleset_direction_name(enum ruleset_direction direction);
 const char *ruleset_protocol_name(enum ruleset_protocol protocol);
 const char *ruleset_node_kind_name(enum ruleset_node_kind kind);
@@ -378,6 +393,7 @@ int ruleset_parse_fault_type(const char *text, enum ruleset_fault_type *type, st
 int ruleset_parse_distribution(const char *text, enum ruleset_distribution *distribution,
                                struct error *error);
 int ruleset_parse_loss_model(const char *text, enum ruleset_loss_model *model, struct error *error);
+int ruleset_parse_reply(const char *text, enum ruleset_reply *reply, struct error *error);
 int ruleset_parse_direction(const char *text, enum ruleset_direction *direction,
                             struct error *error);
 int ruleset_parse_protocol(const char *text, enum ruleset_protocol *protocol, struct error *error);

@@ -406,6 +406,11 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
     if (!text_is_fine(fault->match, sizeof(fault->match), true))
         return refuse(checker, -EINVAL, "a match must be printable text of at most 255 bytes",
                       "faults[%zu].match", index);
+    if (route && fault_type_of(fault->type)->on_packets)
+        return refuse(
+            checker, -EINVAL,
+            "this fault acts on IP packets, so it needs a link in a lab or between adopted nodes",
+            "faults[%zu].type", index);
     if (route && !ruleset_fault_acts_on(fault->type, route->protocol))
         return refuse(checker, -EINVAL,
                       route->protocol == RULESET_UDP
@@ -417,6 +422,11 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
                       "a match applies only to datagrams and packets; select a stream by its route "
                       "and direction",
                       "faults[%zu].match", index);
+    if (ruleset_fault_needs_packets(fault) && route && route->protocol == RULESET_TCP)
+        return refuse(checker, -EINVAL,
+                      "a TCP route can refuse a connection only with a reset; an ICMP error needs "
+                      "a lab or adopted nodes",
+                      "faults[%zu].with", index);
     return check_place(checker, fault, route, index);
 }
 

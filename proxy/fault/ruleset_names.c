@@ -20,6 +20,11 @@ static const char *const loss_model_names[] = {
     [RULESET_LOSS_MARKOV] = "markov",
     [RULESET_LOSS_EVERY] = "every",
 };
+static const char *const reply_names[] = {
+    [RULESET_REPLY_REFUSED] = "refused",
+    [RULESET_REPLY_HOST_UNREACHABLE] = "host-unreachable",
+    [RULESET_REPLY_NETWORK_UNREACHABLE] = "network-unreachable",
+};
 static const char *const direction_names[] = {
     [RULESET_BOTH] = "both", [RULESET_UPSTREAM] = "upstream", [RULESET_DOWNSTREAM] = "downstream"};
 static const char *const protocol_names[] = {[RULESET_TCP] = "tcp", [RULESET_UDP] = "udp"};
@@ -61,6 +66,7 @@ static int parse(const char *text, const char *what, const char *const *names, s
     }
 CONVERSIONS(distribution, "distribution")
 CONVERSIONS(loss_model, "model")
+CONVERSIONS(reply, "the reply")
 CONVERSIONS(direction, "direction")
 CONVERSIONS(protocol, "protocol")
 CONVERSIONS(node_kind, "kind")

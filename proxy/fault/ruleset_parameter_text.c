@@ -120,6 +120,14 @@ static int parse_name(const struct ruleset_parameter *parameter, const char *tex
     return code;
 }
 
+static int parse_reply(const char *text, uint64_t *value, struct error *error)
+{
+    enum ruleset_reply reply = RULESET_REPLY_REFUSED;
+    int code = ruleset_parse_reply(text, &reply, error);
+    *value = (uint64_t)reply;
+    return code;
+}
+
 static int parse_any(const struct ruleset_parameter *parameter, const char *text, uint64_t *value,
                      struct error *error)
 {
@@ -148,6 +156,8 @@ static int parse_any(const struct ruleset_parameter *parameter, const char *text
     case RULESET_PARAMETER_DISTRIBUTION:
     case RULESET_PARAMETER_LOSS_MODEL:
         return parse_name(parameter, text, value, error);
+    case RULESET_PARAMETER_REPLY:
+        return parse_reply(text, value, error);
     case RULESET_PARAMETER_TABLE:
         break;
     }

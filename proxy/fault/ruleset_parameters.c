@@ -1,3 +1,4 @@
+/* Reads, writes and compares the parameters of a fault through their rows. */
 #include "proxy/fault/ruleset_parameters.h"
 
 #include <assert.h>
@@ -26,6 +27,8 @@ static size_t size_of(const struct ruleset_parameter *parameter)
         return sizeof(enum ruleset_distribution);
     case RULESET_PARAMETER_LOSS_MODEL:
         return sizeof(enum ruleset_loss_model);
+    case RULESET_PARAMETER_REPLY:
+        return sizeof(enum ruleset_reply);
     case RULESET_PARAMETER_FLAG:
         return sizeof(bool);
     case RULESET_PARAMETER_TABLE:
@@ -36,7 +39,8 @@ static size_t size_of(const struct ruleset_parameter *parameter)
 }
 
 _Static_assert(sizeof(enum ruleset_distribution) == sizeof(uint32_t) &&
-                   sizeof(enum ruleset_loss_model) == sizeof(uint32_t) && sizeof(bool) == 1,
+                   sizeof(enum ruleset_loss_model) == sizeof(uint32_t) &&
+                   sizeof(enum ruleset_reply) == sizeof(uint32_t) && sizeof(bool) == 1,
                "a field is 8, 4 or 1 bytes");
 
 bool ruleset_parameter_allows(const struct ruleset_parameter *parameter, uint64_t value)

@@ -22,6 +22,7 @@ enum ruleset_parameter_kind {
     RULESET_PARAMETER_FLAG,         /* bool */
     RULESET_PARAMETER_DISTRIBUTION, /* enum ruleset_distribution, by name */
     RULESET_PARAMETER_LOSS_MODEL,   /* enum ruleset_loss_model, by name */
+    RULESET_PARAMETER_REPLY,        /* enum ruleset_reply, by name */
     RULESET_PARAMETER_TABLE,        /* char[RULESET_NAME_MAX], the name of a table */
 };
 

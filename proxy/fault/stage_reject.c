@@ -18,6 +18,8 @@ static const struct stage_operations stage = {.on_datagrams = true, .push = push
 
 static const struct ruleset_parameter parameters[] = {
     PROBABILITY(reject.probability_ppb),
+    {"with", RULESET_PARAMETER_REPLY, AT(reject.with), 0, RULESET_REPLIES - 1, false, 0,
+     "the reply must be refused, host-unreachable or network-unreachable"},
 };
 
 const struct fault_type fault_type_reject = {
@@ -32,7 +34,9 @@ const struct fault_type fault_type_reject = {
              .details = "The fault refuses all of them, or PERCENT of them. A connection gets a "
                         "TCP reset, and a datagram gets an ICMP error if possible. In a lab, the "
                         "fault applies to every packet, so it also ends open connections. To "
-                        "refuse only new ones, add match 'tcp[tcpflags] & tcp-syn != 0'.",
+                        "refuse only new ones, add match 'tcp[tcpflags] & tcp-syn != 0'. Add "
+                        "with=host-unreachable or with=network-unreachable to send that ICMP error "
+                        "instead, except on TCP routes.",
              .example = "severctl reject n1 n2 50%",
              .values = {{.key = "probability", .otherwise = "100%", .usual = "100%"}}},
     .stage = &stage,

@@ -36,7 +36,13 @@ bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol p
 bool fault_acts_on_packets(enum ruleset_fault_type type)
 {
     const struct fault_type *row = fault_type_of(type);
-    return row->on_datagrams || row->on_segments;
+    return row->on_datagrams || row->on_packets || row->on_segments;
+}
+
+bool ruleset_fault_needs_packets(const struct ruleset_fault *fault)
+{
+    return fault->match[0] ||
+           (fault->type == RULESET_REJECT && fault->reject.with != RULESET_REPLY_REFUSED);
 }
 
 const struct ruleset_parameter *ruleset_parameters(enum ruleset_fault_type type, size_t *count)

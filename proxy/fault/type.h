@@ -41,7 +41,8 @@ struct stage_operations; /* stage.h */
 struct fault_type {
     const char *name; /* in documents */
     bool on_streams, on_datagrams;
-    bool on_segments;    /* It acts on the TCP connections of a lab, through its push_segment. */
+    bool on_packets;  /* It acts on the IP packets of a lab, although not on a route's datagrams. */
+    bool on_segments; /* It acts on the TCP connections of a lab, through its push_segment. */
     bool of_connections; /* of a stream it meets the beginning: whether and when severd dials */
     /* Whether one of a lab's packets that is many in one (GSO) can meet it whole. */
     bool (*takes_whole)(const struct ruleset_fault *fault);

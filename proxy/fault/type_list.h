@@ -22,6 +22,7 @@
     TYPE(REJECT, reject)                                                                           \
     TYPE(NOOP, noop)                                                                               \
     TYPE(NTP, ntp)                                                                                 \
-    TYPE(IDLE_TIMEOUT, idle_timeout)
+    TYPE(IDLE_TIMEOUT, idle_timeout)                                                               \
+    TYPE(MTU, mtu)
 
 #endif

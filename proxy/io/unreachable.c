@@ -106,8 +106,14 @@ static bool is_one_host(const struct address *address)
 }
 
 bool unreachable_send(const struct unreachable *unreachable, const struct address *source,
-                      const struct address *destination, uint32_t length)
+                      const struct address *destination, uint32_t length,
+                      enum unreachable_what what)
 {
+    static const struct {
+        uint8_t ipv4, ipv6;
+    } codes[] = {[UNREACHABLE_PORT] = {ICMP_PORT_UNREACH, ICMP6_DST_UNREACH_NOPORT},
+                 [UNREACHABLE_HOST] = {ICMP_HOST_UNREACH, ICMP6_DST_UNREACH_ADDR},
+                 [UNREACHABLE_NETWORK] = {ICMP_NET_UNREACH, ICMP6_DST_UNREACH_NOROUTE}};
     unsigned char bytes[ICMP_HEADER + IP_HEADER_ROOM] = {0};
     if (!is_one_host(source))
         return false;
@@ -120,7 +126,7 @@ bool unreachable_send(const struct unreachable *unreachable, const struct addres
     int fd = unreachable->ipv4;
     message.vector = (struct iovec){icmp, about + ICMP_HEADER};
     if (address_get_ipv4(source, to) && address_get_ipv4(destination, from)) {
-        struct icmphdr header = {.type = ICMP_DEST_UNREACH, .code = ICMP_PORT_UNREACH};
+        struct icmphdr header = {.type = ICMP_DEST_UNREACH, .code = codes[what].ipv4};
         memcpy(icmp, &header, sizeof(header));
         header.checksum = internet_checksum(icmp, about + ICMP_HEADER);
         memcpy(icmp, &header, sizeof(header));
@@ -128,7 +134,7 @@ bool unreachable_send(const struct unreachable *unreachable, const struct addres
     } else if (about && address_get_ipv6(destination, from)) {
         fd = unreachable->ipv6;
         icmp[0] = ICMP6_DST_UNREACH;
-        icmp[1] = ICMP6_DST_UNREACH_NOPORT;
+        icmp[1] = codes[what].ipv6;
         address_ipv6(&message, source, from);
     } else {
         return false;

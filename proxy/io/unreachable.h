@@ -1,5 +1,5 @@
-/* Sends ICMP "port unreachable" (RFC 792, RFC 4443), which is a host's reply to a datagram for a
- * closed port. A sender with a connected socket then gets ECONNREFUSED.
+/* Sends ICMP "destination unreachable" (RFC 792, RFC 4443). "Port unreachable" is a host's reply to
+ * a datagram for a closed port. A sender with a connected socket then gets ECONNREFUSED.
  *
  * This needs raw sockets and so CAP_NET_RAW. Without it nothing is sent, as unreachable_works
  * reports. No function blocks. The kernel's ICMP rate limit does not cover raw sockets, so the
@@ -12,6 +12,8 @@
 
 #include "proxy/base/address.h"
 
+enum unreachable_what { UNREACHABLE_PORT, UNREACHABLE_HOST, UNREACHABLE_NETWORK };
+
 struct unreachable {
     int ipv4, ipv6; /* raw sockets; -1: refused */
 };
@@ -21,10 +23,11 @@ void unreachable_close(struct unreachable *unreachable);
 /* Returns whether ICMP errors can be sent. */
 bool unreachable_works(const struct unreachable *unreachable);
 
-/* Notifies `source` that its datagram of `length` bytes to the local address `destination` found no
- * listener. Returns false if sending failed, or if the source is not a single host (multicast,
+/* Notifies `source` that its datagram of `length` bytes to the local address `destination` was not
+ * delivered. Returns false if sending failed, or if the source is not a single host (multicast,
  * broadcast or unspecified), which must not be notified (RFC 1122 3.2.2). */
 bool unreachable_send(const struct unreachable *unreachable, const struct address *source,
-                      const struct address *destination, uint32_t length);
+                      const struct address *destination, uint32_t length,
+                      enum unreachable_what what);
 
 #endif

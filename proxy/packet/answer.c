@@ -1,4 +1,6 @@
-/* Theory of operation. A reply returns along the packet's path, so the Ethernet and IP addresses
+/* Builds TCP resets and ICMP errors (answer.h).
+ *
+ * Theory of operation. A reply returns along the packet's path, so the Ethernet and IP addresses
  * are swapped and VLAN tags are kept. The headers are written in order, from Ethernet to transport,
  * and the checksums are computed last. */
 #include "proxy/packet/answer.h"
@@ -28,6 +30,9 @@ enum {
     TCP_RST = 0x04,
     TCP_ACK = 0x10,
     ICMP_HEADER = 8,
+    ICMP_UNREACHABLE = 3,
+    ICMPV6_UNREACHABLE = 1,
+    ICMPV6_TOO_BIG = 2,
 };
 
 /* RFC 1122, 3.2.1.3: no group, not everybody, nobody or this host itself. */
@@ -140,8 +145,10 @@ static uint32_t write_reset(const unsigned char *bytes, const struct frame *fram
     return finish(answer, (uint32_t)(reset - answer) + TCP_HEADER);
 }
 
-static uint32_t write_unreachable(const unsigned char *bytes, const struct frame *frame,
-                                  uint8_t code, unsigned char *answer)
+/* `mtu` is 0 for the errors that have no such field. It takes the last two bytes of an ICMP header
+ * (RFC 1191, 4), and the last four of an ICMPv6 header (RFC 4443, 3.2). */
+static uint32_t write_error(const unsigned char *bytes, const struct frame *frame, uint8_t code,
+                            uint16_t mtu, unsigned char *answer)
 {
     bool ipv4 = frame->kind == FRAME_IPV4;
     uint32_t quoted = frame->network_end - frame->network;
@@ -151,8 +158,9 @@ static uint32_t write_unreachable(const unsigned char *bytes, const struct frame
     unsigned char *icmp = write_headers(bytes, frame, ipv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6,
                                         ICMP_HEADER + quoted, answer);
     memset(icmp, 0, ICMP_HEADER);
-    icmp[0] = ipv4 ? 3 : 1; /* destination unreachable */
+    icmp[0] = ipv4 ? ICMP_UNREACHABLE : mtu ? ICMPV6_TOO_BIG : ICMPV6_UNREACHABLE;
     icmp[1] = code;
+    bytes_put16(icmp + 6, mtu);
     memcpy(icmp + ICMP_HEADER, bytes + frame->network, quoted);
     return finish(answer, (uint32_t)(icmp - answer) + ICMP_HEADER + quoted);
 }
@@ -163,9 +171,28 @@ uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
     if (!may_be_answered(bytes, frame))
         return 0;
     uint8_t port_unreachable = frame->kind == FRAME_IPV4 ? 3 : 4;
-    return frame->protocol == IPPROTO_TCP
-               ? write_reset(bytes, frame, answer)
-               : write_unreachable(bytes, frame, port_unreachable, answer);
+    return frame->protocol == IPPROTO_TCP ? write_reset(bytes, frame, answer)
+                                          : write_error(bytes, frame, port_unreachable, 0, answer);
+}
+
+uint32_t respond_unreachable(const unsigned char *bytes, const struct frame *frame, bool is_host,
+                             unsigned char answer[RESPONSE_BYTES_MAX])
+{
+    enum { NO_ROUTE = 0, HOST = 1, ADDRESS6 = 3 }; /* RFC 792; RFC 4443, 3.1 */
+    uint8_t host = frame->kind == FRAME_IPV4 ? HOST : ADDRESS6;
+    if (!may_be_answered(bytes, frame))
+        return 0;
+    return write_error(bytes, frame, is_host ? host : NO_ROUTE, 0, answer);
+}
+
+uint32_t respond_too_big(const unsigned char *bytes, const struct frame *frame, uint16_t mtu,
+                         unsigned char answer[RESPONSE_BYTES_MAX])
+{
+    enum { FRAGMENTATION_NEEDED = 4 };
+    if (!may_be_answered(bytes, frame))
+        return 0;
+    return write_error(bytes, frame, frame->kind == FRAME_IPV4 ? FRAGMENTATION_NEEDED : 0, mtu,
+                       answer);
 }
 
 /* It is the reply to the RST that the sender gets, with the sequence number of the segment. */
@@ -188,5 +215,5 @@ uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
     enum { NETWORK_PROHIBITED = 9 }; /* "network unreachable" ends no datagram socket's wait */
     if (frame->kind != FRAME_IPV4 || !may_be_answered(bytes, frame))
         return 0;
-    return write_unreachable(bytes, frame, NETWORK_PROHIBITED, answer);
+    return write_error(bytes, frame, NETWORK_PROHIBITED, 0, answer);
 }

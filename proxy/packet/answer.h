@@ -1,4 +1,4 @@
-/* Builds the reply that a `reject` fault sends on behalf of the destination.
+/* Builds the reply that a `reject` or `mtu` fault sends on behalf of the destination.
  *
  * TCP gets a reset, as from a host without that connection (RFC 9293 3.5.2, 3.10.7.1). Other
  * protocols get "port unreachable" with as much of the packet as the standards allow: 576 bytes in
@@ -21,6 +21,13 @@ enum { RESPONSE_BYTES_MAX = FRAME_HEADER + FRAME_TAGS_MAX * FRAME_TAG + 1280 };
  * there is no reply. `frame` is the result of frame_parse for the bytes. */
 uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
                         unsigned char answer[RESPONSE_BYTES_MAX]);
+/* Writes "host unreachable" or "network unreachable" instead, also for TCP. Their ICMPv6
+ * equivalents are "address unreachable" and "no route to destination". */
+uint32_t respond_unreachable(const unsigned char *bytes, const struct frame *frame, bool is_host,
+                             unsigned char answer[RESPONSE_BYTES_MAX]);
+/* Writes "fragmentation needed" or "packet too big" instead. `mtu` must not be 0. */
+uint32_t respond_too_big(const unsigned char *bytes, const struct frame *frame, uint16_t mtu,
+                         unsigned char answer[RESPONSE_BYTES_MAX]);
 /* Writes the RST that the receiver of this TCP segment gets in its place. */
 uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *frame,
                                 unsigned char answer[RESPONSE_BYTES_MAX]);

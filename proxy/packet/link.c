@@ -72,6 +72,23 @@ static void report_sender(struct packet_link *link, const struct packet_port *po
         relaxed_add(&link->counters->untold[kind], 1);
 }
 
+/* Writes the reply with which this fault rejects a packet, and returns its length. */
+static uint32_t write_reply(const struct ruleset_fault *spec, const unsigned char *bytes,
+                            const struct frame *frame, unsigned char *answer,
+                            enum fault_answer *kind)
+{
+    *kind = FAULT_ANSWER_UNREACHABLE;
+    if (spec && spec->type == RULESET_MTU)
+        return respond_too_big(bytes, frame,
+                               (uint16_t)fault_path_mtu(spec, frame->kind == FRAME_IPV6), answer);
+    if (spec && spec->type == RULESET_REJECT && spec->reject.with != RULESET_REPLY_REFUSED)
+        return respond_unreachable(bytes, frame,
+                                   spec->reject.with == RULESET_REPLY_HOST_UNREACHABLE, answer);
+    if (frame->protocol == IPPROTO_TCP)
+        *kind = FAULT_ANSWER_RESET;
+    return respond_reject(bytes, frame, answer);
+}
+
 /* Drops the unit and notifies its sender. */
 static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum fault_cause cause,
                         uint16_t fault_slot)
@@ -82,21 +99,24 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
     } answer = {.header = {0}};
     struct packet_view view = packet_unit_view(link->plane, unit);
     struct frame frame;
+    enum fault_answer kind;
+    /* The fault that marked a segment for a reset may be gone when the segment leaves. */
+    const struct ruleset_fault *spec =
+        cause == FAULT_CAUSE_REJECT ? fault_pipeline_fault(link->pipeline, fault_slot) : NULL;
     bool notifies = !unit->searching;
     const struct packet_tap *tap = unit->tap;
     frame_parse(view.bytes, view.length, &frame);
-    view = (struct packet_view){.header = &answer.header,
-                                .bytes = answer.frame,
-                                .length = respond_reject(view.bytes, &frame, answer.frame),
-                                .network = frame.network};
+    view =
+        (struct packet_view){.header = &answer.header,
+                             .bytes = answer.frame,
+                             .length = write_reply(spec, view.bytes, &frame, answer.frame, &kind),
+                             .network = frame.network};
     drop_unit(link, unit, cause, fault_slot);
     if (!view.length || !notifies)
         return;
     const struct packet_port *port = tap ? packet_tap_way_back(tap, answer.frame, view.length)
                                          : link->plane->nodes[link->from].spec->port;
-    report_sender(link, port,
-                  frame.protocol == IPPROTO_TCP ? FAULT_ANSWER_RESET : FAULT_ANSWER_UNREACHABLE,
-                  &view, fault_slot);
+    report_sender(link, port, kind, &view, fault_slot);
 }
 
 /* Drops a TCP segment, and sends a RST to both ends of its connection. */
@@ -225,6 +245,18 @@ static bool sink_identify(void *context, const struct fault_unit *fault_unit,
     return identify_packet(unit->own->frame, &frame, link->from, link->to, packet);
 }
 
+static enum fault_ip sink_classify(void *context, const struct fault_unit *fault_unit)
+{
+    enum { IPV4_FLAGS = 6, DONT_FRAGMENT = 0x40 };
+    struct packet_link *link = context;
+    struct packet_view view = packet_unit_view(link->plane, packet_unit_of(fault_unit));
+    struct frame frame;
+    frame_parse(view.bytes, view.length, &frame);
+    if (frame.kind == FRAME_IPV4 && (view.bytes[frame.network + IPV4_FLAGS] & DONT_FRAGMENT))
+        return FAULT_IPV4_DONT_FRAGMENT;
+    return frame.kind == FRAME_IPV6 ? FAULT_IPV6 : FAULT_IP_OTHER;
+}
+
 static void link_arm(struct packet_link *link)
 {
     uint64_t due_ns = link->piped ? fault_pipeline_next_due(link->pipeline) : FAULT_NEVER;
@@ -292,6 +324,7 @@ static void link_start_pipeline(struct packet_link *link)
                               .copy = sink_copy,
                               .matches = sink_matches,
                               .identify = sink_identify,
+                              .classify = sink_classify,
                               .context = link};
     struct fault_flow description = {.medium = FAULT_DATAGRAM,
                                      .states = link->plane->states,
@@ -304,7 +337,8 @@ static void link_start_pipeline(struct packet_link *link)
 static bool keeps_whole(const struct ruleset_fault *spec)
 {
     const struct fault_type *type = fault_type_of(spec->type);
-    return !type->on_datagrams || (type->takes_whole && type->takes_whole(spec) && !spec->match[0]);
+    return !(type->on_datagrams || type->on_packets) ||
+           (type->takes_whole && type->takes_whole(spec) && !spec->match[0]);
 }
 
 static void link_apply(struct packet_link *link)

@@ -16,6 +16,7 @@ READER_PARSER(fault_type)
 READER_PARSER(direction)
 READER_PARSER(distribution)
 READER_PARSER(loss_model)
+READER_PARSER(reply)
 
 static void read_link(struct reader *reader, struct ruleset_fault *fault)
 {
@@ -101,6 +102,10 @@ static void read_number(struct reader *reader, const struct ruleset_parameter *p
         break;
     case RULESET_PARAMETER_LOSS_MODEL:
         reader_enum(reader, parameter->key, required, parse_loss_model, &name);
+        value = (uint64_t)name;
+        break;
+    case RULESET_PARAMETER_REPLY:
+        reader_enum(reader, parameter->key, required, parse_reply, &name);
         value = (uint64_t)name;
         break;
     case RULESET_PARAMETER_TABLE:

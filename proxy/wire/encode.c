@@ -155,6 +155,8 @@ static json_t *encode_parameter(const struct ruleset_parameter *parameter,
         return json_string(ruleset_distribution_name((enum ruleset_distribution)value));
     case RULESET_PARAMETER_LOSS_MODEL:
         return json_string(ruleset_loss_model_name((enum ruleset_loss_model)value));
+    case RULESET_PARAMETER_REPLY:
+        return json_string(ruleset_reply_name((enum ruleset_reply)value));
     case RULESET_PARAMETER_OFFSET:
     case RULESET_PARAMETER_DRIFT:
         return json_integer((json_int_t)value);

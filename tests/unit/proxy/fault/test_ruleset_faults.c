@@ -63,8 +63,19 @@ static void a_type_goes_where_it_can_act(void **state)
             fault.trace.queue_packets = 0;
         bool tcp = ruleset_fault_acts_on(type, RULESET_TCP);
         bool udp = ruleset_fault_acts_on(type, RULESET_UDP);
-        assert_true(tcp || udp);
         expect_fault(fault, "n1->n2", "", "");
+        if (!tcp && !udp) {
+            assert_true(fault_acts_on_packets(type));
+            expect_fault(fault, "tcp", "faults[0].type", "needs a link in a lab");
+            expect_fault(fault, "udp", "faults[0].type", "needs a link in a lab");
+            continue;
+        }
+        if (type == RULESET_REJECT) {
+            fault.reject.with = RULESET_REPLY_HOST_UNREACHABLE;
+            expect_fault(fault, "tcp", "faults[0].with", "only with a reset");
+            expect_fault(fault, "udp", "", "");
+            fault.reject.with = RULESET_REPLY_REFUSED;
+        }
         expect_fault(fault, "tcp", tcp ? "" : "faults[0].type", tcp ? "" : "for datagrams");
         expect_fault(fault, "udp", udp ? "" : "faults[0].type", udp ? "" : "for streams");
     }

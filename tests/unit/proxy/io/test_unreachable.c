@@ -1,6 +1,8 @@
+/* Tests that ICMP errors reach the socket that sent a datagram. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -54,14 +56,14 @@ static void a_connected_sender_is_refused(void **state)
         open_rig(&rig, pairs[i][0], pairs[i][1]);
         if (!unreachable_works(&rig.unreachable)) {
             print_message("no CAP_NET_RAW here: nobody can be told\n");
-            assert_false(
-                unreachable_send(&rig.unreachable, &rig.client_address, &rig.server_address, 5));
+            assert_false(unreachable_send(&rig.unreachable, &rig.client_address,
+                                          &rig.server_address, 5, UNREACHABLE_PORT));
             close_rig(&rig);
             continue;
         }
         assert_int_equal(send(rig.client, "hello", 5, 0), 5);
-        assert_true(
-            unreachable_send(&rig.unreachable, &rig.client_address, &rig.server_address, 5));
+        assert_true(unreachable_send(&rig.unreachable, &rig.client_address, &rig.server_address, 5,
+                                     UNREACHABLE_PORT));
         struct pollfd wait = {.fd = rig.client, .events = POLLIN};
         assert_int_equal(poll(&wait, 1, 20000), 1);
         assert_int_equal(recv(rig.client, &(char){0}, 1, MSG_DONTWAIT), -1);
@@ -81,7 +83,7 @@ static void another_is_not(void **state)
         open_rig(&rig, hosts[i], hosts[i]);
         struct address elsewhere = rig.server_address;
         address_set_port(&elsewhere, (uint16_t)(address_port(&elsewhere) ^ 1));
-        unreachable_send(&rig.unreachable, &rig.client_address, &elsewhere, 5);
+        unreachable_send(&rig.unreachable, &rig.client_address, &elsewhere, 5, UNREACHABLE_PORT);
         assert_int_equal(socket_take_error(rig.client), 0);
         close_rig(&rig);
     }
@@ -95,10 +97,10 @@ static void what_has_no_host_is_not_sent(void **state)
     unreachable_open(&unreachable);
     assert_int_equal(address_parse("127.0.0.1:1", &host, NULL), 0);
     assert_int_equal(address_parse("unix:/x", &path, NULL), 0);
-    assert_false(unreachable_send(&unreachable, &path, &host, 1));
-    assert_false(unreachable_send(&unreachable, &host, &path, 1));
+    assert_false(unreachable_send(&unreachable, &path, &host, 1, UNREACHABLE_PORT));
+    assert_false(unreachable_send(&unreachable, &host, &path, 1, UNREACHABLE_PORT));
     unreachable_close(&unreachable);
-    assert_false(unreachable_send(&unreachable, &host, &host, 1));
+    assert_false(unreachable_send(&unreachable, &host, &host, 1, UNREACHABLE_PORT));
 }
 
 /* Anybody can write these as a source. */
@@ -118,7 +120,7 @@ static void groups_are_not_told(void **state)
         struct address source, destination;
         assert_int_equal(address_parse(pairs[i][0], &source, NULL), 0);
         assert_int_equal(address_parse(pairs[i][1], &destination, NULL), 0);
-        if (unreachable_send(&unreachable, &source, &destination, 1))
+        if (unreachable_send(&unreachable, &source, &destination, 1, UNREACHABLE_PORT))
             fail_msg("%s", pairs[i][0]);
     }
     unreachable_close(&unreachable);
@@ -147,11 +149,35 @@ static void headers_are_as_the_standards_say(void **state)
     assert_memory_equal(buffer + IP_HEADER_ROOM - sizeof(ipv6), ipv6, sizeof(ipv6));
 }
 
+static void a_sender_that_asks_for_errors_learns_what_is_unreachable(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        struct rig rig;
+        int on = 1;
+        bool is_ipv6 = i % 2, is_host = i / 2;
+        open_rig(&rig, is_ipv6 ? "::1" : "127.0.0.1", is_ipv6 ? "::1" : "127.0.0.1");
+        setsockopt(rig.client, is_ipv6 ? IPPROTO_IPV6 : IPPROTO_IP,
+                   is_ipv6 ? IPV6_RECVERR : IP_RECVERR, &on, sizeof(on));
+        bool sent = unreachable_send(&rig.unreachable, &rig.client_address, &rig.server_address, 5,
+                                     is_host ? UNREACHABLE_HOST : UNREACHABLE_NETWORK);
+        assert_int_equal(sent, unreachable_works(&rig.unreachable));
+        if (sent) {
+            assert_int_equal(poll(&(struct pollfd){.fd = rig.client}, 1, 20000), 1);
+            assert_int_equal(socket_take_error(rig.client), is_host ? -EHOSTUNREACH : -ENETUNREACH);
+        }
+        close_rig(&rig);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_connected_sender_is_refused),    cmocka_unit_test(another_is_not),
-        cmocka_unit_test(what_has_no_host_is_not_sent),     cmocka_unit_test(groups_are_not_told),
+        cmocka_unit_test(a_connected_sender_is_refused),
+        cmocka_unit_test(a_sender_that_asks_for_errors_learns_what_is_unreachable),
+        cmocka_unit_test(another_is_not),
+        cmocka_unit_test(what_has_no_host_is_not_sent),
+        cmocka_unit_test(groups_are_not_told),
         cmocka_unit_test(headers_are_as_the_standards_say),
     };
     return cmocka_run_group_tests_name("proxy/io/unreachable", tests, NULL, NULL);

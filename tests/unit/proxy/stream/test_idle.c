@@ -1,4 +1,4 @@
-/* Tests idle_timeout and open_now on a TCP route, with real sockets. */
+/* Tests which connections of a TCP route an idle_timeout or a restricted reject affects. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include <netinet/in.h>
@@ -80,12 +80,38 @@ static void a_reject_of_open_connections_spares_later_ones_in_later_plans(void *
     rig_close_ends(&rig, later[0], later[1]);
 }
 
+/* These faults are on the link, because a TCP route does not accept them. */
+static void a_reject_that_needs_packets_leaves_streams_alone(void **state)
+{
+    (void)state;
+    for (int has_match = 0; has_match < 2; has_match++) {
+        struct rig rig;
+        int older[2], later[2];
+        struct ruleset_fault fault = {.name = "f", .type = RULESET_REJECT, .link = {"*", "*"}};
+        fault.reject.probability_ppb = RULESET_PROBABILITY_MAX;
+        if (has_match)
+            snprintf(fault.match, sizeof(fault.match), "udp");
+        else
+            fault.reject.with = RULESET_REPLY_HOST_UNREACHABLE;
+        rig_open(&rig, 8, 8 << 20);
+        rig_pair(&rig, &older[0], &older[1]);
+        rig_set_fault(&rig, &fault);
+        rig_pair(&rig, &later[0], &later[1]);
+        expect_delivery(&rig, older[0], older[1]);
+        expect_delivery(&rig, later[0], later[1]);
+        close(older[0]);
+        close(older[1]);
+        rig_close_ends(&rig, later[0], later[1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_forgotten_connection_is_silent_until_the_fault_is_removed),
         cmocka_unit_test(keep_alives_prevent_the_reset),
         cmocka_unit_test(a_reject_of_open_connections_spares_later_ones_in_later_plans),
+        cmocka_unit_test(a_reject_that_needs_packets_leaves_streams_alone),
     };
     return cmocka_run_group_tests_name("proxy/stream/idle", tests, NULL, NULL);
 }

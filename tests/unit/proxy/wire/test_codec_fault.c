@@ -144,7 +144,8 @@ static void expect_types_refused(const struct ruleset_parameter *row,
         expect_refusal(row, fault, json_string("1"), "expected ");
     else
         expect_refusal(row, fault, json_integer(1), "expected a string");
-    if (row->kind == RULESET_PARAMETER_DISTRIBUTION || row->kind == RULESET_PARAMETER_LOSS_MODEL)
+    if (row->kind == RULESET_PARAMETER_DISTRIBUTION || row->kind == RULESET_PARAMETER_LOSS_MODEL ||
+        row->kind == RULESET_PARAMETER_REPLY)
         expect_refusal(row, fault, json_string("odd"), "must be one of");
     if (is_number(row) && row->kind != RULESET_PARAMETER_PROBABILITY)
         expect_refusal(row, fault, json_real(1.5), "integer");
