@@ -43,6 +43,7 @@
     ROW(TOXICITY, toxicity, "--toxicity", "PERCENT",                                               \
         "affect only this fraction of the connections")                                            \
     ROW(FIRST, first, "--first", "N", "affect only the next N connections")                        \
+    ROW(OPEN_NOW, open_now, "--open-now", NULL, "affect only the connections that are open now") \
     ROW(AFTER, after, "--after", "DURATION", "affect a connection only once it is this old")       \
     ROW(MATCH, match, "--match", "FILTER", "affect only matching packets, such as 'udp port 53'")  \
     ROW(ROUTE, route, "--route", "NAME", "put the fault on this route instead of a link")          \

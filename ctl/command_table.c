@@ -69,9 +69,9 @@ static const struct command others[] = {
      "you don't name.",
      "severctl faults set latency-1 delay=120ms toxicity=50%",
      OPTION_NAME | OPTION_FOR | OPTION_WAIT | OPTION_ROUTE | OPTION_DIRECTION | OPTION_TOXICITY |
-         OPTION_FIRST | OPTION_AFTER | OPTION_MATCH | OPTION_JITTER | OPTION_DISTRIBUTION |
-         OPTION_TABLE | OPTION_CORRELATION | OPTION_REORDER | OPTION_BURST | OPTION_QUEUE |
-         OPTION_SHARED,
+         OPTION_FIRST | OPTION_OPEN_NOW | OPTION_AFTER | OPTION_MATCH | OPTION_JITTER |
+         OPTION_DISTRIBUTION | OPTION_TABLE | OPTION_CORRELATION | OPTION_REORDER | OPTION_BURST |
+         OPTION_QUEUE | OPTION_SHARED,
      0, FAULT_WORDS, run_faults},
     {"tables", "[add NAME FILE | remove NAME]",
      "list, add or remove jitter distributions and link traces",

@@ -35,6 +35,7 @@ static const struct {
     {OPTION_SHARED, "shared"},
     {OPTION_TOXICITY, "toxicity"},
     {OPTION_FIRST, "first"},
+    {OPTION_OPEN_NOW, "open_now"},
     {OPTION_AFTER, "after"},
     {OPTION_MATCH, "match"},
 };
@@ -267,6 +268,8 @@ static int read_options(struct reading *reading, const struct arguments *argumen
         const char *value = arguments_value(arguments, option_names[i].bit);
         char what[64];
         snprintf(what, sizeof(what), "--%s", name);
+        if (strchr(what, '_'))
+            *strchr(what, '_') = '-';
         int code = put_named(reading, name, strlen(name), what, value ? value : "true");
         if (code)
             return code;

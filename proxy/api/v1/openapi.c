@@ -21,6 +21,8 @@ static json_t *describe_names(const struct ruleset_parameter *parameter)
     for (uint64_t i = parameter->minimum; i <= parameter->maximum; i++) {
         const char *name = parameter->kind == RULESET_PARAMETER_DISTRIBUTION
                                ? ruleset_distribution_name((enum ruleset_distribution)i)
+                           : parameter->kind == RULESET_PARAMETER_REPLY
+                               ? ruleset_reply_name((enum ruleset_reply)i)
                                : ruleset_loss_model_name((enum ruleset_loss_model)i);
         json_array_append_new(names, json_string(name));
     }
@@ -49,6 +51,7 @@ static json_t *describe_parameter(const struct ruleset_parameter *parameter)
         return json_pack("{s:s}", "type", "boolean");
     case RULESET_PARAMETER_DISTRIBUTION:
     case RULESET_PARAMETER_LOSS_MODEL:
+    case RULESET_PARAMETER_REPLY:
         return describe_names(parameter);
     case RULESET_PARAMETER_TABLE:
         return json_pack("{s:s}", "type", "string");
