@@ -1,0 +1,42 @@
+# NATS JetStream under random faults: a search finds stale reads. This experiment fails.
+#
+# This is the cluster of stale-read.yaml without a timeline. The seed chooses the faults, so some
+# runs pass. The first command tries seeds until one fails, and the second reduces that run to the
+# few faults that make a read stale:
+#
+#     sever run random.yaml --time 5m
+#     sever shrink RUN-DIR --time 20m
+#
+# The lengths of the faults grow with the interval. An election takes five to ten seconds here.
+#
+# Needs (Debian): nats-server python3
+name: nats, random faults
+seed: 1
+duration: 35s
+requires: [test -x /usr/bin/python3]
+expected: fail
+cluster:
+  network: lab
+  system: client
+  client:
+    command: [./client.py, "{address}"]
+    answers: [ready, setup, role]
+  nodes: 3
+  command: [nats-server, --name, "{name}", --jetstream, --store_dir, "{dir}", --cluster_name, sever,
+            --cluster, "nats://{address}:6222", --routes, "{peers}"]
+  peers: "nats://{address}:6222"
+  ready: {within: 60s}
+workload:
+  kind: register
+  clients: 3
+  readers: 3                # They keep reading while the others wait in their writes.
+  keys: 1
+  rate: 60
+  timeout: 4s
+  mix: {read: 20, write: 80}
+nemesis:
+  faults: [partition]
+  interval: 8s
+  quiet: 3s
+expect:
+  - linearizable
