@@ -97,7 +97,7 @@ static int complete_plan(struct with_options *options, const struct option_words
     if (words->operand_count || !words->rest_count)
         return error_set(error, -EINVAL,
                          "write the command after --, as in: sever with --port 6379 -- npm test");
-    if (plan->service_count == 0)
+    if (plan->service_count == 0 && (options->fault_count == 0 || plan->is_random))
         return error_set(error, -EINVAL, "name at least one service, as in --port 6379");
     if (!options->has_seed)
         plan->seed = random_key_fold(monotonic_now_ns(), (uint64_t)getpid()) % SEEDS;
@@ -116,7 +116,7 @@ int with_command(int argc, char **argv)
         .options = {rows, options->fault_rows},
         .notes =
             "A fault's value is [TARGET,]VALUE,...[,KEY=VALUE,...][,FOR@AT]. The values and keys\n"
-            "are those of severctl. TARGET is a service's name, or one direction such as\n"
+            "are those of severctl. TARGET is a service's name, dns, or one direction such as\n"
             "'app->db'; the default is every service in both directions. The fault begins AT\n"
             "after the start and lasts FOR. Without FOR it lasts until the command ends.\n"
             "\n"

@@ -24,7 +24,7 @@ struct with_faults {
     struct with_daemon *daemon;
     bool has_lab;
     uint64_t start_ns;
-    char nodes[1 + WITH_SERVICES_MAX][RULESET_NAME_MAX];
+    char nodes[2 + WITH_SERVICES_MAX][RULESET_NAME_MAX]; /* the command, the services and DNS */
     struct experiment_step steps[WITH_FAULTS_MAX];
     struct experiment timeline, round;
     struct nemesis *scripted, *random;
@@ -55,7 +55,10 @@ static int check(void *context, struct error *error)
 static void move_to_route(struct ruleset_fault *fault)
 {
     bool leaves_app = strcmp(fault->link.from, WITH_APP) == 0;
-    memcpy(fault->route, leaves_app ? fault->link.to : fault->link.from, sizeof(fault->route));
+    const char *service = leaves_app ? fault->link.to : fault->link.from;
+    if (strcmp(service, WITH_DNS) == 0) /* It has no route, so the fault will have no effect. */
+        return;
+    memcpy(fault->route, service, sizeof(fault->route));
     fault->direction = fault->both_ways ? RULESET_BOTH
                        : leaves_app     ? RULESET_UPSTREAM
                                         : RULESET_DOWNSTREAM;
@@ -104,6 +107,7 @@ static struct nemesis *create_nemesis(struct with_faults *faults, struct experim
                                                          .measure = measure};
     experiment->cluster.nodes = faults->nodes;
     experiment->cluster.node_count = 1 + faults->plan->service_count;
+    experiment->cluster.node_count += faults->plan->has_dns && !experiment->nemesis.is_random;
     return nemesis_create(&(struct nemesis_setup){
         .experiment = experiment,
         .cluster = {.operations = &operations, .context = faults},
@@ -118,10 +122,10 @@ static void add_group(const struct with_faults *faults, struct experiment_step *
                       const char *name)
 {
     struct experiment_group group = {0};
-    for (size_t i = 0; i <= faults->plan->service_count; i++) {
+    for (size_t i = 0; i <= faults->plan->service_count + 1; i++) {
         struct experiment_selector member = {.kind = EXPERIMENT_NODE_NAMED};
         memcpy(member.name, faults->nodes[i], sizeof(member.name));
-        if (name[0] ? strcmp(name, member.name) == 0 : i > 0)
+        if (name[0] ? strcmp(name, member.name) == 0 : i > 0 && i <= faults->plan->service_count)
             ARRAY_APPEND(group.members, group.count, member);
     }
     ARRAY_APPEND(step->groups, step->group_count, group);
@@ -170,6 +174,7 @@ int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
     snprintf(faults->nodes[0], RULESET_NAME_MAX, WITH_APP);
     for (size_t i = 0; i < plan->service_count; i++)
         memcpy(faults->nodes[1 + i], plan->services[i].name, RULESET_NAME_MAX);
+    snprintf(faults->nodes[1 + plan->service_count], RULESET_NAME_MAX, WITH_DNS);
     for (size_t i = 0; code == 0 && i < plan->fault_count; i++)
         code = add_step(faults, &plan->faults[i], error);
     faults->timeline.steps = faults->steps;

@@ -35,6 +35,8 @@ struct builder {
     struct address routes[WITH_SERVICES_MAX];
     struct address *listeners; /* the host's loopback addresses on which a server listens */
     size_t listener_count;
+    struct address *name_servers;
+    size_t name_server_count;
     struct with_nat_rule *rules;
     size_t rule_count;
     struct error *error;
@@ -87,6 +89,20 @@ static void find_listeners(struct builder *builder)
                                "must run outside of the command.",
                                service->upstream_port);
     }
+}
+
+/* Like the C library, this uses the local machine if the file names no server. */
+static void find_name_servers(struct builder *builder)
+{
+    char content[RESOLV_CONF_MAX], host[ADDRESS_HOST_MAX];
+    for (char *rest = kernel_file_read("/etc/resolv.conf", content, sizeof(content)); rest;)
+        if (sscanf(strsep(&rest, "\n"), "nameserver %45s", host) == 1 &&
+            make_address(host, 0).storage.ss_family == AF_INET)
+            ARRAY_APPEND(builder->name_servers, builder->name_server_count,
+                         make_address(host, DNS_PORT));
+    if (builder->name_server_count == 0)
+        ARRAY_APPEND(builder->name_servers, builder->name_server_count,
+                     make_address(loopbacks[0], DNS_PORT));
 }
 
 /* ---- NAT rules ------------------------------------------------------------------------------- */
@@ -167,19 +183,28 @@ static int prepare_service(struct builder *builder, size_t index)
     return code;
 }
 
+/* The node for DNS has one port 53, so it forwards all queries to the first name server. */
+static int prepare_dns(struct builder *builder)
+{
+    const struct wire_lab_node *node = wire_lab_find_node(&builder->lab, WITH_DNS);
+    struct address listen = make_address(node->addresses[0], DNS_PORT);
+    int code = enter_node(builder, node);
+    if (code < 0)
+        return code;
+    for (size_t i = 0; i < builder->name_server_count; i++)
+        add_rule(builder, IPPROTO_UDP, builder->name_servers[i], listen);
+    code = with_relays_add(builder->relays, SOCK_DGRAM, &listen, &builder->name_servers[0]);
+    return fail(builder, code, "listen");
+}
+
 static int relay_name_servers(struct builder *builder)
 {
-    char content[RESOLV_CONF_MAX], host[ADDRESS_HOST_MAX];
-    char *rest = kernel_file_read("/etc/resolv.conf", content, sizeof(content));
     int code = 0;
-    while (code == 0 && rest) {
-        if (sscanf(strsep(&rest, "\n"), "nameserver %45[0-9.]", host) != 1)
-            continue;
-        struct address server = make_address(host, DNS_PORT), relay = make_address(loopbacks[0], 0);
-        if (!server.length)
-            continue;
-        code = with_relays_add(builder->relays, SOCK_DGRAM, &relay, &server);
-        add_rule(builder, IPPROTO_UDP, server, relay);
+    for (size_t i = 0; code == 0 && !builder->plan->has_dns && i < builder->name_server_count;
+         i++) {
+        struct address relay = make_address(loopbacks[0], 0);
+        code = with_relays_add(builder->relays, SOCK_DGRAM, &relay, &builder->name_servers[i]);
+        add_rule(builder, IPPROTO_UDP, builder->name_servers[i], relay);
     }
     return code;
 }
@@ -212,7 +237,7 @@ static int prepare_app(struct builder *builder)
 static int prepare_nodes(void *context)
 {
     struct builder *builder = context;
-    int code = 0;
+    int code = builder->plan->has_dns ? prepare_dns(builder) : 0;
     for (size_t i = 0; code == 0 && i < builder->plan->service_count; i++)
         code = prepare_service(builder, i);
     return code < 0 ? code : prepare_app(builder);
@@ -225,6 +250,8 @@ static json_t *list_nodes(const struct with_plan *plan)
     json_t *nodes = json_pack("[{s:s}]", "name", WITH_APP);
     for (size_t i = 0; i < plan->service_count; i++)
         json_array_append_new(nodes, json_pack("{s:s}", "name", plan->services[i].name));
+    if (plan->has_dns)
+        json_array_append_new(nodes, json_pack("{s:s}", "name", WITH_DNS));
     return nodes;
 }
 
@@ -264,6 +291,7 @@ static int build_lab(struct builder *builder, struct error *error)
     json_decref(response);
     if (code < 0 || (code = with_daemon_check(builder->daemon, error)) < 0)
         return code;
+    find_name_servers(builder);
     intercept_services(builder);
     builder->error = error;
     code = child_call(CLONE_FILES, prepare_nodes, builder);
@@ -296,6 +324,7 @@ int with_network_build(const struct with_plan *plan, struct with_daemon *daemon,
     for (size_t i = 0; i < plan->service_count; i++)
         path->ports[i] = has_lab ? plan->services[i].port : address_port(&builder->routes[i]);
     free(builder->listeners);
+    free(builder->name_servers);
     free(builder->rules);
     free(builder);
     return code;

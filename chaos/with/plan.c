@@ -33,8 +33,8 @@ static int read_name(const char *name, struct with_service *service, struct erro
                          "'%.64s' is not a valid name: write up to %d lowercase letters, digits "
                          "and hyphens, such as db or cache-2",
                          name, NAME_LENGTH_MAX);
-    if (strcmp(name, WITH_APP) == 0 || strcmp(name, "gateway") == 0 ||
-        strcmp(name, "localhost") == 0)
+    if (strcmp(name, WITH_APP) == 0 || strcmp(name, WITH_DNS) == 0 ||
+        strcmp(name, "gateway") == 0 || strcmp(name, "localhost") == 0)
         return error_set(error, -EINVAL, "the name '%s' is reserved: choose another one", name);
     snprintf(service->name, sizeof(service->name), "%s", name);
     return 0;
@@ -103,15 +103,15 @@ static int read_target(const struct with_plan *plan, const char *word, struct wi
                            : leaves_app ? RULESET_UPSTREAM
                                         : RULESET_DOWNSTREAM;
     }
-    const struct with_service *service = find_service(plan, name);
-    if (service)
-        memcpy(fault->service, service->name, sizeof(fault->service));
+    bool is_target = find_service(plan, name) || strcmp(name, WITH_DNS) == 0;
+    if (is_target)
+        snprintf(fault->service, sizeof(fault->service), "%.*s", NAME_LENGTH_MAX, name);
     else if (arrow)
         return error_set(error, -EINVAL,
                          "'%.100s' is not a link between the command and a service: write, for "
-                         "example, '" WITH_APP "->%s'",
-                         word, plan->services[0].name);
-    return service != NULL;
+                         "example, '" WITH_APP "->db'",
+                         word);
+    return is_target;
 }
 
 /* Reads FOR@AT, @AT or FOR. */
@@ -139,7 +139,8 @@ static int read_values(const struct with_plan *plan, const char *verb, const cha
     const char *file = NULL;
     if (!fault_words_find(verb, &type))
         return error_set(error, -EINVAL, "there is no such fault");
-    snprintf(link, sizeof(link), WITH_APP "<->%s", plan->services[0].name);
+    snprintf(link, sizeof(link), WITH_APP "<->%s",
+             fault->service[0] ? fault->service : plan->services[0].name);
     snprintf(usage, sizeof(usage), "--%s [SERVICE,]VALUE,...[,FOR@AT] (see sever with --help)",
              verb);
     words[0] = link;
@@ -180,6 +181,10 @@ static int read_fault(const struct with_plan *plan, const char *verb, char *text
     }
     if (code < 0)
         return code;
+    if (!fault->service[0] && strcmp(verb, WITH_DNS) == 0)
+        snprintf(fault->service, sizeof(fault->service), WITH_DNS);
+    if (!fault->service[0] && plan->service_count == 0)
+        return error_set(error, -EINVAL, "name at least one service, as in --port 6379");
     return is_cut ? 0 : read_values(plan, verb, words, count, fault, error);
 }
 
@@ -195,6 +200,7 @@ int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *te
     char *copy = memory_copy_text(text);
     int code = read_fault(plan, verb, copy, fault, error);
     free(copy);
+    plan->has_dns |= strcmp(fault->service, WITH_DNS) == 0;
     if (code < 0)
         snprintf(error->place, sizeof(error->place), "%s", fault->text);
     return code;

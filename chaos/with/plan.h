@@ -13,6 +13,7 @@
 #include "proxy/fault/ruleset.h"
 
 #define WITH_APP "app" /* the node in which the command runs */
+#define WITH_DNS "dns" /* the node that stands for the name servers, if a fault aims at it */
 enum { WITH_SERVICES_MAX = 16, WITH_FAULTS_MAX = 64 };
 
 enum with_network { WITH_AUTO, WITH_LAB, WITH_ROUTES };
@@ -38,14 +39,14 @@ struct with_plan {
     size_t service_count;
     struct with_fault faults[WITH_FAULTS_MAX];
     size_t fault_count;
-    bool is_random;
+    bool has_dns, is_random;
     uint64_t seed;
     enum with_network network;
 };
 
 /* Reads [NAME=]PORT[:HOST:PORT]. Returns 0 or -EINVAL. */
 int with_plan_add_service(struct with_plan *plan, const char *text, struct error *error);
-/* Reads [TARGET,]VALUE,...[,FOR@AT] after all services have been added. `verb` is "cut" or the
+/* Reads [TARGET,]VALUE,...[,FOR@AT] after all ports have been added. `verb` is "cut" or the
  * severctl command of a fault type. Returns 0 or -errno, with the option as the error's place. */
 int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *text,
                         struct error *error);

@@ -24,6 +24,7 @@ CASE(the_command_changes_faults)
 CASE(signals_reach_the_command_once)
 CASE(nothing_is_left_behind)
 CASE(a_fault_ends_by_itself)
+CASE(an_idle_timeout_catches_a_pooled_connection)
 CASE(a_fault_without_effect_is_no_pass)
 CASE(the_random_nemesis_proves_its_faults)
 CASE(the_command_keeps_its_files_and_status)
@@ -45,6 +46,7 @@ int main(void)
         AS_BOTH(signals_reach_the_command_once),
         AS_BOTH(nothing_is_left_behind),
         cmocka_unit_test(a_fault_ends_by_itself),
+        cmocka_unit_test(an_idle_timeout_catches_a_pooled_connection),
         cmocka_unit_test(a_fault_without_effect_is_no_pass),
         cmocka_unit_test(the_random_nemesis_proves_its_faults),
         cmocka_unit_test(the_command_keeps_its_files_and_status),

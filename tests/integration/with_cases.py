@@ -63,6 +63,17 @@ def echo(port, host='127.0.0.1'):
     return time.monotonic() - start
 
 
+def query(name_server):
+    """Returns the time that an exchange of datagrams on port 53 takes."""
+    start = time.monotonic()
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.settimeout(PATIENCE_S)
+        udp.connect((name_server, 53))
+        udp.send(b'query')
+        assert udp.recv(9) == b'QUERY'
+    return time.monotonic() - start
+
+
 def expect_connect_timeout(port, host='127.0.0.1'):
     with contextlib.suppress(socket.timeout):
         socket.create_connection((host, port), 0.1)
@@ -130,6 +141,14 @@ def a_fault_ends_by_itself():
     db = serve()
     finish(start(f'--network lab --port {db} --cut 300ms --cut @1h', client(
         f'echo({db}); sys.exit(7)')), 7, '--cut @1h had no effect: the command ended after')
+
+
+def an_idle_timeout_catches_a_pooled_connection():
+    db = serve()
+    reuse = client(f'pooled = socket.create_connection(("localhost", {db})); time.sleep(0.3)\n'
+                   'pooled.settimeout(0.3); pooled.send(b"x"); pooled.recv(1)')
+    finish(start(f'--network lab --port {db} --idle-timeout 100ms', reuse), 1, 'timed out',
+           '--idle-timeout 100ms took effect')
 
 
 def a_fault_without_effect_is_no_pass():
@@ -218,9 +237,8 @@ def with_other_machines():
     finish(start(f'--network lab --port db=5432:192.0.2.1:{remote} --delay 40ms', client(
         f'assert echo(5432) >= 0.16 and echo({remote}, "192.0.2.1") >= 0.16\n'
         f'subprocess.run("severctl cut app db".split(), check=True); echo({other}, "192.0.2.1")\n'
-        'udp = socket.socket(type=socket.SOCK_DGRAM); udp.settimeout(PATIENCE_S)\n'
-        'udp.connect(("192.0.2.1", 53)); udp.send(b"query"); assert udp.recv(9) == b"QUERY"\n'
-        'subprocess.run("severctl heal".split(), check=True)')), 0)
+        'query("192.0.2.1"); subprocess.run("severctl heal".split(), check=True)')), 0)
+    finish(start('--delay dns,40ms', client('assert query("192.0.2.1") >= 0.08')), 0, 'took effect')
 
 
 def other_machines_stay_reachable():
