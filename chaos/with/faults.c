@@ -12,7 +12,9 @@
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/command_support.h"
 #include "proxy/base/array.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/fault/type.h"
 #include "proxy/wire/codec.h"
 
 #define INTERVAL_NS (500 * NS_PER_MS)
@@ -225,10 +227,54 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
     return code;
 }
 
+/* Returns the packets or chunks that the service has sent, or all services for "". */
+static long long count_responses(const struct with_faults *faults, const char *service)
+{
+    char wanted[RULESET_LINK_TEXT_MAX];
+    json_t *response = NULL;
+    long long count = 0;
+    with_daemon_send(faults->daemon, "GET", "/v1/links", NULL, &response, &(struct error){0});
+    json_t *links = json_object_get(response, "links");
+    for (size_t i = 0; i < json_array_size(links); i++) {
+        json_t *link = json_array_get(links, i);
+        for (size_t k = 0; k < faults->plan->service_count; k++) {
+            const char *name = faults->plan->services[k].name;
+            snprintf(wanted, sizeof(wanted), "%s->" WITH_APP, name);
+            if ((!service[0] || strcmp(service, name) == 0) &&
+                strcmp(json_text_at(link, "link"), wanted) == 0)
+                count += json_integer_value(json_object_get(link, "units"));
+        }
+    }
+    json_decref(response);
+    return count;
+}
+
+/* A correct program never lets an idle timeout expire, so this fault needs another proof: the
+ * service was in use, and the fault lasted long enough to expire. */
+static bool was_avoided(const struct with_faults *faults, const struct nemesis_record *record)
+{
+    const struct experiment_step *step = record->step;
+    if (step->action != EXPERIMENT_FAULT || step->fault.type != RULESET_IDLE_TIMEOUT)
+        return false;
+    uint64_t active_ns = monotonic_now_ns() - record->began_ns;
+    if (step->for_ns && step->for_ns < active_ns)
+        active_ns = step->for_ns;
+    return active_ns > fault_type_of(step->fault.type)->quiet_ns(&step->fault) &&
+           count_responses(faults, faults->plan->faults[step - faults->steps].service) > 0;
+}
+
 /* A fault stays proved if the command has removed it with severctl, together with its counter. */
-static bool print_effect(const struct nemesis_record *record, double seconds)
+static bool print_effect(const struct with_faults *faults, const struct nemesis_record *record,
+                         double seconds)
 {
     const char *option = record->step->text;
+    if (record->began_ns && !record->proved_ns && was_avoided(faults, record)) {
+        command_print_line(
+            stderr,
+            "sever: %s was avoided: no connection was used after it had been idle for that long",
+            option);
+        return true;
+    }
     if (!record->began_ns)
         command_print_line(stderr,
                            "sever: %s had no effect: the command ended after %.1f s, before the "
@@ -254,7 +300,7 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
         return code;
     const struct nemesis_record *records = nemesis_records(faults->scripted, &count);
     for (size_t i = 0; i < count; i++)
-        idle += !records[i].is_automatic && !print_effect(&records[i], seconds);
+        idle += !records[i].is_automatic && !print_effect(faults, &records[i], seconds);
     if (!faults->plan->is_random)
         return idle;
     command_print_line(stderr, "sever: %zu of %zu random faults took effect (--seed %llu)",

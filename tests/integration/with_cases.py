@@ -149,6 +149,12 @@ def an_idle_timeout_catches_a_pooled_connection():
                    'pooled.settimeout(0.3); pooled.send(b"x"); pooled.recv(1)')
     finish(start(f'--network lab --port {db} --idle-timeout 100ms', reuse), 1, 'timed out',
            '--idle-timeout 100ms took effect')
+    fresh = start(f'--port {db} --idle-timeout 1s', client(f'time.sleep(1); echo({db})'))
+    unused = start(f'--port {db} --idle-timeout 1ms', ['sleep', '0.1'])
+    brief = start(f'--port {db} --idle-timeout 1h', client(f'echo({db})'))
+    finish(fresh, 0)
+    finish(unused, 2, 'had no effect')
+    finish(brief, 2, 'had no effect')
 
 
 def a_fault_without_effect_is_no_pass():
