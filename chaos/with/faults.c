@@ -28,6 +28,7 @@ struct with_faults {
     uint64_t start_ns;
     char nodes[2 + WITH_SERVICES_MAX][RULESET_NAME_MAX]; /* the command, the services and DNS */
     struct experiment_step steps[WITH_FAULTS_MAX];
+    long long responses_before[WITH_FAULTS_MAX]; /* at the start of each idle timeout */
     struct experiment timeline, round;
     struct nemesis *scripted, *random;
     uint64_t round_count;
@@ -100,6 +101,43 @@ static void print_random_step(void *context, const struct nemesis_record *record
                            (double)record->step->for_ns / NS_PER_S, record->step->text);
 }
 
+/* Returns the packets or chunks that the services of an option have sent. */
+static long long count_responses(const struct with_faults *faults,
+                                 const struct experiment_step *step)
+{
+    const char *service = faults->plan->faults[step - faults->steps].service;
+    char wanted[RULESET_LINK_TEXT_MAX];
+    json_t *response = NULL;
+    long long count = 0;
+    with_daemon_send(faults->daemon, "GET", "/v1/links", NULL, &response, &(struct error){0});
+    json_t *links = json_object_get(response, "links");
+    for (size_t i = 0; i < json_array_size(links); i++) {
+        json_t *link = json_array_get(links, i);
+        for (size_t k = 0; k < faults->plan->service_count; k++) {
+            const char *name = faults->plan->services[k].name;
+            snprintf(wanted, sizeof(wanted), "%s->" WITH_APP, name);
+            if ((!service[0] || strcmp(service, name) == 0) &&
+                strcmp(json_text_at(link, "link"), wanted) == 0)
+                count += json_integer_value(json_object_get(link, "units"));
+        }
+    }
+    json_decref(response);
+    return count;
+}
+
+static bool is_idle_timeout(const struct experiment_step *step)
+{
+    return step->action == EXPERIMENT_FAULT && step->fault.type == RULESET_IDLE_TIMEOUT;
+}
+
+static void note_scripted_step(void *context, const struct nemesis_record *record)
+{
+    struct with_faults *faults = context;
+    if (is_idle_timeout(record->step))
+        faults->responses_before[record->step - faults->steps] =
+            count_responses(faults, record->step);
+}
+
 static struct nemesis *create_nemesis(struct with_faults *faults, struct experiment *experiment)
 {
     static const struct cluster_operations operations = {.now = now,
@@ -115,7 +153,8 @@ static struct nemesis *create_nemesis(struct with_faults *faults, struct experim
         .cluster = {.operations = &operations, .context = faults},
         .seed = faults->plan->seed + faults->round_count,
         .start_ns = monotonic_now_ns(),
-        .events = {faults, .on_step = experiment->nemesis.is_random ? print_random_step : NULL}});
+        .events = {faults, .on_step = experiment->nemesis.is_random ? print_random_step
+                                                                    : note_scripted_step}});
 }
 
 /* ---- the timeline ---------------------------------------------------------------------------- */
@@ -227,40 +266,18 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
     return code;
 }
 
-/* Returns the packets or chunks that the service has sent, or all services for "". */
-static long long count_responses(const struct with_faults *faults, const char *service)
-{
-    char wanted[RULESET_LINK_TEXT_MAX];
-    json_t *response = NULL;
-    long long count = 0;
-    with_daemon_send(faults->daemon, "GET", "/v1/links", NULL, &response, &(struct error){0});
-    json_t *links = json_object_get(response, "links");
-    for (size_t i = 0; i < json_array_size(links); i++) {
-        json_t *link = json_array_get(links, i);
-        for (size_t k = 0; k < faults->plan->service_count; k++) {
-            const char *name = faults->plan->services[k].name;
-            snprintf(wanted, sizeof(wanted), "%s->" WITH_APP, name);
-            if ((!service[0] || strcmp(service, name) == 0) &&
-                strcmp(json_text_at(link, "link"), wanted) == 0)
-                count += json_integer_value(json_object_get(link, "units"));
-        }
-    }
-    json_decref(response);
-    return count;
-}
-
 /* A correct program never lets an idle timeout expire, so this fault needs another proof: the
  * service was in use, and the fault lasted long enough to expire. */
 static bool was_avoided(const struct with_faults *faults, const struct nemesis_record *record)
 {
     const struct experiment_step *step = record->step;
-    if (step->action != EXPERIMENT_FAULT || step->fault.type != RULESET_IDLE_TIMEOUT)
+    if (!is_idle_timeout(step))
         return false;
     uint64_t active_ns = monotonic_now_ns() - record->began_ns;
     if (step->for_ns && step->for_ns < active_ns)
         active_ns = step->for_ns;
     return active_ns > fault_type_of(step->fault.type)->quiet_ns(&step->fault) &&
-           count_responses(faults, faults->plan->faults[step - faults->steps].service) > 0;
+           count_responses(faults, step) > faults->responses_before[step - faults->steps];
 }
 
 /* A fault stays proved if the command has removed it with severctl, together with its counter. */
