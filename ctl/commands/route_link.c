@@ -59,7 +59,13 @@ static int complete_route(struct session *session, json_t *ruleset, json_t *rout
     bool changed = add_end(ruleset, route, "from", "client", "client");
     changed |= add_end(ruleset, route, "to", "server", "member");
     /* The ruleset includes its version, so this cannot overwrite another change. */
-    return changed ? session_request(session, "PUT", "/v1/ruleset", ruleset, NULL) : SESSION_DONE;
+    int code = changed ? session_request(session, "PUT", "/v1/ruleset", ruleset, NULL) : 0;
+    if (code && strncmp(session->error.place, "nodes[", strlen("nodes[")) == 0)
+        return session_refuse(session,
+                              "a node can't be named after the route '%s': add the route with "
+                              "--from and --to, or give it a simpler name",
+                              json_text_at(route, "name"));
+    return code;
 }
 
 int route_link_find(struct session *session, const char *name, struct ruleset_link *link)

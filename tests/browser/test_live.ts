@@ -178,7 +178,7 @@ test('in a wrapped cluster, a capture has the packet that a dragged-out node los
   });
 });
 
-test('the page marks the leader of a wrapped cluster, and both leaders of a split brain', async () => {
+test('the page marks the leader, and both leaders of a split brain', async () => {
   const wrap = spawn(program('sever'), ['wrap', join(source, 'examples/split-brain/three.yaml'),
     '--page', String(await freePort()), '--out', join(folder, 'leader'), '--',
     '--bug', 'no-check-quorum']);
