@@ -367,7 +367,8 @@ static bool begin_turn(struct generator *generator)
             generator->healthy |= select_bit(i);
     for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
         const struct nemesis_record *record = &nemesis->records[i];
-        if (record->began_ns)
+        /* A generated step may be queued behind an end that waits. Its nodes still look healthy. */
+        if (record->began_ns || (record->owned_step && !record->is_automatic))
             return false;
         if (!record->owned_step && record->step->at_ns < generator->limit_ns)
             generator->limit_ns = record->step->at_ns;
