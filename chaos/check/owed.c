@@ -3,6 +3,8 @@
 
 #include "proxy/base/sorted.h"
 
+enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
+
 bool owed_is_in_majority(const struct check_period *period, size_t node)
 {
     return period->undisturbed && period->alive[node] && period->side[node] != CHECK_SIDE_MINORITY;
@@ -97,10 +99,22 @@ uint64_t owed_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns
     return stalled_ns;
 }
 
+/* Repeated stalls show that the machine was overloaded between them too. The nodes then suffer many
+ * delays that are each too short to be recorded. */
+static bool was_overloaded_throughout(const struct check_timeline *timeline)
+{
+    if (timeline->stall_count < OVERLOAD_STALLS || timeline->count == 0)
+        return false;
+    uint64_t run_ns = timeline->periods[timeline->count - 1].end_ns - timeline->periods[0].begin_ns;
+    return owed_stalled_ns(timeline, 0, UINT64_MAX) >= run_ns / 100 * OVERLOAD_PERCENT;
+}
+
 bool owed_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
 {
     const struct check_timeline *timeline = checker->timeline;
     uint64_t within_ns = checker->expectation->within_ns;
+    if (checker->excuses_stalls && was_overloaded_throughout(timeline))
+        return true;
     if (!checker->excuses_stalls || owed_stalled_ns(timeline, from_ns, until_ns) <= within_ns / 10)
         return false;
     for (size_t i = 0; i < timeline->stall_count && timeline->stalls[i].begin_ns < until_ns; i++) {

@@ -36,7 +36,7 @@ uint64_t owed_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns
  *
  * The first returns whether stalls may be the reason why the cluster was late throughout the
  * interval. They are not if they were short compared with the deadline, or if the cluster had the
- * whole deadline before, between or after them. */
+ * whole deadline before, between or after them, unless they recurred throughout the run. */
 bool owed_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
 /* The second returns whether the interval overlaps a stall or the settling time after one. */
 bool owed_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);

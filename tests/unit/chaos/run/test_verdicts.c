@@ -340,6 +340,29 @@ static void a_stall_explains_only_a_failure_at_its_time(void **state)
     }
 }
 
+/* None of these stalls explains the late recovery by itself. */
+static void recover_late_and_stall_repeatedly(struct report *report)
+{
+    static struct periods periods;
+    static struct check_stall stalls[3];
+    for (size_t i = 0; i < 3; i++) {
+        uint64_t begin_ns = report->start_ns + (4500 + 400 * i) * NS_PER_MS;
+        stalls[i] = (struct check_stall){begin_ns, begin_ns + 300 * NS_PER_MS};
+    }
+    periods = *report->periods;
+    periods.stalls = stalls;
+    periods.stall_count = 3;
+    report->periods = &periods;
+    recover_late(report);
+}
+
+static void repeated_stalls_explain_any_missed_deadline(void **state)
+{
+    (void)state;
+    EXPECT(REPORT_UNKNOWN, "was overloaded", TWICE "expect: [recovers within 1s]",
+           .change = recover_late_and_stall_repeatedly);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -356,6 +379,7 @@ int main(void)
         cmocka_unit_test(the_cluster_must_recover_after_every_heal),
         cmocka_unit_test(random_faults_leave_time_to_recover),
         cmocka_unit_test(a_stall_explains_only_a_failure_at_its_time),
+        cmocka_unit_test(repeated_stalls_explain_any_missed_deadline),
     };
     return cmocka_run_group_tests_name("verdicts", tests, NULL, NULL);
 }
