@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "chaos/report/html/html.h"
+#include "chaos/report/json_fields.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 
@@ -37,11 +38,21 @@ static enum suite_result run_result(const struct suite_test *test, const struct 
     return run->outcome == REPORT_PASS ? SUITE_PASS : SUITE_UNKNOWN;
 }
 
+static size_t count_untested(const struct suite_test *test)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < test->run_count; i++)
+        count += test->runs[i].is_untested;
+    return count;
+}
+
+/* As in a search, the seeds that tested too little count only if there are no others. */
 enum suite_result suite_test_result(const struct suite_test *test)
 {
     enum suite_result worst = test->run_count ? SUITE_PASS : test->result;
+    bool has_others = count_untested(test) < test->run_count;
     for (size_t i = 0; i < test->run_count; i++)
-        if (run_result(test, &test->runs[i]) > worst)
+        if (!(has_others && test->runs[i].is_untested) && run_result(test, &test->runs[i]) > worst)
             worst = run_result(test, &test->runs[i]);
     return worst == SUITE_PASS && test->expected_to_fail ? SUITE_UNEXPECTED_PASS : worst;
 }
@@ -89,12 +100,6 @@ append_line(struct text *out, const char *format, ...)
     text_free(&line);
 }
 
-static const char *string_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
 static void append_run(const struct suite_run *run, const char *indent, struct text *out)
 {
     const json_t *expectation;
@@ -126,6 +131,9 @@ static void append_details(const struct suite_test *test, const char *indent, st
         append_line(out, "%s%s", indent, test->reason);
     if (result == SUITE_UNEXPECTED_PASS)
         append_line(out, "%sthe file says 'expected: fail', but every run passed", indent);
+    if (result == SUITE_PASS && count_untested(test))
+        append_line(out, "%s%zu of %zu seeds did not exercise every expectation", indent,
+                    count_untested(test), test->run_count);
     if (!first || result == SUITE_PASS)
         return;
     if (test->run_count > 1)

@@ -21,6 +21,7 @@ enum suite_result {
 struct suite_run {
     json_t *verdict; /* what `sever run --json` prints; NULL if the run has not been completed */
     enum report_outcome outcome;
+    bool is_untested; /* It is unknown only because random faults left an expectation untested. */
     uint64_t took_ns;
     char *report; /* the path of report.html below the suite's directory; NULL if there is none */
 };
@@ -31,7 +32,7 @@ struct suite_test {
     char *label; /* the file, followed by the values of its variables */
     struct experiment_overrides overrides;
     uint64_t first_seed;
-    bool expected_to_fail;
+    bool expected_to_fail, random_faults;
     bool exclusive;         /* It adopts a running cluster, which other tests might use too. */
     struct suite_run *runs; /* one for each seed */
     size_t run_count;       /* If this is 0, the next two members say why. */

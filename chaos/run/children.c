@@ -17,11 +17,24 @@
 #include <unistd.h>
 
 #include "chaos/run/signals.h"
+#include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
 enum { POLL_MS = 100, READ_BYTES = 16384 };
 #define GRACE_NS (40 * NS_PER_S)
+
+/* Real runs leave half of the cores free, because their results depend on timing. */
+unsigned children_default_jobs(bool simulated)
+{
+    return simulated ? workers_count() : (workers_count() + 1) / 2;
+}
+
+uint64_t children_default_timeout_ns(const struct experiment *experiment, bool simulated)
+{
+    return 60 * NS_PER_S + 10 * experiment->duration_ns +
+           (simulated ? 0 : 4 * experiment->cluster.ready_within_ns);
+}
 
 static _Noreturn void run_child(const struct child_job *job, pid_t parent, int output, int errors,
                                 const sigset_t *mask)

@@ -61,6 +61,11 @@ struct children { /* It starts zeroed, and owns nothing while `count` is 0. */
     } items[CHILDREN_MAX];
 };
 
+/* Returns how many runs to do at once unless the user says otherwise. */
+unsigned children_default_jobs(bool simulated);
+/* Returns the time after which a run of this experiment counts as hung. */
+uint64_t children_default_timeout_ns(const struct experiment *experiment, bool simulated);
+
 /* Starts a child. `count` must be below CHILDREN_MAX. An error becomes the child's result. */
 void children_start(struct children *children, const struct child_job *job);
 /* Waits until a child has ended and fills *result. Returns false at the monotonic deadline, or if

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "chaos/nemesis/verdict.h"
-#include "chaos/run/json_fields.h"
+#include "chaos/report/json_fields.h"
 #include "proxy/base/array.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"

@@ -15,7 +15,6 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/totals.h"
-#include "chaos/run/workers.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -54,14 +53,12 @@ int search_check(const struct account *account, struct error *error)
 
 /* ---- running the seeds ----------------------------------------------------------------------- */
 
-/* Real runs leave half of the cores free, because their results depend on timing. */
 static unsigned choose_jobs(const struct account *account)
 {
     if (account->options.jobs)
         return account->options.jobs;
-    if (account->options.simulated)
-        return workers_count();
-    return account->experiment.cluster.network == EXPERIMENT_ADOPT ? 1 : (workers_count() + 1) / 2;
+    bool adopts = account->experiment.cluster.network == EXPERIMENT_ADOPT;
+    return adopts ? 1 : children_default_jobs(account->options.simulated);
 }
 
 static void start_seed(struct search *search)
@@ -311,8 +308,7 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
 {
     const struct experiment *experiment = &account->experiment;
     const struct run_options *options = &account->options;
-    uint64_t usual_ns = 60 * NS_PER_S + 10 * experiment->duration_ns +
-                        (simulate ? 0 : 4 * experiment->cluster.ready_within_ns);
+    uint64_t usual_ns = children_default_timeout_ns(experiment, options->simulated);
     struct search search = {
         .account = account,
         .options = options,

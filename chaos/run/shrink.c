@@ -17,14 +17,13 @@
 #include "chaos/experiment/step.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/shrinker.h"
+#include "chaos/report/json_fields.h"
 #include "chaos/run/children.h"
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/failed_run.h"
-#include "chaos/run/json_fields.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/sim_report.h"
-#include "chaos/run/workers.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -111,7 +110,7 @@ static json_t *simulate(void *context, uint64_t tag)
 static int start(struct shrink *shrink, struct children *children, size_t tag, struct error *error)
 {
     /* Real runs end with the time limit. A simulation may have none, and could hang. */
-    uint64_t timeout_ns = shrink->simulated ? 60 * NS_PER_S + 10 * shrink->best->duration_ns : 0;
+    uint64_t timeout_ns = shrink->simulated ? children_default_timeout_ns(shrink->best, true) : 0;
     struct child_job job = {
         .work = simulate, .context = shrink, .tag = tag, .timeout_ns = timeout_ns};
     struct run_options options = shrink->run.options;
@@ -353,7 +352,7 @@ static int prepare(struct shrink *shrink, struct error *error)
     if (experiment.cluster.network == EXPERIMENT_ADOPT)
         setup->jobs = 1; /* All runs would share the adopted nodes. */
     else if (!setup->jobs)
-        setup->jobs = shrink->simulated ? workers_count() : (workers_count() + 1) / 2;
+        setup->jobs = children_default_jobs(shrink->simulated);
     setup->time_ns = setup->time_ns || shrink->simulated ? setup->time_ns : REAL_TIME_NS;
     shrink->budget_ns = setup->time_ns ? UINT64_MAX : SIMULATED_BUDGET * experiment.duration_ns;
     if (shrink->simulated)

@@ -13,7 +13,7 @@
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
-#include "chaos/run/workers.h"
+#include "chaos/run/totals.h"
 
 enum { STEM_MAX = 40 };
 
@@ -67,6 +67,7 @@ static void collect(struct runner *runner)
         run->report = memory_copy_text(text_get(&report));
     run->verdict = result.cancelled ? NULL : json_incref(result.verdict);
     run->outcome = result.outcome;
+    run->is_untested = test->random_faults && totals_is_untested(result.verdict);
     run->took_ns = result.took_ns;
     if (!options->run.quiet && !options->run.json && !result.cancelled)
         command_print_line(
@@ -78,17 +79,10 @@ static void collect(struct runner *runner)
     child_result_free(&result);
 }
 
-/* A real run has several busy processes, and its timing suffers if they must wait for a core. */
-static size_t choose_jobs(const struct suite_options *options)
-{
-    unsigned cores = workers_count();
-    return options->jobs ? options->jobs : options->run.simulated || cores < 2 ? cores : cores / 2;
-}
-
 static void run_tests(const struct suite_options *options, struct suite *suite)
 {
     struct runner runner = {.options = options, .suite = suite};
-    size_t jobs = choose_jobs(options);
+    size_t jobs = options->jobs ? options->jobs : children_default_jobs(options->run.simulated);
     for (size_t i = 0; i < suite->count; i++)
         runner.total += suite->tests[i].run_count;
     if (!options->run.quiet && !options->run.json)

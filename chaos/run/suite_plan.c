@@ -87,6 +87,7 @@ static void add_test(struct plan *plan, struct account *account, size_t first_of
                               .overrides = account->options.overrides,
                               .first_seed = experiment->seed,
                               .expected_to_fail = experiment->expected_to_fail,
+                              .random_faults = experiment->random_faults,
                               .exclusive = experiment->cluster.network == EXPERIMENT_ADOPT};
     enum suite_result result = check(plan, account, &error);
     if (result != SUITE_PASS) {

@@ -10,7 +10,7 @@
 
 #include "chaos/experiment/step.h"
 #include "chaos/nemesis/verdict.h"
-#include "chaos/run/json_fields.h"
+#include "chaos/report/json_fields.h"
 #include "proxy/base/plain.h"
 
 #define UNTESTED "not tested" /* The summary of an expectation that was not exercised begins so. */
@@ -60,6 +60,19 @@ json_t *totals_describe_run(const struct report *report)
                                   count_leader_changes(report), "explanation", explanation));
     free(explanation);
     return verdict;
+}
+
+bool totals_is_untested(const json_t *verdict)
+{
+    const char *unknown = report_outcome_name(REPORT_UNKNOWN);
+    const json_t *expectations = json_object_get(verdict, "expectations");
+    for (size_t i = 0; i < json_array_size(expectations); i++) {
+        const json_t *item = json_array_get(expectations, i);
+        if (strcmp(string_of(item, "verdict"), unknown) == 0 &&
+            strncmp(string_of(item, "summary"), UNTESTED, strlen(UNTESTED)) != 0)
+            return false;
+    }
+    return strcmp(string_of(verdict, "verdict"), unknown) == 0;
 }
 
 /* ---- adding ---------------------------------------------------------------------------------- */
@@ -123,15 +136,14 @@ static bool add_expectations(struct totals *totals, json_t *verdict, enum report
 {
     const json_t *expectations = json_object_get(verdict, "expectations");
     bool is_example = false;
+    if (outcome == REPORT_UNKNOWN && !totals->undecided && !totals_is_untested(verdict))
+        totals->undecided = json_incref(verdict);
     for (size_t i = 0; i < json_array_size(expectations); i++) {
         const json_t *item = json_array_get(expectations, i);
         const char *summary = string_of(item, "summary");
         if (strcmp(string_of(item, "verdict"), report_outcome_name(outcome)) != 0)
             continue;
         is_example |= add_cause(totals, verdict, outcome, string_of(item, "expectation"), summary);
-        if (outcome == REPORT_UNKNOWN && !totals->undecided &&
-            strncmp(summary, UNTESTED, strlen(UNTESTED)) != 0)
-            totals->undecided = json_incref(verdict);
     }
     return is_example;
 }

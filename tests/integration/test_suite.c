@@ -86,6 +86,26 @@ static void only_a_real_failure_is_an_expected_one(void **state)
                   UNKNOWN, "UNKNOWN\nrecovers within 1s: \nverdict: unknown");
 }
 
+/* Not every seed leaves the cluster alone for long enough to test the deadline. */
+static void random_faults_need_not_test_everything_in_every_seed(void **state)
+{
+    (void)state;
+    expect_script("cat >a.yaml <<END\n"
+                  "duration: 8s\n"
+                  "cluster:\n"
+                  "  nodes: 3\n"
+                  "  command: raftkv --id {name} --bind {address} -p {port.client}\n"
+                  "    --peer-port {port.peer} --peers {peers} --data {dir}\n"
+                  "  ports: {client: 6379, peer: 16379}\n"
+                  "  peers: '{name}={address}:{port.peer}'\n"
+                  "  leader: 'role:leader'\n"
+                  "nemesis: {quiet: 2s}\n"
+                  "expect: [new leader within 1s]\n"
+                  "END\n"
+                  "sever test a.yaml --sim --seeds 10",
+                  PASS, "PASS\nof 10 seeds did not exercise every expectation\nverdict: pass");
+}
+
 static void the_again_line_repeats_the_values(void **state)
 {
     (void)state;
@@ -148,6 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_directory_gets_one_table_and_one_set_of_files),
         cmocka_unit_test(only_a_real_failure_is_an_expected_one),
+        cmocka_unit_test(random_faults_need_not_test_everything_in_every_seed),
         cmocka_unit_test(the_again_line_repeats_the_values),
         cmocka_unit_test(a_mistake_is_never_skipped),
         cmocka_unit_test(skips_have_reasons_and_do_not_pass_alone),

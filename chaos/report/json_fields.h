@@ -1,6 +1,6 @@
 /* Reads the fields of verdicts and journals. A field that is missing reads as "" or 0. */
-#ifndef SEVER_CHAOS_RUN_JSON_FIELDS_H
-#define SEVER_CHAOS_RUN_JSON_FIELDS_H
+#ifndef SEVER_CHAOS_REPORT_JSON_FIELDS_H
+#define SEVER_CHAOS_REPORT_JSON_FIELDS_H
 
 #include <stdint.h>
 
