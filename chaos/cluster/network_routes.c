@@ -137,6 +137,8 @@ static const char *useless(const struct ruleset_fault *fault)
 {
     if (!ruleset_fault_acts_on(fault->type, RULESET_TCP))
         return "this fault acts on packets, but routes carry TCP streams (it needs network: lab)";
+    if (fault->type == RULESET_REJECT && fault->reject.with != RULESET_REPLY_REFUSED)
+        return "routes carry TCP streams and cannot send ICMP errors (it needs network: lab)";
     return fault->match[0]
                ? "a match selects packets, but routes carry TCP streams (it needs network: lab)"
                : NULL;
