@@ -211,10 +211,11 @@ void maelstrom_nemesis_begin(struct maelstrom *test)
 {
     const struct maelstrom_options *options = test->options;
     bool is_random = options->fault_count && options->faults[0].kind == MAELSTROM_RANDOM;
-    struct nemesis_setup setup = {.experiment = &test->experiment,
-                                  .cluster = {&maelstrom_cluster_operations, test},
-                                  .seed = options->seed,
-                                  .start_ns = test->events.now_ns + 1};
+    struct nemesis_setup setup = {
+        .experiment = &test->experiment,
+        .cluster = {.operations = &maelstrom_cluster_operations, .context = test},
+        .seed = options->seed,
+        .start_ns = test->events.now_ns + 1};
     test->experiment.cluster.nodes = test->node_names;
     test->experiment.cluster.node_count = test->node_count;
     if (is_random) {
