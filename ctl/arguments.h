@@ -53,6 +53,7 @@
     ROW(SUBNET, subnet, "--subnet", "NETWORKS", "set the subnets, such as 10.77.0.0/24,fd77::/64") \
     ROW(SUBNET6, subnet6, "--subnet6", "NETWORK", "set the IPv6 subnet, or none for IPv4 only")    \
     ROW(MTU, mtu, "--mtu", "BYTES", "set the MTU of the nodes' interfaces (default: 1500)")        \
+    ROW(DNS, dns, "--dns", "NODE", "use this node as the name server of the new nodes") \
     ROW(PRIVATE, private_directories, "--private", "PATHS",                                        \
         "give each node its own directories, such as /run")                                        \
     ROW(LISTEN, listen, "--listen", "ADDRESS",                                                     \

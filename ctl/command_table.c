@@ -87,7 +87,9 @@ static const struct command others[] = {
      "severctl regions examples/regions/clouds.txt", 0, 1, 1, run_regions},
     {"clock", "[NODE [RULE... | reset [slew DRIFT]]]",
      "show the clocks of the nodes, or inject clock skew",
-     "RULE is an offset such as +2ms or -1s, followed by any of these: drift 50ppm (or 1.5x), "
+     "NODE may be '*', which means all nodes. "
+     "RULE is an offset such as +2ms or a date such as 2038-01-19T03:14:00Z, followed by any of "
+     "these: drift 50ppm (or 0x to 10x), "
      "freeze, strobe ±200ms every 10ms, step +5s after 10s, and slew 500ppm (which reaches the "
      "offset without a jump). Omitted parts are zero. The clock jumps by the change in the offset, "
      "and keeps the time that it has gained by drifting. reset restores the real time. Programs "
@@ -114,9 +116,9 @@ static const struct command others[] = {
      "With lab up --host or lab add --host, programs on this host reach the nodes at their own "
      "addresses. Without root, run such programs with lab exec NODE --host-port PORTS.",
      "severctl lab up 3",
-     OPTION_CLIENT | OPTION_CLIENTS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU | OPTION_LISTEN |
-         OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST | OPTION_HOST_PORT |
-         OPTION_OUT,
+     OPTION_CLIENT | OPTION_CLIENTS | OPTION_DNS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU |
+         OPTION_LISTEN | OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST |
+         OPTION_HOST_PORT | OPTION_OUT,
      0, ARGUMENTS_WORDS_MAX, run_lab},
     {"adopt", "[[NODE=]WHAT...]", "turn running containers into nodes",
      "All packets of the containers then pass through severd, and partitions, faults and captures "

@@ -99,6 +99,8 @@ static json_t *encode_wanted(const struct real_cluster *cluster, struct error *e
         member->kind = RULESET_NODE_CLIENT;
         format_client(i, member->name);
     }
+    for (size_t i = 0; i < wanted->node_count; i++)
+        memcpy(wanted->nodes[i].dns, cluster->experiment->cluster.dns, RULESET_NAME_MAX);
     if (cluster->wanted_subnet[0])
         set_subnets(cluster->wanted_subnet, wanted);
     json_t *body = add_directories(cluster, wanted, error) ? NULL : wire_encode_lab_wanted(wanted);

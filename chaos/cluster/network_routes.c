@@ -15,6 +15,9 @@ static int take(struct real_cluster *cluster, struct error *error)
     if (cluster->experiment->cluster.private_directories.count)
         return error_set_at(error, -EINVAL, "cluster.private",
                             "private directories need a lab: write network: lab");
+    if (cluster->experiment->cluster.dns[0])
+        return error_set_at(error, -EINVAL, "cluster.dns",
+                            "a name server needs a lab: write network: lab");
     if (cluster->experiment->cluster.subnet[0])
         return error_set_at(error, -EINVAL, "cluster.subnet",
                             "a subnet needs a lab: write network: lab");

@@ -5,8 +5,8 @@
 #include "proxy/base/clock_words.h"
 #include "proxy/base/units.h"
 
-static const char *const keys[] = {"node", "offset", "drift", "strobe", "every",
-                                   "step", "after",  "slew",  "freeze", "except"};
+static const char *const keys[] = {"node", "offset", "date", "drift",  "strobe", "every",
+                                   "step", "after",  "slew", "freeze", "except"};
 enum { KEYS = sizeof(keys) / sizeof(keys[0]), FIRST_PART = 1, FREEZE = KEYS - 2 };
 
 static int read_part(const struct reader *reader, const struct document_node *value,

@@ -209,6 +209,11 @@ static int read_subnet(const struct reader *reader, const struct document_node *
     return result;
 }
 
+static int read_dns(const struct reader *reader, const struct document_node *node)
+{
+    return reader_node_name(reader, node, "dns", reader->experiment->cluster.dns);
+}
+
 static int read_status(const struct reader *reader, const struct document_node *node)
 {
     int64_t status;
@@ -272,6 +277,7 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"minority_exit", read_minority_exit},
                  {"private", read_private},
                  {"subnet", read_subnet},
+                 {"dns", read_dns},
                  {"privileged", read_privileged}};
     int result = 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !result; i++) {
@@ -301,7 +307,7 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
         "nodes",  "command", "ports",   "peers",         "environment", "leader",
         "ready",  "system",  "files",   "init",          "also",        "overrides",
         "first",  "user",    "network", "minority_exit", "private",     "privileged",
-        "subnet", "start",   "once",    "client",        "adopt"};
+        "subnet", "start",   "once",    "client",        "adopt",       "dns"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;

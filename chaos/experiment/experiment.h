@@ -131,6 +131,7 @@ struct experiment_cluster {
     char user[RULESET_NAME_MAX];        /* "": as sever itself */
     struct experiment_words private_directories; /* of a lab's nodes: each has its own; absolute */
     char subnet[128];                            /* of a lab, as wrap's --subnet; "": the default */
+    char dns[RULESET_NAME_MAX]; /* In a lab, this node is the name server. "" means none. */
     bool privileged; /* in a lab: programs keep capabilities that reach beyond the node */
     struct experiment_port ports[EXPERIMENT_PORTS_MAX];
     size_t port_count;

@@ -7,6 +7,7 @@
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_parameter_text.h"
+#include "proxy/fault/type.h"
 
 enum { KEYS_MAX = 32, KEY_MAX = 32 };
 
@@ -212,5 +213,9 @@ int reader_read_fault(const struct reader *reader, const struct document_node *v
     if (!result && step->fault.type == RULESET_RATE && step->fault.rate.shared)
         result = reader_refuse(reader, value,
                                "'shared' applies only to a route, and this fault is on a link");
+    const struct fault_type *type = fault_type_of(step->fault.type);
+    const char *key, *wrong = !result && type->check ? type->check(&step->fault, &key) : NULL;
+    if (wrong)
+        result = reader_refuse(reader, value, "%s", wrong);
     return result;
 }

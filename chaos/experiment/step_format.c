@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/experiment/step.h"
+#include "proxy/base/date.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_parameter_text.h"
 
@@ -76,7 +77,7 @@ static void append_parameter(struct text *out, const struct ruleset_parameter *r
                              const struct ruleset_fault *fault)
 {
     const char *name;
-    bool is_text = row->kind == RULESET_PARAMETER_TABLE;
+    bool is_text = ruleset_parameter_is_text(row);
     const char *text = is_text ? ruleset_parameter_text(row, fault) : "";
     uint64_t value = is_text ? 0 : ruleset_parameter_get(row, fault);
     if (!ruleset_parameter_is_there(row, fault) || (!value && !*text && !row->required))
@@ -139,9 +140,14 @@ static void append_clock(struct text *out, const struct experiment_step *step)
     };
     text_append(out, "{node: ");
     append_groups(out, step);
-    /* The offset is always written, because the step needs at least one part. */
+    if (rule->has_date) {
+        text_append(out, ", date: \"");
+        date_format(rule->date_s, out);
+        text_append(out, "\"");
+    }
+    /* Without a date the offset is always written, because the step needs at least one part. */
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-        if (i > 0 && !parts[i].value)
+        if ((i > 0 || rule->has_date) && !parts[i].value)
             continue;
         text_append(out, ", %s: ", parts[i].key);
         append_number(out, parts[i].kind, (uint64_t)parts[i].value);

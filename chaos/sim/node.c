@@ -309,7 +309,9 @@ void sim_node_resume(struct sim_node *node)
 
 void sim_node_set_clock(struct sim_node *node, const struct clock_rule *rule)
 {
-    clock_shift_set(&node->clock, rule, (int64_t)sim_now(node->world));
+    /* The shift counts from the start of the simulation, whereas a date counts from 1970. */
+    if (clock_shift_set(&node->clock, rule, (int64_t)sim_now(node->world)) && rule->has_date)
+        node->clock.date_offset_ns -= WALL_BEGIN_NS;
     show(node);
 }
 

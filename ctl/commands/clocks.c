@@ -34,10 +34,12 @@ static int show_clocks(struct session *session, const char *node)
     return SESSION_DONE;
 }
 
-static void describe_clock(struct text *text, json_t *clock)
+/* The response is one clock, or for "*" the list of all clocks, which have the same rule. */
+static void describe_clock(struct text *text, json_t *response)
 {
-    text_append(text, "clock of %s: ", json_text_at(clock, "node"));
-    format_clock_shift(text, clock);
+    json_t *first = json_array_get(json_object_get(response, "clocks"), 0);
+    text_append(text, "clock of %s: ", first ? "every node" : json_text_at(response, "node"));
+    format_clock_shift(text, first ? first : response);
 }
 
 static int set_clock(struct session *session, const struct arguments *arguments)
@@ -58,11 +60,12 @@ int run_clock(struct session *session, const struct arguments *arguments)
     if (arguments->word_count == 1)
         return show_clocks(session, NULL);
     const char *node = arguments->words[1];
+    bool all = strcmp(node, "*") == 0;
     if (arguments->word_count == 2)
-        return show_clocks(session, node);
+        return show_clocks(session, all ? NULL : node);
     if (arguments->word_count == 3 && strcmp(arguments->words[2], "reset") == 0) {
         char path[SESSION_PATH_MAX], done[SESSION_PATH_MAX];
-        snprintf(done, sizeof(done), "clock of %s: true time", node);
+        snprintf(done, sizeof(done), "clock of %s: true time", all ? "every node" : node);
         return session_remove(session, session_path(path, "clocks", node), node, done);
     }
     return set_clock(session, arguments);

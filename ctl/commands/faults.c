@@ -140,6 +140,10 @@ static int add_fault(struct session *session, const struct arguments *arguments)
     enum ruleset_fault_type type;
     if (arguments->word_count < 3)
         return session_usage(session, "usage: %s", usage);
+    if (strcmp(arguments->words[2], "http") == 0)
+        return session_usage(session,
+                             "Sever injects no faults inside HTTP: use the fault filter of "
+                             "Envoy, mitmproxy or WireMock, as Sever's README suggests");
     if (!fault_words_find(arguments->words[2], &type)) {
         (void)ruleset_parse_fault_type(arguments->words[2], &type, &session->error);
         return SESSION_USAGE;

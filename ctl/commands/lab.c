@@ -138,6 +138,15 @@ static int set_private(struct session *session, struct wire_lab_wanted *wanted, 
     return SESSION_DONE;
 }
 
+/* Applies --dns NODE, if it was given, to one node. */
+static int set_dns(struct session *session, struct wire_lab_member *member, const char *name)
+{
+    if (name && (!*name || strlen(name) >= sizeof(member->dns)))
+        return session_usage(session, "--dns: '%s' is not a valid node name", name);
+    snprintf(member->dns, sizeof(member->dns), "%s", name ? name : "");
+    return SESSION_DONE;
+}
+
 static int read_wanted(struct session *session, const struct arguments *arguments,
                        struct wire_lab_wanted *wanted)
 {
@@ -155,6 +164,8 @@ static int read_wanted(struct session *session, const struct arguments *argument
             code = add_member(session, wanted, words[i], strlen(words[i]), RULESET_NODE_MEMBER);
     if (!code)
         code = add_clients(session, wanted, arguments->clients);
+    for (size_t i = 0; i < wanted->node_count && !code; i++)
+        code = set_dns(session, &wanted->nodes[i], arguments->dns);
     if (!code && arguments->given & OPTION_HOST)
         code = add_host(session, wanted);
     if (!code)
@@ -290,7 +301,9 @@ static int lab_add(struct session *session, const struct arguments *arguments)
     json_t *node = NULL;
     if (!read_member(arguments, &member))
         return session_usage(session, "usage: severctl lab add NODE [--client], or lab add --host");
-    int code = member.host ? find_host(session, &node) : SESSION_DONE;
+    int code = set_dns(session, &member, arguments->dns);
+    if (!code && member.host && !arguments->dns)
+        code = find_host(session, &node);
     json_t *body = wire_encode_lab_member(&member);
     if (!code && !node)
         code = session_request(session, "POST", "/v1/lab/nodes", body, &node);
@@ -419,10 +432,10 @@ int run_lab(struct session *session, const struct arguments *arguments)
         bool changes; /* the lab: that may take */
     } verbs[] = {
         {"up", lab_up,
-         OPTION_CLIENTS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU | OPTION_PRIVATE |
-             OPTION_HOST,
+         OPTION_CLIENTS | OPTION_DNS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU |
+             OPTION_PRIVATE | OPTION_HOST,
          true},
-        {"add", lab_add, OPTION_CLIENT | OPTION_HOST, true},
+        {"add", lab_add, OPTION_CLIENT | OPTION_DNS | OPTION_HOST, true},
         {"remove", lab_remove, 0, true},
         {"restart", run_lab_restart, 0, false},
         {"exec", lab_exec, OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_HOST_PORT, false},

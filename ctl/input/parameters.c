@@ -11,7 +11,7 @@ json_t *parameter_parse(const struct ruleset_parameter *parameter, const char *t
                         struct error *error)
 {
     uint64_t value = 0;
-    if (parameter->kind == RULESET_PARAMETER_TABLE)
+    if (ruleset_parameter_is_text(parameter))
         return json_string(text);
     if (ruleset_parameter_parse(parameter, text, &value, error))
         return NULL;
@@ -77,6 +77,7 @@ void parameter_format(const struct ruleset_parameter *parameter, json_t *value, 
     case RULESET_PARAMETER_DISTRIBUTION:
     case RULESET_PARAMETER_LOSS_MODEL:
     case RULESET_PARAMETER_REPLY:
+    case RULESET_PARAMETER_TEXT:
     case RULESET_PARAMETER_TABLE:
         text_append(text, "%s", json_string_value(value) ? json_string_value(value) : "");
         break;

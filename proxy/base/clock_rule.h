@@ -9,7 +9,9 @@
  *   +2ms, 100 s later  It does not step, and keeps the 5 ms that it has gained.
  *   +3ms               It steps by +1 ms.
  *   slew 500ppm        It does not step, loses its 8 ms in 16 s, and then shows true time.
- *   all zero           It returns to true time at once. */
+ *   all zero           It returns to true time at once.
+ *
+ * A rule with a date sets the clock to that date, so nothing carries over into it. */
 #ifndef SEVER_BASE_CLOCK_RULE_H
 #define SEVER_BASE_CLOCK_RULE_H
 
@@ -18,16 +20,21 @@
 
 #define CLOCK_NS_PER_S INT64_C(1000000000)
 #define CLOCK_OFFSET_NS_MAX (INT64_C(36525) * 86400000000000) /* 100 years, either way */
-#define CLOCK_DRIFT_PPB_MAX INT64_C(1000000000)               /* either way */
+#define CLOCK_DRIFT_PPB_MAX INT64_C(1000000000)               /* 100% */
+/* A clock runs at most ten times as fast as true time. The product of this drift and a second in
+ * nanoseconds still fits into 64 bits, on which every reader of a clock page relies. */
+#define CLOCK_FASTEST_PPB INT64_C(9000000000)
 #define CLOCK_FROZEN_PPB (-CLOCK_DRIFT_PPB_MAX)
 
 /* All zero: true time. Times count from when the rule was set. Ranges: clock_rule_check. */
 struct clock_rule {
     int64_t offset_ns;
-    int64_t drift_ppb;           /* from CLOCK_FROZEN_PPB to twice as fast */
+    int64_t drift_ppb;           /* from CLOCK_FROZEN_PPB to CLOCK_FASTEST_PPB */
     int64_t strobe_ns, every_ns; /* so far ahead of the offset, then behind it, each for so long */
     int64_t step_ns, after_ns;   /* one more step, so much later */
     int64_t slew_ppb;            /* the offset is approached at this rate, not stepped to */
+    int64_t date_s; /* With has_date, the clock starts at this many seconds since 1970. */
+    bool has_date;
 };
 
 /* A shift is the state of an active rule. All zero means true time. */
@@ -35,13 +42,15 @@ struct clock_shift {
     struct clock_rule rule;
     int64_t since_ns;   /* true time at which the rule was set */
     int64_t carried_ns; /* from earlier rules, on top of the offset; a slew takes it down to 0 */
+    int64_t date_offset_ns; /* The rule's date was this far ahead when the rule was set. */
 };
 
 static inline bool clock_rule_same(const struct clock_rule *a, const struct clock_rule *b)
 {
     return a->offset_ns == b->offset_ns && a->drift_ppb == b->drift_ppb &&
            a->strobe_ns == b->strobe_ns && a->every_ns == b->every_ns && a->step_ns == b->step_ns &&
-           a->after_ns == b->after_ns && a->slew_ppb == b->slew_ppb;
+           a->after_ns == b->after_ns && a->slew_ppb == b->slew_ppb && a->has_date == b->has_date &&
+           a->date_s == b->date_s;
 }
 
 static inline bool clock_rule_is_true(const struct clock_rule *rule)
@@ -62,14 +71,16 @@ static inline int64_t clock_subtract(int64_t a, int64_t b)
     return !__builtin_sub_overflow(a, b, &difference) ? difference : a < 0 ? INT64_MIN : INT64_MAX;
 }
 
-/* What a drift gains in so long, truncated. In two parts where the product leaves 64 bits. */
+/* Returns what a drift gains in elapsed_ns, truncated and saturated. If the product exceeds 64
+ * bits, the whole seconds and the rest are scaled separately. */
 static inline int64_t clock_gain(int64_t elapsed_ns, int64_t drift_ppb)
 {
     int64_t product;
     if (!__builtin_mul_overflow(elapsed_ns, drift_ppb, &product))
         return product / CLOCK_NS_PER_S;
-    return elapsed_ns / CLOCK_NS_PER_S * drift_ppb +
-           elapsed_ns % CLOCK_NS_PER_S * drift_ppb / CLOCK_NS_PER_S;
+    if (__builtin_mul_overflow(elapsed_ns / CLOCK_NS_PER_S, drift_ppb, &product))
+        return (elapsed_ns < 0) != (drift_ppb < 0) ? INT64_MIN : INT64_MAX;
+    return clock_add(product, elapsed_ns % CLOCK_NS_PER_S * drift_ppb / CLOCK_NS_PER_S);
 }
 
 /* What drifts have gained, and what a slew has left to go. */
@@ -89,7 +100,8 @@ static inline int64_t clock_shift_gained(const struct clock_shift *shift, int64_
 static inline int64_t clock_shift_at(const struct clock_shift *shift, int64_t now_ns)
 {
     const struct clock_rule *rule = &shift->rule;
-    int64_t elapsed_ns = clock_subtract(now_ns, shift->since_ns), asked_ns = rule->offset_ns;
+    int64_t elapsed_ns = clock_subtract(now_ns, shift->since_ns);
+    int64_t asked_ns = clock_add(rule->offset_ns, shift->date_offset_ns);
     if (rule->every_ns > 0)
         asked_ns = clock_add(asked_ns,
                              elapsed_ns / rule->every_ns % 2 ? -rule->strobe_ns : rule->strobe_ns);
@@ -109,7 +121,11 @@ static inline bool clock_shift_set(struct clock_shift *shift, const struct clock
     int64_t carried_ns = rule->slew_ppb
                              ? clock_subtract(clock_shift_at(shift, now_ns), rule->offset_ns)
                              : clock_shift_gained(shift, clock_subtract(now_ns, shift->since_ns));
-    *shift = (struct clock_shift){*rule, now_ns, clock_rule_is_true(rule) ? 0 : carried_ns};
+    *shift = (struct clock_shift){.rule = *rule, .since_ns = now_ns};
+    if (rule->has_date)
+        shift->date_offset_ns = clock_subtract(rule->date_s * CLOCK_NS_PER_S, now_ns);
+    else if (!clock_rule_is_true(rule))
+        shift->carried_ns = carried_ns;
     return true;
 }
 
@@ -123,8 +139,9 @@ static inline int64_t clock_shift_real_interval(const struct clock_shift *shift,
         return remaining_ns;
     if (__builtin_mul_overflow(remaining_ns / rate_ppb, CLOCK_NS_PER_S, &whole_ns))
         return INT64_MAX;
-    return clock_add(whole_ns,
-                     (remaining_ns % rate_ppb * CLOCK_NS_PER_S + rate_ppb - 1) / rate_ppb);
+    /* At the fastest rate, this product needs all 64 bits. */
+    uint64_t rest = (uint64_t)(remaining_ns % rate_ppb) * CLOCK_NS_PER_S, rate = (uint64_t)rate_ppb;
+    return clock_add(whole_ns, (int64_t)((rest + rate - 1) / rate));
 }
 
 #endif

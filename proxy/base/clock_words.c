@@ -1,3 +1,4 @@
+/* Parses, checks and prints clock rules. One table describes the numeric parts of a rule. */
 #include "proxy/base/clock_words.h"
 
 #include <errno.h>
@@ -5,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/date.h"
 #include "proxy/base/units.h"
 
 static int parse_duration(const char *text, int64_t *value, struct error *error)
@@ -38,9 +40,8 @@ static const struct part {
 } parts[] = {
     {"offset", "", FIELD(offset_ns), units_parse_offset, units_format_offset, -CLOCK_OFFSET_NS_MAX,
      CLOCK_OFFSET_NS_MAX, "a clock's offset must be within 100 years in either direction"},
-    {"drift", "drift ", FIELD(drift_ppb), units_parse_drift, units_format_drift,
-     -CLOCK_DRIFT_PPB_MAX, CLOCK_DRIFT_PPB_MAX,
-     "a clock's drift must be between -10^9 and 10^9 ppb"},
+    {"drift", "drift ", FIELD(drift_ppb), units_parse_drift, units_format_drift, CLOCK_FROZEN_PPB,
+     CLOCK_FASTEST_PPB, "a clock's drift must be between -10^9 and 9 * 10^9 ppb (0x to 10x)"},
     {"strobe", "strobe ±", FIELD(strobe_ns), parse_strobe, format_duration, 0, CLOCK_OFFSET_NS_MAX,
      "a strobe must be between 0 and 100 years"},
     {"every", "every ", FIELD(every_ns), parse_duration, format_duration, 0, CLOCK_OFFSET_NS_MAX,
@@ -62,6 +63,12 @@ static int64_t value_of(const struct clock_rule *rule, const struct part *part)
 int clock_rule_parse_part(const char *word, const char *text, struct clock_rule *rule,
                           struct error *error)
 {
+    if (strcmp(word, "date") == 0) {
+        if (rule->has_date)
+            return error_set(error, -EINVAL, "the clock's date is given twice");
+        rule->has_date = true;
+        return date_parse(text, &rule->date_s, error);
+    }
     for (const struct part *part = parts; part < parts + PARTS; part++) {
         if (strcmp(word, part->word) != 0)
             continue;
@@ -79,6 +86,9 @@ const char *clock_rule_check(const struct clock_rule *rule, const char **key)
         if (value_of(rule, part) < part->minimum || value_of(rule, part) > part->maximum)
             return part->range;
     }
+    *key = "date";
+    if (rule->has_date && (rule->offset_ns || rule->slew_ppb))
+        return "a date sets the clock at once, so it can't be combined with an offset or a slew";
     *key = rule->step_ns ? "step_ns" : "strobe_ns";
     int64_t room_ns = CLOCK_OFFSET_NS_MAX - rule->strobe_ns;
     if (llabs(rule->offset_ns) > room_ns || llabs(rule->offset_ns + rule->step_ns) > room_ns)
@@ -102,6 +112,8 @@ static int parse_at(const char *const words[], size_t count, size_t at, struct c
         return at == 0 ? 1 : -ENOENT;
     if (strcmp(word, "freeze") == 0)
         return clock_rule_parse_part("drift", "0x", rule, error) ? -EINVAL : 1;
+    if (at == 0 && strspn(word, "0123456789") > 0 && strchr(word, '-'))
+        return clock_rule_parse_part("date", word, rule, error) ? -EINVAL : 1;
     if (at == 0 && (word[0] < 'a' || word[0] > 'z'))
         return clock_rule_parse_part("offset", word, rule, error) ? -EINVAL : 1;
     int code = at + 1 < count ? clock_rule_parse_part(word, words[at + 1], rule, error) : -ENOENT;
@@ -115,10 +127,11 @@ int clock_rule_parse(const char *const words[], size_t count, struct clock_rule 
     for (size_t at = 0; at < count;) {
         int taken = parse_at(words, count, at, &read, error);
         if (taken == -ENOENT)
-            return error_set(error, -EINVAL,
-                             "unexpected '%.64s': write +2ms, drift 50ppm, freeze, strobe ±200ms "
-                             "every 10ms, step +5s after 10s, reset, or reset slew 500ppm",
-                             words[at]);
+            return error_set(
+                error, -EINVAL,
+                "unexpected '%.64s': write +2ms, 2038-01-19T03:14:00Z, drift 50ppm, "
+                "freeze, strobe ±200ms every 10ms, step +5s after 10s, reset, or reset slew 500ppm",
+                words[at]);
         if (taken < 0)
             return taken;
         at += (size_t)taken;
@@ -136,6 +149,8 @@ void clock_rule_format(const struct clock_rule *rule, struct text *text)
     size_t begin = text->length;
     if (clock_rule_same(rule, &(struct clock_rule){.slew_ppb = rule->slew_ppb}))
         text_append(text, "%s", rule->slew_ppb ? "reset" : "true time");
+    if (rule->has_date)
+        date_format(rule->date_s, text);
     for (const struct part *part = parts; part < parts + PARTS; part++) {
         int64_t value = value_of(rule, part);
         const char *gap = text->length > begin ? " " : "";

@@ -6,8 +6,8 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
-/* Reads one part into *rule. word: offset, drift, strobe, every, step, after or slew; any other is
- * -ENOENT, without a message. -EINVAL with what to write instead. */
+/* Reads one part into *rule. `word` is offset, date, drift, strobe, every, step, after or slew. Any
+ * other word returns -ENOENT without a message. An invalid text returns -EINVAL with advice. */
 int clock_rule_parse_part(const char *word, const char *text, struct clock_rule *rule,
                           struct error *error);
 

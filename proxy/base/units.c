@@ -2,6 +2,7 @@
  * as an integer count of 1e-9, and multiplied by its unit in 128 bits. No value passes through
  * floating point, so "0.1s" is exactly 100,000,000 ns. */
 #include "proxy/base/units.h"
+#include "proxy/base/clock_rule.h"
 #include "proxy/base/random.h"
 
 #include <ctype.h>
@@ -302,14 +303,14 @@ int units_parse_drift(const char *text, int64_t *drift_ppb, struct error *error)
     /* A bare 0 means no drift, whereas 0x stops the clock. */
     bool has_unit = strpbrk(text, "xX") || strstr(text, "×");
     if (has_unit && read_quantity(text, strlen(text), speed_units, &value) == 0 &&
-        value <= UINT64_C(2) * RANDOM_PPB_ONE) {
+        value <= RANDOM_PPB_ONE + CLOCK_FASTEST_PPB) {
         *drift_ppb = (int64_t)value - (int64_t)RANDOM_PPB_ONE;
         return 0;
     }
     if (read_quantity(digits, strlen(digits), drift_units, &value) || value > RANDOM_PPB_ONE)
         return error_set(
             error, -EINVAL,
-            "'%s' is not a drift: write 50ppm, -20ppm or 100ppb (at most 100%%), or 0x to 2x",
+            "'%s' is not a drift: write 50ppm, -20ppm or 100ppb (at most 100%%), or 0x to 10x",
             text);
     *drift_ppb = negative ? -(int64_t)value : (int64_t)value;
     return 0;
@@ -429,6 +430,11 @@ const char *units_format_drift(int64_t drift_ppb, char *buffer)
 {
     uint64_t magnitude = drift_ppb < 0 ? -(uint64_t)drift_ppb : (uint64_t)drift_ppb;
     char digits[UNITS_TEXT_MAX];
+    if (drift_ppb > CLOCK_DRIFT_PPB_MAX) {
+        format_decimal(magnitude + RANDOM_PPB_ONE, RANDOM_PPB_ONE, digits);
+        snprintf(buffer, UNITS_TEXT_MAX, "%.40sx", digits);
+        return buffer;
+    }
     format_decimal(magnitude, 1000, digits);
     snprintf(buffer, UNITS_TEXT_MAX, "%s%.40sppm", drift_ppb < 0 ? "-" : "", digits);
     return buffer;

@@ -20,7 +20,8 @@
 
 struct clock_page_file {
     int fd;
-    struct clock_page page; /* between two changes: even, and both copies are the same */
+    struct clock_page page;   /* between two changes: even, and both copies are the same */
+    struct clock_shift shift; /* This is what the page holds, together with the rule's date. */
 };
 
 /* part: of file->page. What can't be written is written with the next change: clock_page_set looks
@@ -34,7 +35,7 @@ static void put(struct clock_page_file *file, const void *part, size_t size)
 static void put_copy(struct clock_page_file *file, int number, const struct clock_shift *shift)
 {
     struct clock_page_copy *copy = &file->page.copies[number];
-    copy->offset_ns = shift->rule.offset_ns;
+    copy->offset_ns = clock_add(shift->rule.offset_ns, shift->date_offset_ns);
     copy->drift_ppb = shift->rule.drift_ppb;
     copy->strobe_ns = shift->rule.strobe_ns;
     copy->every_ns = shift->rule.every_ns;
@@ -86,9 +87,8 @@ static void restore(struct clock_page_file *file)
 void clock_page_set(struct clock_page_file *file, const struct clock_rule *rule, int64_t now_ns)
 {
     restore(file);
-    struct clock_shift shift = clock_page_read(&file->page);
-    if (clock_shift_set(&shift, rule, now_ns))
-        write_shift(file, &shift);
+    if (clock_shift_set(&file->shift, rule, now_ns))
+        write_shift(file, &file->shift);
 }
 
 /* Why a file that is there can't be taken over; NULL when it can. */
@@ -162,6 +162,7 @@ int clock_page_create(int directory, const char *name, struct clock_page_file **
                             "the clock file belongs to another version of severd: remove it");
     }
     finish_change(file);
+    file->shift = clock_page_read(&file->page);
     clock_page_set(file, &(struct clock_rule){0}, 0);
     file->page.magic = CLOCK_PAGE_MAGIC;
     put(file, &file->page.magic, sizeof(file->page.magic));

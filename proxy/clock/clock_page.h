@@ -30,7 +30,8 @@
 /* For ASAN_OPTIONS: gcc's sanitizer works behind a preloaded library, but refuses to by default. */
 #define CLOCK_SANITIZER_OPTION "verify_asan_link_order=0"
 
-struct clock_page_copy { /* a struct clock_shift */
+/* This holds a struct clock_shift. A date is stored as the offset that it results in. */
+struct clock_page_copy {
     _Atomic int64_t offset_ns, drift_ppb, strobe_ns, every_ns, step_ns, after_ns, slew_ppb;
     _Atomic int64_t since_ns, carried_ns;
 };

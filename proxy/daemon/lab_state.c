@@ -72,16 +72,17 @@ void lab_state_destroy(struct lab_state *state)
 }
 
 /* Root's gateway is the host where that can be, also unasked. Ports work without. */
-static int make_node(struct lab *lab, const struct wire_lab_member *member, struct lab_entry *entry,
-                     struct error *error)
+static int make_node(struct lab *lab, const struct wire_lab_member *member, unsigned name_server,
+                     struct lab_entry *entry, struct error *error)
 {
     struct error why = {0};
     bool gateway = member->kind == RULESET_NODE_CLIENT && strcmp(member->name, LAB_GATEWAY) == 0;
     if (member->host)
         return lab_add_host(lab, &entry->node, error);
-    if (gateway && !lab_in_user_namespace(lab) && lab_add_host(lab, &entry->node, &why) == 0)
+    if (gateway && !name_server && !lab_in_user_namespace(lab) &&
+        lab_add_host(lab, &entry->node, &why) == 0)
         return 0;
-    int result = lab_add_node(lab, member->name, &entry->node, error);
+    int result = lab_add_node_with_dns(lab, member->name, name_server, &entry->node, error);
     if (result || !why.code)
         return result;
     snprintf(entry->warning, sizeof(entry->warning),
@@ -91,11 +92,14 @@ static int make_node(struct lab *lab, const struct wire_lab_member *member, stru
     return 0;
 }
 
-int lab_state_make(struct lab_state *state, const struct wire_lab_member *member,
-                   struct error *error)
+static int make_entry(struct lab_state *state, const struct wire_lab_member *member,
+                      unsigned name_server, struct error *error)
 {
+    if (member->dns[0] && !name_server)
+        return error_set_at(error, -EINVAL, "dns", "the name server '%s' is not a node of the lab",
+                            member->dns);
     struct lab_entry *entry = memory_allocate_zeroed(1, sizeof(*entry));
-    int result = make_node(state->lab, member, entry, error);
+    int result = make_node(state->lab, member, name_server, entry, error);
     if (result) {
         free(entry);
         return result;
@@ -109,6 +113,23 @@ int lab_state_make(struct lab_state *state, const struct wire_lab_member *member
     entry->running = entry->joining = entry->in_lab = true;
     state->made[state->made_count++] = entry;
     return result;
+}
+
+int lab_state_make(struct lab_state *state, const struct wire_lab_member *member,
+                   struct error *error)
+{
+    unsigned name_server = member->dns[0] ? lab_node_number(state->lab, member->dns) : 0;
+    return make_entry(state, member, name_server, error);
+}
+
+/* In a new lab, the nodes are numbered from 1 in the order of the request. Returns 0 if the request
+ * has no node of this name. */
+static unsigned number_in(const struct wire_lab_wanted *wanted, const char *name)
+{
+    for (unsigned i = 0; *name && i < wanted->node_count; i++)
+        if (strcmp(wanted->nodes[i].name, name) == 0)
+            return i + 1;
+    return 0;
 }
 
 int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wanted,
@@ -134,7 +155,8 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
     for (size_t i = 0; i < wanted->node_count && result == 0; i++) {
         if (!go_on(context))
             return error_set(error, -ECANCELED, "severd is shutting down");
-        result = lab_state_make(state, &wanted->nodes[i], error);
+        result =
+            make_entry(state, &wanted->nodes[i], number_in(wanted, wanted->nodes[i].dns), error);
         if (result && error)
             snprintf(error->place, sizeof(error->place), "nodes[%zu]", i);
     }

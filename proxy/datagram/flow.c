@@ -94,7 +94,8 @@ static struct datagram_unit *unit_take(struct datagram_flow *flow, uint32_t leng
     uint64_t share = (pool_limit_bytes(plane->pool) - pool_used_bytes(plane->pool)) / 8;
     if (flow->charge >= share || flow->charge >= plane->flow_bytes_max)
         return NULL;
-    struct datagram_unit *unit = pool_take(plane->pool, sizeof(*unit) + IP_HEADER_ROOM + length);
+    struct datagram_unit *unit =
+        pool_take(plane->pool, sizeof(*unit) + IP_HEADER_ROOM + length + FAULT_GROWTH_MAX);
     if (!unit)
         return NULL;
     flow->charge += pool_bytes_of(plane->pool, unit);
@@ -270,6 +271,16 @@ static unsigned char *sink_payload(void *context, struct fault_unit *fault_unit,
     return unit->bytes;
 }
 
+static unsigned char *sink_resize(void *context, struct fault_unit *fault_unit, uint32_t length)
+{
+    const struct datagram_flow *flow = context;
+    struct datagram_unit *unit = unit_of(fault_unit);
+    if (sizeof(*unit) + IP_HEADER_ROOM + length > pool_bytes_of(flow->session->plane->pool, unit))
+        return NULL;
+    unit->length = unit->unit.bytes = length;
+    return unit->bytes;
+}
+
 static struct fault_unit *sink_copy(void *context, const struct fault_unit *fault_unit)
 {
     struct datagram_flow *flow = context;
@@ -348,6 +359,7 @@ void datagram_flow_start(struct datagram_flow *flow)
                               .touched = sink_touched,
                               .flip = sink_flip,
                               .payload = sink_payload,
+                              .resize = sink_resize,
                               .copy = sink_copy,
                               .matches = sink_matches,
                               .context = flow};

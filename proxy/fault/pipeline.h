@@ -71,6 +71,7 @@
  * reorder  A selected datagram is held for `delay` while others pass.
  * truncate A selected datagram is shortened to `bytes`. With `repair`, it is marked for repair.
  * ntp      The timestamps in a time server's response are shifted.
+ * dns      A name server's response for a matching name is replaced, or dropped as `loss`.
  * reject   A selected datagram is dropped as `reject`. For streams, see admission.h.
  *
  * These stages act only on streams:
@@ -99,6 +100,7 @@
 #include "proxy/fault/states.h"
 
 #define FAULT_NEVER UINT64_MAX
+enum { FAULT_GROWTH_MAX = 28 }; /* A stage can add this many bytes to a datagram. */
 
 struct fault_unit {
     struct fault_unit *next, *child; /* the stage's queue; not the caller's to touch while inside */
@@ -154,8 +156,11 @@ struct fault_sink {
     /* corrupt: flips this bit of the unit's bytes, 0 .. 8 * bytes - 1. (An empty datagram, which
      * counts as one byte here, has none to flip.) False: the bytes are out of reach. */
     bool (*flip)(void *context, struct fault_unit *unit, uint64_t bit);
-    /* ntp: the payload of a UDP datagram, to be changed in place; NULL when the unit is none. */
+    /* Returns the payload of a UDP datagram for a change in place, or NULL for any other unit. */
     unsigned char *(*payload)(void *context, struct fault_unit *unit, uint32_t *length);
+    /* Changes the length of the payload that `payload` has just returned, and returns it again. It
+     * can grow by FAULT_GROWTH_MAX bytes. Without room, it returns NULL and changes nothing. */
+    unsigned char *(*resize)(void *context, struct fault_unit *unit, uint32_t length);
     /* duplicate: a unit with the same bytes, the stage's from now on; NULL when there is no memory
      * (the caller counts that). Datagrams only. */
     struct fault_unit *(*copy)(void *context, const struct fault_unit *unit);

@@ -242,6 +242,11 @@ struct ruleset_fault {
             uint64_t bytes;  /* This is the largest IP packet that passes. */
             bool black_hole; /* The sender of a larger packet gets no ICMP error. */
         } mtu;
+        struct {
+            char name_pattern[128];
+            char rcode[16], address[64]; /* Exactly one of these two and `silence` is set. */
+            bool silence;
+        } dns;
         /* A type whose parameters are used only in its own file keeps one in each element, and
          * names the indexes there. Only the types above need members of their own. */
         union {

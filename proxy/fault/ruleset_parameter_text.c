@@ -24,7 +24,7 @@ const size_t ruleset_reach_count = sizeof(ruleset_reach) / sizeof(ruleset_reach[
 
 size_t ruleset_parameter_name(const struct ruleset_parameter *parameter, const char **name)
 {
-    static const char *const units[] = {"_ns", "_ppb", "_bytes", "_connections"};
+    static const char *const units[] = {"_ns", "_ppb", "_bytes", "_connections", "_pattern"};
     size_t length = strlen(parameter->key);
     *name = parameter->key;
     if (parameter->kind == RULESET_PARAMETER_RATE) {
@@ -158,6 +158,7 @@ static int parse_any(const struct ruleset_parameter *parameter, const char *text
         return parse_name(parameter, text, value, error);
     case RULESET_PARAMETER_REPLY:
         return parse_reply(text, value, error);
+    case RULESET_PARAMETER_TEXT:
     case RULESET_PARAMETER_TABLE:
         break;
     }
@@ -181,10 +182,10 @@ int ruleset_parameter_write(const struct ruleset_parameter *parameter, struct ru
                             const char *text, struct error *error)
 {
     uint64_t value = 0;
-    if (parameter->kind == RULESET_PARAMETER_TABLE) {
+    if (ruleset_parameter_is_text(parameter)) {
         bool match = parameter->offset == AT(match);
         char *field = match ? fault->match : ruleset_parameter_text_field(parameter, fault);
-        size_t size = match ? sizeof(fault->match) : RULESET_NAME_MAX;
+        size_t size = match ? sizeof(fault->match) : ruleset_parameter_text_size(parameter);
         if (strlen(text) >= size)
             return error_set(error, -EINVAL, "expected a string of at most %zu bytes", size - 1);
         snprintf(field, size, "%s", text);

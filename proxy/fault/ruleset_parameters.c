@@ -31,10 +31,11 @@ static size_t size_of(const struct ruleset_parameter *parameter)
         return sizeof(enum ruleset_reply);
     case RULESET_PARAMETER_FLAG:
         return sizeof(bool);
+    case RULESET_PARAMETER_TEXT:
     case RULESET_PARAMETER_TABLE:
         break;
     }
-    assert(false && "a table's name is no number");
+    assert(false && "a string is not a number");
     return 0;
 }
 
@@ -87,17 +88,28 @@ void ruleset_parameter_set(const struct ruleset_parameter *parameter, struct rul
     }
 }
 
+bool ruleset_parameter_is_text(const struct ruleset_parameter *parameter)
+{
+    return parameter->kind == RULESET_PARAMETER_TEXT || parameter->kind == RULESET_PARAMETER_TABLE;
+}
+
+size_t ruleset_parameter_text_size(const struct ruleset_parameter *parameter)
+{
+    return parameter->kind == RULESET_PARAMETER_TEXT ? (size_t)parameter->maximum + 1
+                                                     : RULESET_NAME_MAX;
+}
+
 const char *ruleset_parameter_text(const struct ruleset_parameter *parameter,
                                    const struct ruleset_fault *fault)
 {
-    assert(parameter->kind == RULESET_PARAMETER_TABLE);
+    assert(ruleset_parameter_is_text(parameter));
     return (const char *)fault + parameter->offset;
 }
 
 char *ruleset_parameter_text_field(const struct ruleset_parameter *parameter,
                                    struct ruleset_fault *fault)
 {
-    assert(parameter->kind == RULESET_PARAMETER_TABLE);
+    assert(ruleset_parameter_is_text(parameter));
     return (char *)fault + parameter->offset;
 }
 
@@ -109,7 +121,7 @@ bool ruleset_same_parameters(const struct ruleset_fault *a, const struct ruleset
     for (size_t i = 0; i < count; i++) {
         const struct ruleset_parameter *parameter = &parameters[i];
         bool same =
-            parameter->kind == RULESET_PARAMETER_TABLE
+            ruleset_parameter_is_text(parameter)
                 ? strcmp(ruleset_parameter_text(parameter, a),
                          ruleset_parameter_text(parameter, b)) == 0
                 : ruleset_parameter_get(parameter, a) == ruleset_parameter_get(parameter, b);

@@ -23,6 +23,7 @@ enum ruleset_parameter_kind {
     RULESET_PARAMETER_DISTRIBUTION, /* enum ruleset_distribution, by name */
     RULESET_PARAMETER_LOSS_MODEL,   /* enum ruleset_loss_model, by name */
     RULESET_PARAMETER_REPLY,        /* enum ruleset_reply, by name */
+    RULESET_PARAMETER_TEXT,         /* char[maximum + 1], which the type's check validates */
     RULESET_PARAMETER_TABLE,        /* char[RULESET_NAME_MAX], the name of a table */
 };
 
@@ -51,7 +52,10 @@ uint64_t ruleset_parameter_get(const struct ruleset_parameter *parameter,
                                const struct ruleset_fault *fault);
 void ruleset_parameter_set(const struct ruleset_parameter *parameter, struct ruleset_fault *fault,
                            uint64_t value);
-/* The field of a table's name. */
+/* Returns whether the value is a string: a text or a table's name. */
+bool ruleset_parameter_is_text(const struct ruleset_parameter *parameter);
+/* These return the size of a string's field, and the field. */
+size_t ruleset_parameter_text_size(const struct ruleset_parameter *parameter);
 const char *ruleset_parameter_text(const struct ruleset_parameter *parameter,
                                    const struct ruleset_fault *fault);
 char *ruleset_parameter_text_field(const struct ruleset_parameter *parameter,

@@ -23,6 +23,7 @@
     TYPE(NOOP, noop)                                                                               \
     TYPE(NTP, ntp)                                                                                 \
     TYPE(IDLE_TIMEOUT, idle_timeout)                                                               \
-    TYPE(MTU, mtu)
+    TYPE(MTU, mtu)                                                                                 \
+    TYPE(DNS, dns)
 
 #endif

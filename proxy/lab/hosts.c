@@ -5,7 +5,8 @@
  *
  * Some systems consult another source first, such as systemd's resolver, which runs on the host and
  * denies that the name exists. On these, a copy of /etc/nsswitch.conf that lists "files" first is
- * mounted in the same way. */
+ * mounted in the same way. A node with a name server gets its own /etc/resolv.conf, and a copy of
+ * /etc/nsswitch.conf that lists only "files" and "dns". */
 #include "proxy/lab/hosts.h"
 
 #include <arpa/inet.h>
@@ -29,6 +30,12 @@ static const char *find_hosts_line(const char *text)
     return text;
 }
 
+static void replace_hosts_line(const char *text, const char *line, struct text *fixed)
+{
+    text_append_bytes(fixed, text, (size_t)(line - text));
+    text_append(fixed, "hosts: files dns%s", line + strcspn(line, "\n"));
+}
+
 bool hosts_fix_switch(const char *text, struct text *fixed)
 {
     const char *line = find_hosts_line(text);
@@ -38,9 +45,7 @@ bool hosts_fix_switch(const char *text, struct text *fixed)
     size_t length = strcspn(first, " \t\n");
     if (length == 5 && memcmp(first, "files", length) == 0)
         return false;
-    text_append_bytes(fixed, text, (size_t)(line - text));
-    text_append(fixed, "hosts: files dns");
-    text_append(fixed, "%s", line + strcspn(line, "\n"));
+    replace_hosts_line(text, line, fixed);
     return true;
 }
 
@@ -68,7 +73,18 @@ static int mount_file(const char *staged, const char *target, struct error *erro
     return error_set(error, result, "cannot mount over %s: %s", target, strerror(-result));
 }
 
-static int mount_switch(struct error *error)
+static int mount_text(const char *staged, const char *target, const struct text *text,
+                      struct error *error)
+{
+    int fd = mount_file(staged, target, error);
+    int result = fd < 0 ? fd : hosts_write(fd, text, error);
+    if (fd >= 0)
+        close(fd);
+    return result;
+}
+
+/* With `always`, the line is replaced even if it begins with "files". */
+static int mount_switch(bool always, struct error *error)
 {
     static char text[SWITCH_BYTES_MAX];
     struct text fixed = {0};
@@ -78,25 +94,51 @@ static int mount_switch(struct error *error)
     ssize_t length = read(fd, text, sizeof(text) - 1);
     close(fd);
     text[length > 0 ? length : 0] = '\0';
-    if (hosts_fix_switch(text, &fixed)) {
-        fd = mount_file(STAGE "/nsswitch.conf", HOSTS_SWITCH, error);
-        result = fd < 0 ? fd : hosts_write(fd, &fixed, error);
-        if (fd >= 0)
-            close(fd);
-    }
+    const char *line = find_hosts_line(text);
+    if (!hosts_fix_switch(text, &fixed) && always && line)
+        replace_hosts_line(text, line, &fixed);
+    if (fixed.length)
+        result = mount_text(STAGE "/nsswitch.conf", HOSTS_SWITCH, &fixed, error);
     text_free(&fixed);
     return result;
+}
+
+static int open_stage(struct error *error)
+{
+    if (mount("tmpfs", STAGE, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=1m,mode=755"))
+        return error_set(error, -errno, "cannot mount a tmpfs: %s", strerror(errno));
+    return 0;
+}
+
+/* Returns `result`, or else the error of unmounting. */
+static int close_stage(int result, struct error *error)
+{
+    if (umount2(STAGE, MNT_DETACH) && result == 0)
+        result = error_set(error, -errno, "cannot unmount " STAGE ": %s", strerror(errno));
+    return result;
+}
+
+int hosts_use_name_server(const struct address *server, struct error *error)
+{
+    char host[ADDRESS_HOST_MAX];
+    struct text text = {0};
+    int result = open_stage(error);
+    if (result)
+        return result;
+    text_append(&text, "nameserver %s\n", address_format_host(server, host));
+    result = mount_text(STAGE "/resolv.conf", "/etc/resolv.conf", &text, error);
+    text_free(&text);
+    return close_stage(result ? result : mount_switch(true, error), error);
 }
 
 int hosts_mount(int *fd, struct error *error)
 {
     *fd = -1;
-    if (mount("tmpfs", STAGE, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=1m,mode=755"))
-        return error_set(error, -errno, "cannot mount a tmpfs: %s", strerror(errno));
+    int result = open_stage(error);
+    if (result)
+        return result;
     *fd = mount_file(STAGE "/hosts", "/etc/hosts", error);
-    int result = *fd < 0 ? *fd : mount_switch(error);
-    if (umount2(STAGE, MNT_DETACH) && result == 0)
-        result = error_set(error, -errno, "cannot unmount " STAGE ": %s", strerror(errno));
+    result = close_stage(*fd < 0 ? *fd : mount_switch(false, error), error);
     if (result && *fd >= 0) {
         close(*fd);
         *fd = -1;

@@ -14,6 +14,8 @@
 /* In a mount namespace of the calling process's own, from which nothing propagates. *fd: the file,
  * to write to. */
 int hosts_mount(int *fd, struct error *error);
+/* Makes the programs in the caller's mount namespace send their lookups to this name server. */
+int hosts_use_name_server(const struct address *server, struct error *error);
 /* Appends a copy of the text of an nsswitch.conf in which host names are looked up in files first;
  * false when that is so already, or nothing is said about it. */
 bool hosts_fix_switch(const char *text, struct text *fixed);

@@ -215,8 +215,8 @@ static void fill_node(struct lab_node *node, const struct supervisor_request *re
     memcpy(node->sockets, fds, sizeof(node->sockets));
 }
 
-static int add_node(struct lab *lab, const char *name, bool on_host, struct lab_node *node,
-                    struct error *error)
+static int add_node(struct lab *lab, const char *name, bool on_host, unsigned name_server,
+                    struct lab_node *node, struct error *error)
 {
     struct supervisor_request request = {
         .verb = SUPERVISOR_ADD, .ring_bytes = lab->ring_bytes, .on_host = on_host};
@@ -230,6 +230,8 @@ static int add_node(struct lab *lab, const char *name, bool on_host, struct lab_
         return error_set_at(error, -EEXIST, "name", "the lab already has a node '%s'", name);
     if ((result = choose_addresses(lab, name, device, error)))
         return result;
+    if (name_server)
+        subnet_address(&lab->subnets[0], name_server, &request.name_server);
     device->mtu = lab->mtu;
     const unsigned char mac[6] = {
         0x02, 0x5e, 0, 0, (unsigned char)(device->number >> 8), (unsigned char)device->number};
@@ -253,12 +255,24 @@ static int add_node(struct lab *lab, const char *name, bool on_host, struct lab_
 
 int lab_add_node(struct lab *lab, const char *name, struct lab_node *node, struct error *error)
 {
-    return add_node(lab, name, false, node, error);
+    return add_node(lab, name, false, 0, node, error);
+}
+
+int lab_add_node_with_dns(struct lab *lab, const char *name, unsigned name_server,
+                          struct lab_node *node, struct error *error)
+{
+    return add_node(lab, name, false, name_server, node, error);
+}
+
+unsigned lab_node_number(struct lab *lab, const char *name)
+{
+    const struct lab_member *member = lab_find_member(lab, name);
+    return member ? (unsigned)(member - lab->members) + 1 : 0;
 }
 
 int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error)
 {
-    return add_node(lab, LAB_GATEWAY, true, node, error);
+    return add_node(lab, LAB_GATEWAY, true, 0, node, error);
 }
 
 static void forget_member(struct lab *lab, struct lab_member *member)

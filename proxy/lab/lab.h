@@ -81,6 +81,12 @@ bool lab_has_ipv6(const struct lab *lab);
  * The number is the one that a node of that name had before, if it is free, else the smallest that
  * no node has had, and when there is no such one the smallest that is free. */
 int lab_add_node(struct lab *lab, const char *name, struct lab_node *node, struct error *error);
+/* Works like lab_add_node, but the node's resolver asks the node with the number `name_server`,
+ * which need not exist yet. With 0, the node keeps the host's /etc/resolv.conf. */
+int lab_add_node_with_dns(struct lab *lab, const char *name, unsigned name_server,
+                          struct lab_node *node, struct error *error);
+/* Returns the number of the node with this name, or 0 if there is none. */
+unsigned lab_node_number(struct lab *lab, const char *name);
 /* Kills what runs in it; its device is gone, and so are its name, its number, and ports that lead
  * to it (all ports, when it is the gateway). Zombies: as in lab_destroy, 2 s. -ENOENT. */
 int lab_remove_node(struct lab *lab, const char *name, struct error *error);

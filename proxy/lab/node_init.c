@@ -1,3 +1,4 @@
+/* Starts a node's init process, which prepares the node's mounts and then waits for its end. */
 #include "proxy/lab/node_init.h"
 
 #include <errno.h>
@@ -15,6 +16,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/wait.h"
+#include "proxy/lab/hosts.h"
 #include "proxy/lab/message.h"
 #include "proxy/lab/view.h"
 
@@ -32,7 +34,8 @@ static int leave_descriptors(int socket)
     return kernel_close_from(STDERR_FILENO + 2);
 }
 
-static int settle(const char *name, const struct directories *directories, struct error *error)
+static int settle(const char *name, const struct directories *directories,
+                  const struct address *name_server, struct error *error)
 {
     if (sethostname(name, strlen(name)))
         return error_set(error, -errno, "cannot set the host name: %s", strerror(errno));
@@ -45,12 +48,15 @@ static int settle(const char *name, const struct directories *directories, struc
         result = view_show_devices(error);
     if (result == 0)
         result = directories_make(directories, error);
+    if (result == 0 && name_server->length)
+        result = hosts_use_name_server(name_server, error);
     if (result == 0 && (result = view_disarm()))
         error_set(error, result, "capabilities: %s", strerror(-result));
     return result;
 }
 
-static _Noreturn void hold(const char *name, const struct directories *directories, int socket)
+static _Noreturn void hold(const char *name, const struct directories *directories,
+                           const struct address *name_server, int socket)
 {
     struct sigaction automatic = {.sa_handler = SIG_IGN};
     struct error error = {0};
@@ -62,7 +68,7 @@ static _Noreturn void hold(const char *name, const struct directories *directori
     if (leave_descriptors(socket))
         _exit(EXIT_FAILURE);
     socket = STDERR_FILENO + 1;
-    int result = settle(name, directories, &error);
+    int result = settle(name, directories, name_server, &error);
     if (message_send(socket, &error, sizeof(error), NULL, 0) || result)
         _exit(EXIT_FAILURE);
     while (read(socket, &byte, 1) < 0 && errno == EINTR)
@@ -83,8 +89,9 @@ static int await_ready(const struct node_init *node_init, struct error *error)
     return reported.code;
 }
 
-int node_init_start(const char *name, const struct directories *directories, int network,
-                    struct node_init *node_init, struct error *error)
+int node_init_start(const char *name, const struct directories *directories,
+                    const struct address *name_server, int network, struct node_init *node_init,
+                    struct error *error)
 {
     int pair[2], pidfd = -1;
     int result = message_pair(pair);
@@ -97,7 +104,7 @@ int node_init_start(const char *name, const struct directories *directories, int
     if (pid == 0 && network >= 0 && setns(network, CLONE_NEWNET))
         _exit(EXIT_FAILURE);
     if (pid == 0)
-        hold(name, directories, pair[1]);
+        hold(name, directories, name_server, pair[1]);
     close(pair[1]);
     if (pid < 0) {
         close(pair[0]);

@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "proxy/base/address.h"
 #include "proxy/base/error.h"
 #include "proxy/lab/directories.h"
 
@@ -17,9 +18,11 @@ struct node_init {
 /* Starts a child in new PID, network, mount, UTS and IPC namespaces, with the host name `name`, the
  * given private directories and its own /proc. The old /proc stays if the kernel refuses a new one,
  * as in a container that hides parts of it. `network` is a network namespace to join, or -1 for a
- * new one. The caller must have one thread and ignore SIGCHLD, and the child dies with it. */
-int node_init_start(const char *name, const struct directories *directories, int network,
-                    struct node_init *node_init, struct error *error);
+ * new one. If `name_server` is set, the node sends its lookups there. The caller must have one
+ * thread and ignore SIGCHLD, and the child dies with it. */
+int node_init_start(const char *name, const struct directories *directories,
+                    const struct address *name_server, int network, struct node_init *node_init,
+                    struct error *error);
 /* SIGKILL: every process of the node dies with it. */
 void node_init_kill(const struct node_init *node_init);
 /* Waits until it and all of its node's processes are gone, but not longer than until the monotonic

@@ -114,8 +114,8 @@ static int add_to(struct supervisor *supervisor, const struct supervisor_request
     snprintf(node->name, sizeof(node->name), "%s", request->name);
     if (network >= 0)
         snprintf(node->device.host_name, sizeof(node->device.host_name), "sever%d", (int)getpid());
-    int result =
-        node_init_start(node->name, &supervisor->directories, network, &node->node_init, error);
+    int result = node_init_start(node->name, &supervisor->directories, &request->name_server,
+                                 network, &node->node_init, error);
     if (result)
         return result;
     result = equip(supervisor, node, request->ring_bytes, fds, error);

@@ -36,6 +36,7 @@ struct supervisor_request {
     uint64_t ring_bytes;
     bool on_host; /* ADD: in the host's own network */
     struct address listen;
+    struct address name_server; /* ADD may set this. */
     struct directories directories;
 };
 

@@ -257,6 +257,10 @@ uint32_t packet_unit_bytes(const struct packet_unit *unit);
 struct packet_view packet_unit_view(struct packet_plane *plane, const struct packet_unit *unit);
 /* The unit has bytes of its own from now on, which may be changed. False: no memory. */
 bool packet_unit_own(struct packet_link *link, struct packet_unit *unit);
+/* Gives a UDP datagram with its own bytes a payload of this length, and corrects its length fields
+ * but not its checksums. Returns the payload, or NULL if there is no memory. */
+unsigned char *packet_unit_resize(struct packet_link *link, struct packet_unit *unit,
+                                  uint32_t payload_bytes);
 void packet_unit_release(struct packet_link *link, struct packet_unit *unit);
 void packet_gso_release(struct packet_link *link, struct packet_gso *gso);
 

@@ -207,6 +207,11 @@ static unsigned char *sink_payload(void *context, struct fault_unit *fault_unit,
     return unit->own->frame + frame.payload;
 }
 
+static unsigned char *sink_resize(void *context, struct fault_unit *fault_unit, uint32_t length)
+{
+    return packet_unit_resize(context, packet_unit_of(fault_unit), length);
+}
+
 static struct fault_unit *sink_copy(void *context, const struct fault_unit *fault_unit)
 {
     struct packet_link *link = context;
@@ -321,6 +326,7 @@ static void link_start_pipeline(struct packet_link *link)
                               .touched = sink_touched,
                               .flip = sink_flip,
                               .payload = sink_payload,
+                              .resize = sink_resize,
                               .copy = sink_copy,
                               .matches = sink_matches,
                               .identify = sink_identify,

@@ -1,3 +1,4 @@
+/* Corrects the length fields and checksums of a packet that a fault has changed. */
 #include "proxy/packet/repair.h"
 
 #include <netinet/in.h>
@@ -15,7 +16,7 @@ enum {
 };
 
 /* The packet ends at `end`. A fragment's UDP header speaks of more than the fragment. */
-static void shorten(unsigned char *bytes, const struct frame *frame, uint32_t end)
+static void set_end(unsigned char *bytes, const struct frame *frame, uint32_t end)
 {
     unsigned char *ip = bytes + frame->network, *udp = bytes + frame->transport;
     if (frame->kind == FRAME_IPV4)
@@ -25,6 +26,12 @@ static void shorten(unsigned char *bytes, const struct frame *frame, uint32_t en
     bool is_datagram = frame->protocol == IPPROTO_UDP && frame->payload && !frame->fragment;
     if (is_datagram && end >= frame->transport + UDP_HEADER && end < frame->transport_end)
         bytes_put16(udp + UDP_LENGTH, end - frame->transport);
+}
+
+void repair_datagram_length(unsigned char *bytes, const struct frame *frame, uint32_t end)
+{
+    set_end(bytes, frame, end);
+    bytes_put16(bytes + frame->transport + UDP_LENGTH, end - frame->transport);
 }
 
 bool repair_packet(unsigned char *bytes, uint32_t length, uint32_t end)
@@ -37,7 +44,7 @@ bool repair_packet(unsigned char *bytes, uint32_t length, uint32_t end)
         uint32_t header = frame.kind == FRAME_IPV4 ? (bytes[frame.network] & 15u) * 4 : IPV6_HEADER;
         if (end < frame.network + header)
             return false;
-        shorten(bytes, &frame, end);
+        set_end(bytes, &frame, end);
         frame_parse(bytes, end, &frame);
     }
     return checksum_repair(bytes, &frame);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proxy/packet/internal.h"
+#include "proxy/packet/repair.h"
 
 enum { POOL_SHARE = 8 }; /* of what is free a link may hold this part */
 
@@ -166,6 +167,25 @@ bool packet_unit_own(struct packet_link *link, struct packet_unit *unit)
     unit->gso = NULL;
     unit->own = own;
     return true;
+}
+
+unsigned char *packet_unit_resize(struct packet_link *link, struct packet_unit *unit,
+                                  uint32_t payload_bytes)
+{
+    struct frame frame;
+    frame_parse(unit->own->frame, unit->length, &frame);
+    uint32_t length = frame.payload + payload_bytes;
+    struct packet_bytes *own = block_take(link, sizeof(*own) + length);
+    if (!own)
+        return NULL;
+    memcpy(own, unit->own, sizeof(*own) + (length < unit->length ? length : unit->length));
+    if (unit->own != behind(unit))
+        block_give(link, unit->own);
+    unit->own = own;
+    unit->length = length;
+    unit->wire_bytes = unit->unit.bytes = length - unit->network;
+    repair_datagram_length(own->frame, &frame, length);
+    return own->frame + frame.payload;
 }
 
 void packet_unit_release(struct packet_link *link, struct packet_unit *unit)

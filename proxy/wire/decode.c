@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/clock_words.h"
 #include "proxy/base/text.h"
 #include "proxy/wire/codec.h"
 #include "proxy/wire/reader.h"
@@ -121,6 +122,12 @@ static void read_clock_rule(struct reader *reader, struct clock_rule *rule)
     reader_signed(reader, "step_ns", &rule->step_ns);
     reader_signed(reader, "after_ns", &rule->after_ns);
     reader_signed(reader, "slew_ppb", &rule->slew_ppb);
+    char date[64] = "";
+    struct error cause = {0};
+    reader_text(reader, "date", false, date, sizeof(date));
+    if (reader->code == 0 && reader_has(reader, "date") &&
+        clock_rule_parse_part("date", date, rule, &cause))
+        reader_fail(reader, "date", "%s", cause.message);
 }
 
 struct clock_rule wire_clock_rule(json_t *clock)
@@ -134,7 +141,7 @@ int wire_decode_clock(json_t *json, const char *node, struct ruleset_clock *out,
                       struct error *error)
 {
     static const char *const keys[] = {"node",    "offset_ns", "drift_ppb", "strobe_ns", "every_ns",
-                                       "step_ns", "after_ns",  "slew_ppb",  NULL};
+                                       "step_ns", "after_ns",  "slew_ppb",  "date",      NULL};
     static const char *const reported[] = {"page", "measured_ns", "processes", NULL};
     struct ruleset_clock clock = {0};
     struct reader reader;

@@ -108,6 +108,7 @@ static void read_number(struct reader *reader, const struct ruleset_parameter *p
         reader_enum(reader, parameter->key, required, parse_reply, &name);
         value = (uint64_t)name;
         break;
+    case RULESET_PARAMETER_TEXT:
     case RULESET_PARAMETER_TABLE:
         return;
     }
@@ -133,6 +134,20 @@ static bool read_model(struct reader *reader, const struct ruleset_parameter *pa
     return true;
 }
 
+/* A dns fault has one effect, so a change that names an effect removes those that it omits. */
+static void drop_other_dns_effects(const struct reader *reader, struct ruleset_fault *fault)
+{
+    bool rcode = reader_has(reader, "rcode"), address = reader_has(reader, "address");
+    bool silence = reader_has(reader, "silence") && fault->dns.silence;
+    if (!rcode && !address && !silence)
+        return;
+    if (!rcode)
+        fault->dns.rcode[0] = '\0';
+    if (!address)
+        fault->dns.address[0] = '\0';
+    fault->dns.silence = silence;
+}
+
 static void read_parameters(struct reader *reader, bool is_new, struct ruleset_fault *fault)
 {
     size_t count;
@@ -145,9 +160,10 @@ static void read_parameters(struct reader *reader, bool is_new, struct ruleset_f
                             parameter->key, ruleset_loss_model_name(fault->loss.model));
         } else if (parameter->kind == RULESET_PARAMETER_LOSS_MODEL) {
             is_new |= read_model(reader, parameter, fault);
-        } else if (parameter->kind == RULESET_PARAMETER_TABLE) {
+        } else if (ruleset_parameter_is_text(parameter)) {
             reader_text(reader, parameter->key, is_new && parameter->required,
-                        ruleset_parameter_text_field(parameter, fault), RULESET_NAME_MAX);
+                        ruleset_parameter_text_field(parameter, fault),
+                        ruleset_parameter_text_size(parameter));
         } else {
             read_number(reader, parameter, is_new && parameter->required, fault);
         }
@@ -156,6 +172,8 @@ static void read_parameters(struct reader *reader, bool is_new, struct ruleset_f
     if (fault->type == RULESET_LATENCY && fault->latency.distribution != RULESET_TABLE &&
         !reader_has(reader, "table"))
         fault->latency.table[0] = '\0';
+    if (fault->type == RULESET_DNS)
+        drop_other_dns_effects(reader, fault);
 }
 
 /* For which connections, from when, for which units. */

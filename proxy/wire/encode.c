@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/date.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
 #include "proxy/fault/ruleset_parameters.h"
@@ -143,7 +144,7 @@ static double ratio_of(uint64_t ppb)
 static json_t *encode_parameter(const struct ruleset_parameter *parameter,
                                 const struct ruleset_fault *fault)
 {
-    if (parameter->kind == RULESET_PARAMETER_TABLE)
+    if (ruleset_parameter_is_text(parameter))
         return json_string(ruleset_parameter_text(parameter, fault));
     uint64_t value = ruleset_parameter_get(parameter, fault);
     switch (parameter->kind) {
@@ -164,6 +165,7 @@ static json_t *encode_parameter(const struct ruleset_parameter *parameter,
     case RULESET_PARAMETER_BYTES:
     case RULESET_PARAMETER_RATE:
     case RULESET_PARAMETER_COUNT:
+    case RULESET_PARAMETER_TEXT:
     case RULESET_PARAMETER_TABLE:
         break;
     }
@@ -176,7 +178,7 @@ static void set_parameters(json_t *json, const struct ruleset_fault *fault)
     const struct ruleset_parameter *parameters = ruleset_parameters(fault->type, &count);
     for (size_t i = 0; i < count; i++) {
         const struct ruleset_parameter *parameter = &parameters[i];
-        bool unnamed = parameter->kind == RULESET_PARAMETER_TABLE &&
+        bool unnamed = ruleset_parameter_is_text(parameter) &&
                        ruleset_parameter_text(parameter, fault)[0] == '\0';
         if (!unnamed && ruleset_parameter_is_there(parameter, fault))
             set(json, parameter->key, encode_parameter(parameter, fault));
@@ -233,6 +235,12 @@ json_t *wire_encode_clock(const struct ruleset_clock *clock)
     set_unless_zero(json, "step_ns", rule->step_ns);
     set_unless_zero(json, "after_ns", rule->after_ns);
     set_unless_zero(json, "slew_ppb", rule->slew_ppb);
+    if (rule->has_date) {
+        struct text date = {0};
+        date_format(rule->date_s, &date);
+        json_object_set_new(json, "date", must(json_string(text_get(&date))));
+        text_free(&date);
+    }
     return json;
 }
 

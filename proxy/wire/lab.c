@@ -74,12 +74,15 @@ static void read_member(struct reader *reader, struct wire_lab_member *member)
     reader_enum(reader, "kind", false, parse_node_kind, &kind);
     if (member->host && kind != RULESET_NODE_CLIENT)
         reader_fail(reader, "kind", "the host is always a client: omit the key");
+    reader_text(reader, "dns", false, member->dns, sizeof(member->dns));
+    if (member->host && member->dns[0])
+        reader_fail(reader, "dns", "the host keeps its own name servers: omit the key");
     member->kind = (enum ruleset_node_kind)kind;
 }
 
 int wire_decode_lab_member(json_t *json, struct wire_lab_member *out, struct error *error)
 {
-    static const char *const keys[] = {"name", "kind", "host", NULL};
+    static const char *const keys[] = {"name", "kind", "host", "dns", NULL};
     struct wire_lab_member member = {0};
     struct error ignored = {0};
     struct reader reader;
@@ -327,9 +330,9 @@ static const char *text_or_none(const char *text)
 
 json_t *wire_encode_lab_member(const struct wire_lab_member *member)
 {
-    return must(json_pack("{s:s, s:s, s:o*}", "name", member->name, "kind",
-                          ruleset_node_kind_name(member->kind), "host",
-                          true_or_none(member->host)));
+    return must(json_pack("{s:s, s:s, s:o*, s:s*}", "name", member->name, "kind",
+                          ruleset_node_kind_name(member->kind), "host", true_or_none(member->host),
+                          "dns", text_or_none(member->dns)));
 }
 
 static json_t *encode_subnet6(const char *subnet6)

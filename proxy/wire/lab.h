@@ -38,7 +38,8 @@ enum {
 struct wire_lab_member {
     char name[RULESET_NAME_MAX];
     enum ruleset_node_kind kind;
-    bool host; /* the host itself, or a refusal: the client WIRE_LAB_GATEWAY */
+    bool host;                  /* the host itself, or a refusal: the client WIRE_LAB_GATEWAY */
+    char dns[RULESET_NAME_MAX]; /* This node is its name server. "" means none. */
 };
 
 /* PUT /v1/lab. */

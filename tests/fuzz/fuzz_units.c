@@ -88,7 +88,7 @@ static void try_parameter(const struct ruleset_parameter *parameter, enum rulese
     require(ruleset_parameter_find(type, name, length) != NULL);
     if (!fuzz_is_read(ruleset_parameter_write(parameter, &fault, text, &fuzz_error)))
         require(same_bytes(&fault, &before, sizeof(fault)));
-    if (parameter->kind == RULESET_PARAMETER_TABLE)
+    if (ruleset_parameter_is_text(parameter))
         return;
     if (fuzz_is_read(ruleset_parameter_parse(parameter, text, &value, &fuzz_error)))
         require(ruleset_parameter_allows(parameter, value));

@@ -201,6 +201,7 @@ TRANSCRIPT(clocks)
 TRANSCRIPT(rulesets)
 TRANSCRIPT(usage)
 TRANSCRIPT(lab)
+TRANSCRIPT(dns)
 TRANSCRIPT(completion)
 TRANSCRIPT(tables)
 TRANSCRIPT(regions)
@@ -212,7 +213,7 @@ static void test_no_transcript_is_forgotten(void **state)
     (void)state;
     static const char *const played[] = {"doctor", "lab",     "nodes",    "routes", "partitions",
                                          "faults", "clocks",  "rulesets", "usage",  "completion",
-                                         "tables", "regions", "typing"};
+                                         "tables", "regions", "typing",   "dns"};
     char path[4096];
     snprintf(path, sizeof(path), "%s/tests/integration/severctl", source_directory());
     DIR *folder = opendir(path);
@@ -360,6 +361,7 @@ int main(void)
         TEST(usage),
         TEST(typing),
         TEST(lab),
+        TEST(dns),
         TEST(completion),
         TEST(man_pages_are_clean),
         TEST(severd_man_page_has_its_options),

@@ -53,6 +53,7 @@ static json_t *describe_parameter(const struct ruleset_parameter *parameter)
     case RULESET_PARAMETER_LOSS_MODEL:
     case RULESET_PARAMETER_REPLY:
         return describe_names(parameter);
+    case RULESET_PARAMETER_TEXT:
     case RULESET_PARAMETER_TABLE:
         return json_pack("{s:s}", "type", "string");
     default:

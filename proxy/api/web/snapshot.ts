@@ -48,6 +48,7 @@ export interface Clock {
   strobe_ns?: number;
   step_ns?: number;
   slew_ppb?: number;
+  date?: string;
 }
 
 interface LabNode {

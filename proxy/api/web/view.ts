@@ -17,8 +17,10 @@ export function describeFault({type, probability, delay_ns, bytes_per_s}: Fault)
 }
 
 /** Empty for a clock that is right. */
-export function describeClock({offset_ns, drift_ppb, strobe_ns, step_ns, slew_ppb}: Clock): string {
+export function describeClock(clock: Clock): string {
+  const {date, offset_ns, drift_ppb, strobe_ns, step_ns, slew_ppb} = clock;
   return [
+    date && `set to ${date}`,
     offset_ns && offset(offset_ns / 1e6),
     slew_ppb && `slewed at ${slew_ppb / 1000} ppm`,
     drift_ppb && (drift_ppb === -1e9 ? 'frozen' : `drifts by ${drift_ppb / 1000} ppm`),

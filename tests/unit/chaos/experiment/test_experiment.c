@@ -304,14 +304,15 @@ static const struct refusal bad[] = {
     {"{at: 12s, heal: all}", "{at: 12s, rate: {link: n1->n2, to: fast}}",
      "21:40: 'fast' is not a rate: write one above zero, such as 10mbit, 64kbit or 1MB/s"},
     {"offset: -2ms, drift: 50ppm", "x: 1",
-     "19:32: unknown key 'x' in clock: write one of node, offset, drift, strobe, every, step, "
+     "19:32: unknown key 'x' in clock: write one of node, offset, date, drift, strobe, every, "
+     "step, "
      "after, slew, freeze, except"},
     {", offset: -2ms, drift: 50ppm", "",
      "19:21: the clock step changes nothing: add a key such as offset: +2ms or drift: 50ppm"},
     {"-2ms", "2",
      "19:40: '2' is not a duration: write a number and a unit, such as 250us, 80ms, 1.5s or 2m"},
     {"50ppm", "50",
-     "19:53: '50' is not a drift: write 50ppm, -20ppm or 100ppb (at most 100%), or 0x to 2x"},
+     "19:53: '50' is not a drift: write 50ppm, -20ppm or 100ppb (at most 100%), or 0x to 10x"},
     {"{node: n3, offset: -2ms, drift: 50ppm}", "[a, [b]]",
      "19:21: clock is a list, but must be a map: write 'key: value' pairs with keys such as node"},
     {"node: n3", "node: n5",

@@ -377,12 +377,18 @@ static void clocks(void **state)
     assert_int_equal(ask("PUT", "/v1/clocks/n1", "{\"offset_ns\":2000000,\"drift_ppb\":-50}"), 0);
     assert_string_equal(text_get(&text), "{\"node\":\"n1\",\"offset_ns\":2000000,\"drift_ppb\":-50,"
                                          "\"page\":\"/run/n1.clock\"}");
-    assert_int_equal(ask("PUT", "/v1/clocks/n1", "{\"drift_ppb\":2000000000}"), -EINVAL);
+    assert_int_equal(ask("PUT", "/v1/clocks/n1", "{\"drift_ppb\":9000000001}"), -EINVAL);
     assert_has("drift_ppb: ");
     assert_int_equal(ask("PUT", "/v1/clocks/n1", "{\"node\":\"n2\"}"), -EINVAL);
     assert_int_equal(ask("PUT", "/v1/clocks/n9", "{}"), -ENOENT);
     assert_int_equal(ask("DELETE", "/v1/clocks/n1", NULL), 0);
     assert_int_equal(ask("DELETE", "/v1/clocks/n1", NULL), 0);
+    assert_int_equal(ask("PUT", "/v1/clocks/*", "{\"date\":\"soon\"}"), -EINVAL);
+    assert_has("date: ");
+    assert_int_equal(ask("PUT", "/v1/clocks/*", "{\"date\":\"2038-01-19\"}"), 0);
+    assert_has("\"date\":\"2038-01-19T00:00:00Z\"");
+    assert_int_equal(fixture->ruleset.clock_count, fixture->ruleset.node_count);
+    assert_int_equal(ask("DELETE", "/v1/clocks/*", NULL), 0);
     assert_int_equal(ask("DELETE", "/v1/clocks/n9", NULL), -ENOENT);
     assert_int_equal(fixture->ruleset.clock_count, 0);
 }

@@ -93,6 +93,29 @@ static void an_interrupted_slew_leaves_nothing_behind(void **state)
     assert_int_equal(clock_shift_at(&shift, 13 * SECOND), 12 * MS); /* with the drift's gain */
 }
 
+static void a_date_is_reached_whatever_the_clock_had_gained(void **state)
+{
+    struct clock_shift shift = {0};
+    (void)state;
+    set(&shift, "+1h drift 10x", 0);
+    set(&shift, "2038-01-19T03:14:07Z", 5 * SECOND);
+    assert_int_equal(5 * SECOND + clock_shift_at(&shift, 5 * SECOND), INT32_MAX * SECOND);
+    assert_int_equal(6 * SECOND + clock_shift_at(&shift, 6 * SECOND), INT32_MAX * SECOND + SECOND);
+    set(&shift, "+2ms", 7 * SECOND);
+    assert_int_equal(clock_shift_at(&shift, 7 * SECOND), 2 * MS);
+}
+
+static void the_fastest_clock_does_not_overflow(void **state)
+{
+    struct clock_shift shift = {0};
+    (void)state;
+    set(&shift, "drift 10x", 0);
+    assert_int_equal(clock_shift_at(&shift, 100 * SECOND - 1), 900 * SECOND - 9);
+    assert_int_equal(clock_shift_at(&shift, INT64_MAX), INT64_MAX);
+    assert_int_equal(clock_shift_real_interval(&shift, 10 * SECOND - 1), SECOND);
+    assert_int_equal(clock_shift_real_interval(&shift, 19500 * MS), 1950 * MS);
+}
+
 static void rules_are_written_back(void **state)
 {
     static const char *const cases[][2] = {
@@ -100,6 +123,11 @@ static void rules_are_written_back(void **state)
         {"drift 1x", "true time"},
         {"drift 0x", "freeze"},
         {"drift 1.0001×", "drift 100ppm"},
+        {"drift 10x", "drift 10x"},
+        {"drift 2.5x", "drift 2.5x"},
+        {"1970-01-01", "1970-01-01T00:00:00Z"},
+        {"2000-02-29T23:30:00-01:30 freeze", "2000-03-01T01:00:00Z freeze"},
+        {"2119-12-31T23:59:59Z", "2119-12-31T23:59:59Z"},
         {"slew 5ppm", "reset slew 5ppm"},
         {"-1s every 1ms strobe +-2ms", "-1s strobe ±2ms every 1ms"},
     };
@@ -119,7 +147,18 @@ static void what_makes_no_sense_is_refused(void **state)
     static const char *const cases[][2] = {
         {"strobe 1s", "given together"},
         {"after 1s", "given together"},
-        {"drift 3x", "0x to 2x"},
+        {"drift 10.1x", "0x to 10x"},
+        {"slew 3x", "at most 100%"},
+        {"2038-01-19 slew 1%", "can't be combined"},
+        {"+1s date 2038-01-19", "can't be combined"},
+        {"2038-01-19 date 2038-01-19", "twice"},
+        {"2038-01-19T03:14:00", "not a date"},
+        {"2038-01-19T24:00:00Z", "not a date"},
+        {"2038-01-19T03:14:00Zx", "not a date"},
+        {"2038-13-01", "not a date"},
+        {"2100-02-29", "not a date"},
+        {"1970-01-01T00:00:00+01:00", "1970 to 2119"},
+        {"2120-01-01", "1970 to 2119"},
         {"freeze drift 1ppm", "twice"},
         {"reset freeze", "unexpected"},
         {"+1s +2s", "unexpected"},
@@ -148,6 +187,8 @@ int main(void)
         cmocka_unit_test(a_frozen_clock_goes_on_where_it_stood),
         cmocka_unit_test(a_slew_arrives_without_a_jump_and_stays),
         cmocka_unit_test(an_interrupted_slew_leaves_nothing_behind),
+        cmocka_unit_test(a_date_is_reached_whatever_the_clock_had_gained),
+        cmocka_unit_test(the_fastest_clock_does_not_overflow),
         cmocka_unit_test(rules_are_written_back),
         cmocka_unit_test(what_makes_no_sense_is_refused),
     };

@@ -37,6 +37,11 @@ static inline void random_make_consistent(struct ruleset_fault *fault)
         fault->loss.p14_ppb %= RULESET_PROBABILITY_MAX - fault->loss.p13_ppb + 1;
         fault->loss.p32_ppb %= RULESET_PROBABILITY_MAX - fault->loss.p31_ppb + 1;
     }
+    if (fault->type == RULESET_DNS) {
+        snprintf(fault->dns.name_pattern, sizeof(fault->dns.name_pattern), "*.test");
+        snprintf(fault->dns.rcode, sizeof(fault->dns.rcode), "%s",
+                 fault->dns.silence ? "" : "servfail");
+    }
     if (fault->type == RULESET_FLAP) {
         uint64_t up_ns = fault->flap.up_ns, down_ns = fault->flap.down_ns;
         fault->flap.jitter_ns %= (up_ns < down_ns ? up_ns : down_ns) / 2 + 1;
@@ -53,7 +58,7 @@ static inline struct ruleset_fault random_fault_of(struct random_stream *dice,
     size_t count;
     const struct ruleset_parameter *parameters = ruleset_parameters(type, &count);
     for (size_t i = 0; i < count; i++)
-        if (parameters[i].kind != RULESET_PARAMETER_TABLE &&
+        if (!ruleset_parameter_is_text(&parameters[i]) &&
             ruleset_parameter_is_there(&parameters[i], &fault))
             ruleset_parameter_set(
                 &parameters[i], &fault,

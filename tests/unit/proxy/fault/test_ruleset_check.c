@@ -128,7 +128,7 @@ SPOIL(clock_node, put(r->clocks[1].node, "n9"))
 SPOIL(clock_twice, put(r->clocks[1].node, "n1"))
 SPOIL(clock_future, r->clocks[0].rule.offset_ns = CLOCK_OFFSET_NS_MAX + 1)
 SPOIL(clock_past, r->clocks[0].rule.offset_ns = INT64_MIN)
-SPOIL(clock_fast, r->clocks[1].rule.drift_ppb = 1000000001)
+SPOIL(clock_fast, r->clocks[1].rule.drift_ppb = 9000000001)
 SPOIL(clock_slow, r->clocks[1].rule.drift_ppb = -1000000001)
 
 static const struct {
@@ -280,7 +280,7 @@ static void bounds_themselves_are_allowed(void **state)
     copy.clocks[0].rule.offset_ns = CLOCK_OFFSET_NS_MAX;
     copy.clocks[0].rule.drift_ppb = -CLOCK_DRIFT_PPB_MAX;
     copy.clocks[1].rule.offset_ns = -CLOCK_OFFSET_NS_MAX;
-    copy.clocks[1].rule.drift_ppb = CLOCK_DRIFT_PPB_MAX;
+    copy.clocks[1].rule.drift_ppb = CLOCK_FASTEST_PPB;
     assert_int_equal(ruleset_check(&copy, &error), 0);
     put(copy.faults[3].link.from, "*");
     put(copy.faults[3].link.to, "*");

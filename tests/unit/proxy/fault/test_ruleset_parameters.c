@@ -45,8 +45,9 @@ static int judge(const struct ruleset_fault *fault, struct error *error)
 
 static void expect_set_is_got(const struct ruleset_parameter *row, struct ruleset_fault *fault)
 {
-    if (row->kind == RULESET_PARAMETER_TABLE) {
-        snprintf(ruleset_parameter_text_field(row, fault), RULESET_NAME_MAX, "a name");
+    if (ruleset_parameter_is_text(row)) {
+        snprintf(ruleset_parameter_text_field(row, fault), ruleset_parameter_text_size(row),
+                 "a name");
         assert_string_equal(ruleset_parameter_text(row, fault), "a name");
         return;
     }
@@ -92,7 +93,7 @@ static void expect_refused(const struct ruleset_parameter *row, const struct rul
 static void expect_range_is_held(const struct ruleset_parameter *row, struct ruleset_fault *fault)
 {
     struct error error = {0};
-    if (row->kind == RULESET_PARAMETER_TABLE)
+    if (ruleset_parameter_is_text(row))
         return;
     if (judge(fault, &error) < 0)
         fail_msg("%s: '%s' %s", ruleset_fault_type_name(fault->type), error.place, error.message);
@@ -113,8 +114,9 @@ static void expect_difference_is_seen(const struct ruleset_parameter *row,
 {
     struct ruleset_fault other = *fault;
     assert_true(ruleset_same_fault(fault, &other));
-    if (row->kind == RULESET_PARAMETER_TABLE)
-        snprintf(ruleset_parameter_text_field(row, &other), RULESET_NAME_MAX, "another");
+    if (ruleset_parameter_is_text(row))
+        snprintf(ruleset_parameter_text_field(row, &other), ruleset_parameter_text_size(row),
+                 "another");
     else
         ruleset_parameter_set(row, &other,
                               ruleset_parameter_get(row, fault) == row->minimum ? row->maximum
@@ -133,8 +135,7 @@ static void expect_row_is_whole(const struct ruleset_parameter *row, struct rule
     (void)fault;
     assert_true(row->key[0] && row->range[0]);
     assert_compare(row->offset, <, sizeof(struct ruleset_fault));
-    assert_true(row->kind == RULESET_PARAMETER_TABLE ||
-                (int64_t)row->minimum < (int64_t)row->maximum);
+    assert_true(ruleset_parameter_is_text(row) || (int64_t)row->minimum < (int64_t)row->maximum);
     /* A unit is in the name, where there is one. */
     if (row->kind == RULESET_PARAMETER_NS)
         assert_non_null(strstr(row->key, "_ns"));

@@ -142,6 +142,10 @@ static inline void draw_parameters(struct trial *trial, struct ruleset_fault *fa
     case RULESET_RATE:
         draw_rate(trial, fault);
         break;
+    case RULESET_DNS:
+        put(fault->dns.name_pattern, "*");
+        fault->dns.silence = true;
+        break;
     case RULESET_TRACE:
         put(fault->trace.table, "trace");
         fault->trace.queue_bytes = below(trial, 3) * 5000;

@@ -79,7 +79,7 @@ static void what_is_no_lab_is_refused_with_its_place(void **state)
         {"{\"nodes\":[\"n1\",3]}", "nodes[1]: expected an object, not a number"},
         {"{\"nodes\":[{\"kind\":\"member\"}]}", "nodes[0].name: 'name' is missing"},
         {"{\"nodes\":[{\"name\":\"n1\",\"pid\":1}]}",
-         "nodes[0].pid: unknown key 'pid'; the allowed keys are name, kind, host"},
+         "nodes[0].pid: unknown key 'pid'; the allowed keys are name, kind, host, dns"},
         {"{\"nodes\":[\"n1\"],\"mtu\":-1}", "mtu: expected a number of at least 0, not -1"},
         {"{\"nodes\":[\"n1\"],\"mtu\":5000000000}",
          "mtu: expected a number of at most 4294967295, not 5000000000"},
