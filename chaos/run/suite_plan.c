@@ -199,7 +199,7 @@ static int is_candidate(const struct dirent *entry)
 {
     const char *name = entry->d_name;
     return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, ".git") != 0 &&
-           strcmp(name, DIRECTORY_FRESH + 2) != 0;
+           strcmp(name, &DIRECTORY_FRESH[2]) != 0;
 }
 
 /* `name` is the path's last part, or NULL for a path from the command line. */

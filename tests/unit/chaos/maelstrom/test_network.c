@@ -266,10 +266,10 @@ static void the_nemesis_plays_and_proves_a_timeline(void **state)
     rig_begin("-w g-set --bin right --node-count 3 --time-limit 10 --rate 30");
     struct maelstrom_nemesis totals = {.test = rig.test};
     rig.test->playing = &totals;
-    struct nemesis *nemesis =
-        nemesis_create(&(struct nemesis_setup){.experiment = &experiment,
-                                               .cluster = {&maelstrom_cluster_operations, rig.test},
-                                               .start_ns = 1});
+    struct nemesis *nemesis = nemesis_create(&(struct nemesis_setup){
+        .experiment = &experiment,
+        .cluster = {.operations = &maelstrom_cluster_operations, .context = rig.test},
+        .start_ns = 1});
     sim_events_add(&rig.test->events, NS_PER_MS, advance_nemesis, nemesis, 0);
     rig_finish();
     assert_false(rig.test->results.crashed);
@@ -304,10 +304,10 @@ static void a_step_that_the_cluster_cannot_do_is_refused(void **state)
         if (experiment_parse(text, strlen(text), "timeline", &experiment, &error) < 0)
             fail_msg("%s: %s", error.place, error.message);
         rig_begin("-w echo --bin right --node-count 1");
-        struct nemesis *nemesis = nemesis_create(
-            &(struct nemesis_setup){.experiment = &experiment,
-                                    .cluster = {&maelstrom_cluster_operations, rig.test},
-                                    .start_ns = 1});
+        struct nemesis *nemesis = nemesis_create(&(struct nemesis_setup){
+            .experiment = &experiment,
+            .cluster = {.operations = &maelstrom_cluster_operations, .context = rig.test},
+            .start_ns = 1});
         assert_int_equal(nemesis_advance(nemesis, &next_ns, &error), -EOPNOTSUPP);
         assert_string_equal(error.message, "this cluster does not support the step");
         assert_int_not_equal(rig.test->nodes[0].state, MAELSTROM_DOWN);

@@ -307,10 +307,11 @@ static void captures_are_told_what_severd_says(void **state)
         assert_int_equal(noted.answers, noted.answered);
         assert_int_equal(noted.refusals, 0);
         uint64_t dropped = rig_dropped(&rig, 0, 1, FAULT_CAUSE_REJECT);
-        rig_add_fault(&rig, 0, 1,
-                      (struct ruleset_fault){.name = "no",
-                                             .type = RULESET_REJECT,
-                                             .reject = {RULESET_PROBABILITY_MAX}});
+        rig_add_fault(
+            &rig, 0, 1,
+            (struct ruleset_fault){.name = "no",
+                                   .type = RULESET_REJECT,
+                                   .reject = {.probability_ppb = RULESET_PROBABILITY_MAX}});
         int udp = udp_of(&rig, 0, families[i], 7000);
         udp_send(udp, 1, families[i], 7000, "x", 1);
         await(&rig, noted.refusals > 0);
