@@ -122,8 +122,17 @@ struct check_log_search {
 struct check_stall {
     uint64_t begin_ns, end_ns;
 };
+/* How the workload's command went. */
+struct check_command {
+    bool succeeded;
+    char ending[96];        /* For example, "ended after 2.31 s with exit status 1". */
+    size_t faults;          /* that were active and had an effect while it ran */
+    bool had_traffic;       /* It sent something to a node while a fault was active. */
+    unsigned unplayed_line; /* of the timeline's first fault that was due after its end, or 0 */
+};
 struct check_timeline {
-    struct check_period *periods; /* contiguous, from the start of the workload to its end */
+    const struct check_command *command; /* NULL unless the workload is a command that has ended */
+    struct check_period *periods;        /* contiguous, from the start of the workload to its end */
     size_t count;
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;

@@ -101,6 +101,8 @@ static const char *find_gap(const struct answers *answers, const struct fault *f
 bool coverage_fault_was_exercised(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
+    if (checker->timeline->command)
+        return coverage_command_met_faults(coverage);
     if (!checker->faults)
         return coverage_met(coverage, "the run had no fault");
     struct fault fault, all = {.begin_ns = checker->begin_ns, .end_ns = checker->end_ns};

@@ -50,6 +50,9 @@ coverage_condition coverage_logs_have_lines;
 /* At least one write was acknowledged. This condition is in invariants.c. */
 coverage_condition coverage_write_was_acknowledged;
 
+/* A fault had an effect while the workload's command used the cluster. This is in command.c. */
+coverage_condition coverage_command_met_faults;
+
 /* ---- conditions_minority.c ----
  * These apply to every node that was on a side without a majority. */
 

@@ -17,7 +17,8 @@
 #include "chaos/experiment/type.h"
 
 #define INSTANT_NS (100 * NS_PER_MS)
-/* Probes (chaos/workload/probe.h) send a silent node both a read and a write within this time. */
+/* Watchdogs (chaos/workload/watchdog.h) send a silent node both a read and a write within this
+ * time. */
 #define LONG_WINDOW_NS (2 * NS_PER_S)
 
 struct demand {
@@ -147,6 +148,9 @@ static bool was_asked(struct coverage *coverage, struct demand demand)
     struct sent sum = {0};
     if (coverage->checker.expectation->phase == EXPERIMENT_PHASE_BEFORE)
         return true;
+    if (coverage->workload->side == EXPERIMENT_WITH_MAJORITY)
+        return coverage_met(coverage,
+                            "with 'side: majority', nodes that were cut off were not tested");
     return check_windows(coverage, &demand, &sum) &&
            (sum.window_ns == 0 || note_sent(coverage, &sum, ""));
 }

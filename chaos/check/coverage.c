@@ -71,6 +71,7 @@ static const struct row one_leader = {{coverage_election_was_held, coverage_term
 static const struct row logs = {{coverage_logs_have_lines, coverage_fault_was_exercised}, NULL};
 static const struct row invariants = {
     {coverage_write_was_acknowledged, coverage_fault_was_exercised}, NULL};
+static const struct row command = {{coverage_command_met_faults}, NULL};
 
 #define ROW(NAME, name) [EXPECT_##NAME] = &name
 static const struct row *const rows[EXPERIMENT_EXPECTATIONS] = {EXPERIMENT_EXPECTATION_LIST(ROW)};
@@ -105,6 +106,31 @@ static bool lacks_window(const struct experiment_expectation *expectation,
             row == &availability || row == &latency);
 }
 
+/* Returns why the options of the clients take the meaning from this verdict, or NULL. A node that
+ * can't be reached looks like one that has stopped, and a node that clients have left fails no more
+ * of their operations. */
+static const char *find_blind_spot(const struct experiment_expectation *expectation,
+                                   const struct check_run *run, enum check_verdict verdict)
+{
+    const struct experiment_workload *workload = run->workload;
+    bool of_minority = expectation->side == EXPERIMENT_SIDE_MINORITY;
+    bool of_part = of_minority || expectation->side == EXPERIMENT_SIDE_NODE;
+    bool wants_silence = expectation->at_most || expectation->kind == EXPECT_MINORITY_STOPS ||
+                         expectation->kind == EXPECT_WRITES_WAIT;
+    bool shown = verdict == CHECK_FAIL && wants_silence; /* An answer is always the node's own. */
+    bool about_silence = of_minority || expectation->kind == EXPECT_MINORITY_STOPS ||
+                         expectation->kind == EXPECT_WRITES_WAIT;
+    for (size_t i = 0; of_part && expectation->at_most && i < run->timeline->count; i++)
+        about_silence |= run->timeline->periods[i].partitioned;
+    if (workload->side == EXPERIMENT_WITH_MAJORITY && about_silence && !shown)
+        return "the clients were on the majority side and could not reach the nodes that were cut "
+               "off; write 'side: all' in the workload";
+    if (workload->fails_over && of_part && !expectation->at_most && verdict == CHECK_PASS)
+        return "clients leave a node when it fails, so its share says little; remove 'failover', "
+               "or use probes";
+    return NULL;
+}
+
 enum check_verdict check_coverage(const struct experiment_expectation *expectation,
                                   const struct check_run *run, enum check_verdict verdict,
                                   char *summary, size_t size)
@@ -112,6 +138,11 @@ enum check_verdict check_coverage(const struct experiment_expectation *expectati
     static const char untested[] = "not tested";
     const struct row *row = rows[expectation->kind];
     assert(row->conditions[0]);
+    const char *blind_spot = find_blind_spot(expectation, run, verdict);
+    if (blind_spot) {
+        snprintf(summary, size, "%s: %s", untested, blind_spot);
+        return CHECK_UNKNOWN;
+    }
     bool needs_advice = verdict == CHECK_UNKNOWN && row->advice &&
                         strncmp(summary, untested, strlen(untested)) == 0;
     /* A cluster that never served cannot be blamed for not serving again. */

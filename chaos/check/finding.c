@@ -334,7 +334,8 @@ static bool survives_abort(const struct experiment_expectation *expectation)
         [EXPECT_NO_CRASH] = true,   [EXPECT_ONE_LEADER] = true, [EXPECT_LOGS] = true,
         [EXPECT_INVARIANTS] = true, [EXPECT_BEHIND] = true,     [EXPECT_BALANCES] = true,
         [EXPECT_ONCE] = true,       [EXPECT_OFFSETS] = true,    [EXPECT_UNIQUE] = true,
-        [EXPECT_ECHOES] = true,     [EXPECT_ADDS_UP] = true,    [EXPECT_SEEN] = true};
+        [EXPECT_ECHOES] = true,     [EXPECT_ADDS_UP] = true,    [EXPECT_SEEN] = true,
+        [EXPECT_COMMAND] = true};
     return kinds[expectation->kind] && expectation->phase == EXPERIMENT_PHASE_ALL;
 }
 

@@ -193,13 +193,13 @@ static bool is_part(const struct checker *checker, const struct history_operatio
            checker_reads(checker, operation) == (part == EXPERIMENT_PART_READS);
 }
 
-/* Probes are not part of the load, and their timeout is shorter, so they never lower a share. They
- * do count toward an upper bound, because an answer to a probe is an answer. */
+/* Watchdogs are not part of the load, and their timeout is shorter, so they never lower a share.
+ * They do count toward an upper bound, because an answer to a watchdog is an answer. */
 bool checker_is_in_share(const struct checker *checker, const struct history_operation *operation)
 {
     const struct experiment_expectation *expectation = checker->expectation;
-    bool probe = expectation->clients && operation->client >= expectation->clients;
-    return (!probe || expectation->at_most) && is_part(checker, operation) &&
+    bool watchdog = expectation->clients && operation->client >= expectation->clients;
+    return (!watchdog || expectation->at_most) && is_part(checker, operation) &&
            is_counted(checker, operation->node, operation->invoke_ns) &&
            is_owed(checker, operation->node, operation->invoke_ns, operation->settled_ns);
 }

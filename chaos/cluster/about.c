@@ -140,6 +140,14 @@ int cluster_go_to_client(const struct real_cluster *cluster, unsigned client, st
     return cluster->network->go_to_client(cluster, client, error);
 }
 
+size_t cluster_count_named_clients(const struct real_cluster *cluster)
+{
+    size_t clients = cluster->experiment->workload.clients;
+    if (!cluster->client_addresses)
+        return cluster->client_node_count;
+    return clients < SUBNET_CLIENT_ADDRESSES ? clients : SUBNET_CLIENT_ADDRESSES;
+}
+
 void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t *group)
 {
     json_array_append_new(group, json_string(cluster_node_name(cluster, node)));

@@ -58,6 +58,12 @@ static void suspect(struct bypass *bypass, const struct sock_diag_socket *connec
                  (struct suspect){.inode = connection->inode, .to = to, .unbound = unbound});
 }
 
+static bool has_external_clients(const struct real_cluster *cluster)
+{
+    return cluster->programs || cluster->experiment->probe_count ||
+           cluster->experiment->workload.kind == EXPERIMENT_COMMAND;
+}
+
 /* External clients do not bind to a client address, so the socket's owner decides for them. */
 static bool look_at_connection(void *context, const struct sock_diag_socket *connection)
 {
@@ -76,7 +82,7 @@ static bool look_at_connection(void *context, const struct sock_diag_socket *con
         bypass->code = accuse_direct(bypass, from, to);
         break;
     case SUBNET_UNKNOWN_SOURCE:
-        if (cluster->programs)
+        if (has_external_clients(cluster))
             suspect(bypass, connection, to, true);
         else
             bypass->code = accuse_unbound(bypass, to);

@@ -1,4 +1,4 @@
-/* Theory of operation. This file configures the client programs of `system: client`
+/* This file configures the client programs of `system: client` and of the probes
  * (chaos/driver/external). Each node has two sets of placeholder values, one for clients that reach
  * it through severd, and one for direct queries. The programs are clients and not part of the node,
  * so they run as sever's user, with its whole environment, in the experiment's directory, where
@@ -14,12 +14,17 @@
 
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/load.h"
 #include "chaos/cluster/process/log_tail.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/experiment/type.h"
 
+enum { CLIENT_SETS = 1 + EXPERIMENT_PROBES_MAX };
+
 struct cluster_clients {
+    const struct experiment_client *client;
+    struct programs *programs;   /* NULL if there is no such client */
     struct programs_node *nodes; /* one for each node, then one for each move */
     size_t node_count;
 };
@@ -35,8 +40,8 @@ static char *join(const char *a, const char *between, const char *b)
 
 /* ---- words ----------------------------------------------------------------------------------- */
 
-/* Beside the experiment's file, if it is there. */
-static char *find_program(const struct real_cluster *cluster, const char *name, struct error *error)
+char *cluster_find_client_program(const struct real_cluster *cluster, const char *name,
+                                  const char *what, struct error *error)
 {
     char *beside =
         strchr(name, '/') && name[0] != '/' ? join(cluster->file_directory, "/", name) : NULL;
@@ -44,7 +49,7 @@ static char *find_program(const struct real_cluster *cluster, const char *name, 
     char *program = process_find_program(there ? beside : name, error);
     free(beside);
     if (!program)
-        error_prefix_place(error, "cluster.client.command");
+        error_prefix_place(error, what);
     return program;
 }
 
@@ -57,7 +62,8 @@ static int expand_command(const struct real_cluster *cluster, const struct templ
                               &section->client.command, "cluster.client.command", words, error);
     if (code < 0)
         return code;
-    char *program = find_program(cluster, (*words)[0], error);
+    char *program =
+        cluster_find_client_program(cluster, (*words)[0], "cluster.client.command", error);
     if (!program)
         return -ENOENT;
     free((*words)[0]);
@@ -66,8 +72,9 @@ static int expand_command(const struct real_cluster *cluster, const struct templ
 }
 
 /* Uses sever itself as the client program, with the operations in its environment. */
-static int add_answerer(const struct real_cluster *cluster, const struct template_place *places,
-                        size_t node, char ***words, char ***environment, struct error *error)
+static int add_answerer(const struct real_cluster *cluster, const struct experiment_client *client,
+                        const struct template_place *places, size_t node, char ***words,
+                        char ***environment, struct error *error)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     char self[PATH_MAX];
@@ -80,9 +87,8 @@ static int add_answerer(const struct real_cluster *cluster, const struct templat
                                          &variables, error);
     if (code < 0)
         return code;
-    char *questions =
-        answer_encode(&section->client, variables,
-                      workload_type_of(cluster->experiment->workload.kind)->reads_lists);
+    char *questions = answer_encode(
+        client, variables, workload_type_of(cluster->experiment->workload.kind)->reads_lists);
     template_add_word(words, memory_copy_text(self));
     template_add_word(words, memory_copy_text(ANSWER_COMMAND));
     template_add_word(environment, join(ANSWER_ENVIRONMENT, "=", questions));
@@ -90,18 +96,19 @@ static int add_answerer(const struct real_cluster *cluster, const struct templat
     return 0;
 }
 
-static void add_login(char ***environment)
+void cluster_add_client_environment(char ***environment)
 {
     if (driver_user())
         template_add_word(environment, join("SEVER_USER", "=", driver_user()));
     if (driver_password())
         template_add_word(environment, join("SEVER_PASSWORD", "=", driver_password()));
+    environment_inherit(NULL, environment);
 }
 
-static int check_visible(const struct real_cluster *cluster, char *const *words,
-                         struct error *error)
+static int check_visible(const struct real_cluster *cluster, const struct experiment_client *client,
+                         char *const *words, struct error *error)
 {
-    const struct experiment_request *requests = cluster->experiment->cluster.client.requests;
+    const struct experiment_request *requests = client->requests;
     int code = cluster_check_visible(cluster, words[0], error);
     for (size_t i = 1; code == 0 && words[i]; i++)
         code = cluster_check_words_visible(cluster, words[i], error);
@@ -113,23 +120,22 @@ static int check_visible(const struct real_cluster *cluster, char *const *words,
 }
 
 /* places: where this node is, for who runs there. */
-static int prepare_place(const struct real_cluster *cluster, const struct template_place *places,
-                         size_t node, const char *log_path, struct programs_place *place,
-                         struct error *error)
+static int prepare_place(const struct real_cluster *cluster, const struct experiment_client *client,
+                         const struct template_place *places, size_t node, const char *log_path,
+                         struct programs_place *place, struct error *error)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     char own[PATH_MAX], **words = NULL, **environment = NULL;
     int code = template_expand_pairs(section, places, node, cluster->nodes[node].directory,
-                                     section->client.environment, section->client.environment_count,
+                                     client->environment, client->environment_count,
                                      "cluster.client.environment", &environment, error);
     if (code == 0)
-        code = section->client.command.count
+        code = client->command.count
                    ? expand_command(cluster, places, node, &words, error)
-                   : add_answerer(cluster, places, node, &words, &environment, error);
+                   : add_answerer(cluster, client, places, node, &words, &environment, error);
     if (code == 0)
-        code = check_visible(cluster, words, error);
-    add_login(&environment);
-    environment_inherit(NULL, &environment);
+        code = check_visible(cluster, client, words, error);
+    cluster_add_client_environment(&environment);
     *place = (struct programs_place){
         .arguments = words,
         .environment = environment,
@@ -142,8 +148,8 @@ static int prepare_place(const struct real_cluster *cluster, const struct templa
 
 /* ---- all of them ----------------------------------------------------------------------------- */
 
-static int prepare_node(struct real_cluster *cluster, size_t i, struct programs_node *node,
-                        struct error *error)
+static int prepare_node(struct real_cluster *cluster, const struct experiment_client *client,
+                        size_t i, struct programs_node *node, struct error *error)
 {
     struct template_place *places =
         memory_copy(cluster->places, cluster->node_count, sizeof(cluster->places[0]));
@@ -154,51 +160,73 @@ static int prepare_node(struct real_cluster *cluster, size_t i, struct programs_
     node->network = site ? site->network : 0;
     node->home = cluster->nodes[i].home;
     node->since_ns = &cluster->nodes[i].since_ns;
-    int code = prepare_place(cluster, places, i, text_get(&path), &node->inside, error);
+    int code = prepare_place(cluster, client, places, i, text_get(&path), &node->inside, error);
     memcpy(places[i].own, places[i].seen, sizeof(places[i].own));
     if (code == 0)
-        code = prepare_place(cluster, places, i, text_get(&path), &node->outside, error);
+        code = prepare_place(cluster, client, places, i, text_get(&path), &node->outside, error);
     text_free(&path);
     free(places);
     return code;
 }
 
-int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
+static int prepare_programs(struct real_cluster *cluster, const struct experiment_client *client,
+                            struct cluster_clients *clients, struct error *error)
 {
-    const struct experiment_cluster *section = &cluster->experiment->cluster;
     int code = 0;
-    if (section->system != EXPERIMENT_CLIENT)
-        return 0;
-    cluster->clients = memory_allocate_zeroed(1, sizeof(*cluster->clients));
-    cluster->clients->node_count = cluster->node_count;
+    clients->client = client;
+    clients->node_count = cluster->node_count;
     /* An adopted node needs another entry after each restart, and a step can restart every node. */
     const struct experiment *experiment = cluster->experiment;
     size_t steps = experiment->nemesis.is_random ? EXPERIMENT_STEPS_MAX : experiment->step_count;
     size_t entries = cluster->node_count * (cluster->adopted ? 1 + steps : 1);
-    cluster->clients->nodes = memory_allocate_zeroed(entries, sizeof(cluster->clients->nodes[0]));
+    clients->nodes = memory_allocate_zeroed(entries, sizeof(clients->nodes[0]));
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
-        code = prepare_node(cluster, i, &cluster->clients->nodes[i], error);
+        code = prepare_node(cluster, client, i, &clients->nodes[i], error);
     if (code < 0)
         return code;
-    const struct programs_setup setup = {.cluster = section,
-                                         .nodes = cluster->clients->nodes,
+    const struct programs_setup setup = {.cluster = &experiment->cluster,
+                                         .client = client,
+                                         .nodes = clients->nodes,
                                          .client_homes = cluster->client_homes,
                                          .client_home_count = cluster->client_node_count};
-    cluster->programs = programs_create(&setup);
+    clients->programs = programs_create(&setup);
     return 0;
+}
+
+int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
+{
+    const struct experiment *experiment = cluster->experiment;
+    int code = 0;
+    cluster->clients = memory_allocate_zeroed(CLIENT_SETS, sizeof(*cluster->clients));
+    if (experiment->cluster.system == EXPERIMENT_CLIENT)
+        code = prepare_programs(cluster, &experiment->cluster.client, cluster->clients, error);
+    cluster->programs = cluster->clients->programs;
+    for (size_t i = 0; code == 0 && i < experiment->probe_count; i++)
+        code = prepare_programs(cluster, &experiment->probes[i].client, &cluster->clients[1 + i],
+                                error);
+    return code;
+}
+
+struct programs *cluster_probe_programs(const struct real_cluster *cluster, size_t probe)
+{
+    return cluster->clients[1 + probe].programs;
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
                          struct error *error)
 {
-    if (!cluster->programs)
-        return 0;
-    struct programs_node *now = &cluster->clients->nodes[cluster->clients->node_count++];
-    int code = prepare_node(cluster, node, now, error);
-    now->network = network;
-    if (code == 0)
-        programs_move(cluster->programs, node, now);
-    return code;
+    for (size_t i = 0; cluster->clients && i < CLIENT_SETS; i++) {
+        struct cluster_clients *clients = &cluster->clients[i];
+        if (!clients->programs)
+            continue;
+        struct programs_node *now = &clients->nodes[clients->node_count++];
+        int code = prepare_node(cluster, clients->client, node, now, error);
+        if (code < 0)
+            return code;
+        now->network = network;
+        programs_move(clients->programs, node, now);
+    }
+    return 0;
 }
 
 void cluster_append_client_words(const struct real_cluster *cluster, struct text *out)
@@ -223,14 +251,17 @@ static void free_place(struct programs_place *place)
 
 void cluster_clients_free(struct real_cluster *cluster)
 {
-    programs_free(cluster->programs);
+    process_kill(&cluster->load);
     cluster->programs = NULL;
-    for (size_t i = 0; cluster->clients && i < cluster->clients->node_count; i++) {
-        free_place(&cluster->clients->nodes[i].inside);
-        free_place(&cluster->clients->nodes[i].outside);
+    for (size_t k = 0; cluster->clients && k < CLIENT_SETS; k++) {
+        struct cluster_clients *clients = &cluster->clients[k];
+        programs_free(clients->programs);
+        for (size_t i = 0; i < clients->node_count; i++) {
+            free_place(&clients->nodes[i].inside);
+            free_place(&clients->nodes[i].outside);
+        }
+        free(clients->nodes);
     }
-    if (cluster->clients)
-        free(cluster->clients->nodes);
     free(cluster->clients);
     cluster->clients = NULL;
 }

@@ -78,6 +78,14 @@ const char *cluster_token(const struct real_cluster *cluster)
     return cluster->token;
 }
 
+/* A socket filter drops a SYN without recording its sender. A cut that meets only the new
+ * connections of clients would then show no effect, so routes have to hold them instead. */
+static bool needs_stalls(const struct experiment *experiment)
+{
+    return experiment->cluster.network == EXPERIMENT_ROUTES &&
+           experiment->workload.side == EXPERIMENT_WITH_MAJORITY;
+}
+
 static int start_severd(struct real_cluster *cluster, unsigned port, struct error *error)
 {
     struct text listen = {0}, log = {0}, pages = {0};
@@ -99,6 +107,7 @@ static int start_severd(struct real_cluster *cluster, unsigned port, struct erro
         code =
             error_set_at(error, -errno, text_get(&pages), "can't be created: %s", strerror(errno));
     if (code == 0) {
+        char flag[] = "--stall-only", *stall_only = needs_stalls(cluster->experiment) ? flag : NULL;
         char *arguments[] = {program,
                              (char[]){"--listen"},
                              listen.data,
@@ -107,7 +116,8 @@ static int start_severd(struct real_cluster *cluster, unsigned port, struct erro
                              (char[]){"--die-with-parent"},
                              (char[]){"--run-dir"},
                              pages.data,
-                             port ? on_port : NULL,
+                             port ? on_port : stall_only,
+                             port ? stall_only : NULL,
                              NULL};
         struct process_setup setup = {.arguments = arguments,
                                       .environment = environ,

@@ -65,7 +65,7 @@ static bool leads(void *context, size_t node, uint64_t *term)
 
 static bool responds(void *context, size_t node)
 {
-    return cluster_node_answers(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
+    return cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
 }
 
 static bool poll_exit(void *context, struct cluster_exit *exit)

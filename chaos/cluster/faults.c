@@ -69,29 +69,30 @@ static int require_silence(const struct real_cluster *cluster, size_t i, bool se
         cluster->programs ? "has its ports open" : "answers PING");
 }
 
-static void *run_probe(void *context)
+static void *test_silence(void *context)
 {
-    struct cluster_probe *probe = context;
-    probe->serves = still_serves(probe->cluster, probe->node);
-    atomic_store(&probe->done, true);
+    struct cluster_silence_test *test = context;
+    test->serves = still_serves(test->cluster, test->node);
+    atomic_store(&test->done, true);
     return NULL;
 }
 
-void cluster_end_probe(struct cluster_node *node)
+void cluster_end_silence_test(struct cluster_node *node)
 {
-    if (node->probe.cluster)
-        pthread_join(node->probe.thread, NULL);
-    node->probe.cluster = NULL;
+    if (node->silence_test.cluster)
+        pthread_join(node->silence_test.thread, NULL);
+    node->silence_test.cluster = NULL;
 }
 
-static int start_probe(struct real_cluster *cluster, size_t i, struct error *error)
+static int start_silence_test(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    struct cluster_probe *probe = &cluster->nodes[i].probe;
-    *probe = (struct cluster_probe){.cluster = cluster, .node = i, .paused_ns = monotonic_now_ns()};
-    int code = pthread_create(&probe->thread, NULL, run_probe, probe);
+    struct cluster_silence_test *test = &cluster->nodes[i].silence_test;
+    *test = (struct cluster_silence_test){
+        .cluster = cluster, .node = i, .paused_ns = monotonic_now_ns()};
+    int code = pthread_create(&test->thread, NULL, test_silence, test);
     if (code == 0)
         return 0;
-    probe->cluster = NULL;
+    test->cluster = NULL;
     return error_set(error, -EIO, "can't start a thread: %s", strerror(code));
 }
 
@@ -132,10 +133,10 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
         return code < 0 ? code
                         : require_silence(cluster, i, still_serves(cluster, i), "stopped", error);
     }
-    if (!node->probe.cluster)
+    if (!node->silence_test.cluster)
         code = cluster->network->nodes->complete(cluster, i, step->action, error);
-    if (code == 0 && step->action == EXPERIMENT_PAUSE && !node->probe.cluster)
-        code = start_probe(cluster, i, error);
+    if (code == 0 && step->action == EXPERIMENT_PAUSE && !node->silence_test.cluster)
+        code = start_silence_test(cluster, i, error);
     if (code < 0)
         return code;
     text_append(&outcome->evidence, "%s", node->evidence);
@@ -143,11 +144,11 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
         return require_silence(cluster, i, still_serves(cluster, i), "killed", error);
     if (step->action != EXPERIMENT_PAUSE)
         return 0;
-    if (!atomic_load(&node->probe.done))
+    if (!atomic_load(&node->silence_test.done))
         return -EAGAIN;
-    cluster_end_probe(node);
-    outcome->effect_ns = node->probe.paused_ns;
-    return require_silence(cluster, i, node->probe.serves, "stopped", error);
+    cluster_end_silence_test(node);
+    outcome->effect_ns = node->silence_test.paused_ns;
+    return require_silence(cluster, i, node->silence_test.serves, "stopped", error);
 }
 
 int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size)

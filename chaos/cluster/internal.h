@@ -35,7 +35,7 @@ struct cluster_site {
 
 /* A thread that tests whether a paused node is silent. That takes 100 ms, in which the timeline
  * must go on. */
-struct cluster_probe {
+struct cluster_silence_test {
     struct real_cluster *cluster; /* NULL: there is no thread */
     size_t node;
     pthread_t thread;
@@ -45,7 +45,7 @@ struct cluster_probe {
 };
 
 struct cluster_node {
-    struct cluster_probe probe;
+    struct cluster_silence_test silence_test;
     bool dying; /* It was running when it was sent SIGKILL, and has not been awaited yet. */
     struct process process;
     struct cluster_also *also;
@@ -101,7 +101,8 @@ struct real_cluster {
     struct cluster_command *commands; /* those that `run` steps have started, the latest first */
     struct template_place *places;    /* per node */
     struct address *public_addresses; /* per node */
-    struct cluster_clients *clients;  /* of system: client */
+    struct cluster_clients *clients;  /* those of system: client, and then those of each probe */
+    struct process load;              /* the workload's command */
     struct programs *programs;        /* theirs */
     struct address
         *client_addresses; /* per client; NULL: they are where cluster_go_to_client goes */
@@ -110,7 +111,7 @@ struct real_cluster {
 /* Sets its directory and log_path. */
 int cluster_make_directories(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_set_state(struct cluster_node *node, enum cluster_node_state state);
-void cluster_end_probe(struct cluster_node *node);
+void cluster_end_silence_test(struct cluster_node *node);
 void cluster_free_nodes(struct real_cluster *cluster);
 /* Its command, and what runs beside that. */
 int cluster_start_node(struct real_cluster *cluster, size_t node, struct error *error);
@@ -127,6 +128,10 @@ bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t 
 /* Whether the sockets that listened on the workload's port there at the last call are all closed,
  * also if others listen now. No connection is made. */
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
+/* Works like cluster_node_answers. A node without a system serves once one of its ports is open. */
+bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* Returns the number of clients that severd knows as "client-1" and so on. */
+size_t cluster_count_named_clients(const struct real_cluster *cluster);
 /* The port number that the workload uses. */
 uint16_t cluster_workload_port(const struct experiment *experiment);
 
@@ -147,6 +152,11 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error);
 /* The node has another place, in this network namespace. Nothing before they are prepared. */
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
                          struct error *error);
+/* Finds a program beside the experiment's file or in PATH. `what` is the place of an error. */
+char *cluster_find_client_program(const struct real_cluster *cluster, const char *name,
+                                  const char *what, struct error *error);
+/* Adds SEVER_USER and SEVER_PASSWORD if sever was given them, and sever's own environment. */
+void cluster_add_client_environment(char ***environment);
 void cluster_clients_free(struct real_cluster *cluster);
 
 /* launch.c: what is written and run before a node's processes start, and what runs beside its

@@ -87,8 +87,12 @@ static int fill_ruleset(const struct real_cluster *cluster, struct ruleset *rule
         snprintf(node.addresses[0], sizeof(node.addresses[0]), "%s", cluster->places[i].own);
         ruleset_add_node(ruleset, &node);
     }
-    for (size_t i = 0; i < experiment->workload.clients && i < SUBNET_CLIENT_ADDRESSES; i++) {
+    size_t clients = cluster_count_named_clients(cluster);
+    for (size_t i = 0; i < clients; i++) {
         struct ruleset_node node = {.kind = RULESET_NODE_CLIENT, .address_count = 1};
+        /* A program that chooses no source address has this one, and counts as the last client. */
+        if (i + 1 == clients && experiment->workload.side != EXPERIMENT_WITH_NODE)
+            snprintf(node.addresses[node.address_count++], sizeof(node.addresses[0]), "127.0.0.1");
         snprintf(node.name, sizeof(node.name), "client-%zu", i + 1);
         snprintf(node.addresses[0], sizeof(node.addresses[0]), "%s",
                  subnet_client(&cluster->subnet, i, host));
@@ -153,6 +157,10 @@ static const char *unavailable(const struct real_cluster *cluster,
     json_t *loss = json_object_get(json_object_get(cluster->status, "mechanisms"), "loss");
     if (fault->type != RULESET_LOSS || json_is_true(json_object_get(loss, "tcp")))
         return NULL;
+    if (cluster->experiment->workload.side == EXPERIMENT_WITH_MAJORITY)
+        return "routes can't lose packets while clients are on the majority side; use network: "
+               "lab, "
+               "or side: all in the workload";
     return "routes carry TCP streams, and severd is not permitted to filter its sockets (see "
            "severctl doctor); use delay, rate or cut, or network: lab";
 }

@@ -147,7 +147,7 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
 void cluster_free_nodes(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++)
-        cluster_end_probe(&cluster->nodes[i]);
+        cluster_end_silence_test(&cluster->nodes[i]);
     commands_free(cluster);
     cluster_clients_free(cluster);
     for (size_t i = 0; i < cluster->node_count; i++) {

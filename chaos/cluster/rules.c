@@ -3,6 +3,7 @@
 #include "chaos/cluster/rules.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
@@ -60,6 +61,17 @@ static json_t *list_names(const struct real_cluster *cluster, const struct clust
     return names;
 }
 
+static void cut_clients_from(const struct real_cluster *cluster, const char *node,
+                             struct ruleset_partition *partition)
+{
+    for (size_t i = 0; i < cluster_count_named_clients(cluster); i++) {
+        char client[RULESET_NAME_MAX];
+        snprintf(client, sizeof(client), "client-%zu", i + 1);
+        ruleset_partition_add_link(partition, client, node);
+        ruleset_partition_add_link(partition, node, client);
+    }
+}
+
 /* Adds the links of the nodes' clients to a partition. */
 static void expand_partition(const struct real_cluster *cluster, struct cluster_rule *rule)
 {
@@ -74,6 +86,9 @@ static void expand_partition(const struct real_cluster *cluster, struct cluster_
         json_decref(from);
         json_decref(to);
     }
+    for (size_t node = 0; node < cluster->node_count; node++)
+        if (rule->unreachable >> node & 1)
+            cut_clients_from(cluster, cluster_node_name(cluster, node), &rule->partition);
 }
 
 static void add_counters(struct cluster_rule *rule)

@@ -124,23 +124,51 @@ static bool says(struct real_cluster *cluster, size_t node, const char *line)
     return result;
 }
 
+static bool lacks_system(const struct real_cluster *cluster)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    return section->system == EXPERIMENT_CLIENT && !section->speaks;
+}
+
+/* The nodes may run different programs, so each needs only one of the cluster's ports. */
+bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
+    bool open = false;
+    if (!lacks_system(cluster))
+        return cluster_node_answers(cluster, node, timeout_ns);
+    if (cluster_go_to_node(cluster, node, NULL) < 0)
+        return false;
+    for (size_t i = 0; !open && i < section->port_count; i++) {
+        struct address target = *cluster_private_address(cluster, node);
+        struct resp_connection connection;
+        resp_init(&connection);
+        address_set_port(&target, section->ports[i].port);
+        open = resp_connect(&connection, &target, NULL, deadline_ns, cluster->abort_fd, NULL) == 0;
+        resp_close(&connection);
+    }
+    return open;
+}
+
 static bool reports_ready(const struct real_cluster *cluster)
 {
-    return system_type_of(cluster->experiment->cluster.system)->reports_ready;
+    return system_type_of(cluster->experiment->cluster.system)->reports_ready &&
+           !lacks_system(cluster);
 }
 
 static bool is_ready(struct real_cluster *cluster, size_t node)
 {
     return reports_ready(cluster) ? says(cluster, node, "ready:1")
-                                  : cluster_node_answers(cluster, node, ASK_TIMEOUT_NS);
+                                  : cluster_node_serves(cluster, node, ASK_TIMEOUT_NS);
 }
 
 /* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
 static bool is_client_blind(const struct real_cluster *cluster)
 {
     const bool *answers = cluster->programs ? programs_client(cluster->programs)->answers : NULL;
-    return answers && !answers[EXPERIMENT_REQUEST_READY] && !answers[EXPERIMENT_REQUEST_READ] &&
-           !answers[EXPERIMENT_REQUEST_FINAL];
+    return answers && !lacks_system(cluster) && !answers[EXPERIMENT_REQUEST_READY] &&
+           !answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL];
 }
 
 static bool somebody_leads(struct real_cluster *cluster)
@@ -177,6 +205,8 @@ static int blame_node(struct real_cluster *cluster, size_t i, struct error *erro
     int code = cluster_query_info(cluster, i, ASK_TIMEOUT_NS, &info);
     if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
         text_append(&why, "is not ready: it answers %s", waiting);
+    else if (lacks_system(cluster))
+        text_append(&why, "has opened none of its ports");
     else if (!reports_ready(cluster))
         text_append(&why, "does not answer PING");
     else if (code < 0)
@@ -206,14 +236,14 @@ static int blame_node(struct real_cluster *cluster, size_t i, struct error *erro
 static bool starts_by_port(const struct real_cluster *cluster)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
-    return section->port_count > 0 &&
+    return section->port_count > 0 && !lacks_system(cluster) &&
            (!section->speaks || system_type_of(section->system)->answers_by_program);
 }
 
 static bool has_started(struct real_cluster *cluster, size_t node)
 {
     return starts_by_port(cluster) ? cluster_ports_are_open(cluster, node, ASK_TIMEOUT_NS)
-                                   : cluster_node_answers(cluster, node, ASK_TIMEOUT_NS);
+                                   : cluster_node_serves(cluster, node, ASK_TIMEOUT_NS);
 }
 
 static int blame_ports(const struct real_cluster *cluster, size_t node, struct error *error)

@@ -35,7 +35,8 @@ static void *open_client(const struct driver_place *place)
         .abort_fd = place->abort_fd,
     };
     if (place->client)
-        self->program = programs_enter(place->programs, place->client - 1, &self->error);
+        self->program =
+            programs_enter(place->programs, place->client - 1, place->node, &self->error);
     return self;
 }
 
@@ -327,6 +328,8 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
             return code == -ECANCELED ? code : 0;
     }
     const struct workload_type *type = workload_type_of(self->place.workload->kind);
+    if (!workload_has_clients(self->place.workload))
+        return 1; /* A command or a probe does not need an empty cluster. */
     if (type->transactions)
         return check_keys(self, node, deadline_ns, error);
     if (type->reads_final)
@@ -358,4 +361,29 @@ const struct driver driver_client = {
     .prepare = prepare,
     .read_set = read_set,
     .patience_ns = 15 * NS_PER_S,
+};
+
+/* A probe changes nothing, so every result but a success is a definite failure. */
+static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    struct error error;
+    json_t *answer = NULL;
+    bool sent = false;
+    int code = ask_program(client, json_pack("{s:s}", "type", "ready"), deadline_ns, &answer, &sent,
+                           &error);
+    const char *type = json_string_value(json_object_get(answer, "type"));
+    const char *text = json_string_value(json_object_get(answer, "text"));
+    const char *reason = code < 0 ? error.message : text && *text ? text : "no output";
+    operation->outcome = type && strcmp(type, "ready_ok") == 0 ? HISTORY_OK : HISTORY_FAIL;
+    if (operation->outcome == HISTORY_FAIL)
+        driver_set_reason(operation, reason, strlen(reason));
+    json_decref(answer);
+    return code;
+}
+
+const struct driver driver_probe = {
+    .open = open_client,
+    .close = close_client,
+    .await = await,
+    .operate = send_probe,
 };

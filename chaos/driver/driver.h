@@ -85,6 +85,8 @@ const struct driver *driver_of(enum experiment_system system);
 #define DRIVER(NAME, name) driver_##name
 extern const struct driver EXPERIMENT_SYSTEM_LIST(DRIVER);
 #undef DRIVER
+/* Sends the request of a probe, which is `ready` to the programs of its place. */
+extern const struct driver driver_probe;
 
 /* Takes SEVER_USER and SEVER_PASSWORD out of the environment, before anything is started that would
  * inherit them. Call first of all, with one thread. */

@@ -32,7 +32,7 @@
 
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
-#include "chaos/workload/probe.h"
+#include "chaos/workload/watchdog.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
@@ -44,9 +44,10 @@ struct client_thread {
     void *connection;             /* the driver's client */
     const struct address *target; /* of that */
     struct history history;
-    size_t node;
+    _Atomic size_t node;
+    bool has_failed;                          /* Its last operation was not answered. */
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
-    /* For the node's prober: since when it has been busy (0: it is idle), and how long its latest
+    /* For the node's watchdog: since when it has been busy (0: it is idle), and how long its latest
      * answer took. */
     _Atomic uint64_t busy_since_ns, latency_ns;
     pthread_t thread;
@@ -58,7 +59,7 @@ struct workload {
     struct workload_setup setup;
     const struct driver *driver;
     struct experiment_workload parameters;
-    struct client_thread *clients; /* followed by the probers */
+    struct client_thread *clients; /* followed by the watchdogs */
     size_t count, started;
     uint64_t start_ns; /* set when gate_open is */
     int there_fd;      /* one more for each client that could operate, or never will */
@@ -74,15 +75,16 @@ struct workload {
     struct workload_counts *counts;
 };
 
-static bool is_prober(const struct client_thread *self)
+static bool is_watchdog(const struct client_thread *self)
 {
     return self->client.index >= self->workload->parameters.clients;
 }
 
-/* The client whose address and network it uses. A prober uses those of its node's first client. */
+/* The client whose address and network it uses. A watchdog uses those of its node's first
+ * client. */
 static unsigned place_of(const struct client_thread *self)
 {
-    return is_prober(self) ? (unsigned)self->node : self->client.index;
+    return is_watchdog(self) ? (unsigned)self->node : self->client.index;
 }
 
 /* operation: NULL if it was not sent. */
@@ -171,12 +173,28 @@ static void follow_node(struct client_thread *self)
     open_connection(self);
 }
 
+/* The time that a client's program takes to start for the next node is part of the failover. */
+static void fail_over(struct client_thread *self)
+{
+    const struct workload *workload = self->workload;
+    struct error error = {0};
+    if (!self->has_failed || !workload->parameters.fails_over || is_watchdog(self))
+        return;
+    self->has_failed = false;
+    self->node = (self->node + 1) % workload->setup.node_count;
+    follow_node(self);
+    if (workload->driver->await)
+        workload->driver->await(self->connection,
+                                monotonic_now_ns() + workload->setup.start_within_ns, &error);
+}
+
 static enum attempt_result operate(struct client_thread *self, uint32_t *process,
                                    struct workload_attempt *attempt, uint64_t timeout_ns)
 {
     struct workload *workload = self->workload;
     struct history_operation operation = {.process = *process, .client = self->client.index};
     unsigned key = 0;
+    fail_over(self);
     follow_node(self);
     (attempt->number > 1 ? workload_choose_again
                          : workload_choose)(&self->client, &workload->parameters, &operation, &key);
@@ -198,7 +216,8 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
         return ATTEMPT_DONE; /* We gave it up before it did anything. */
     history_add(&self->history, &operation);
     count(workload, self->node, &operation);
-    if (operation.outcome != HISTORY_OK && operation.outcome != HISTORY_MISMATCH)
+    self->has_failed = operation.outcome != HISTORY_OK && operation.outcome != HISTORY_MISMATCH;
+    if (self->has_failed)
         return ATTEMPT_FAILED;
     atomic_store(&self->latency_ns, operation.settled_ns - operation.invoke_ns);
     return ATTEMPT_DONE;
@@ -298,20 +317,22 @@ static void send_load(struct client_thread *self)
     }
 }
 
-static void send_probes(struct client_thread *self)
+static void watch_node(struct client_thread *self)
 {
     struct workload *workload = self->workload;
-    struct probe probe =
-        probe_begin(&workload->parameters, workload->setup.node_count, self->client.index);
+    struct watchdog watchdog =
+        watchdog_begin(&workload->parameters, workload->setup.node_count, self->client.index);
     uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
-    while (wait_until(workload, monotonic_now_ns() + PROBE_INTERVAL_NS)) {
-        struct probe_view view = {0};
-        for (size_t i = self->node; i < probe_watched(&workload->parameters, self->node);
-             i += workload->setup.node_count)
-            probe_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
-                           atomic_load(&workload->clients[i].latency_ns));
-        uint64_t timeout_ns = probe_plan(&probe, &view, &workload->parameters, workload->start_ns,
-                                         monotonic_now_ns(), &self->client);
+    while (wait_until(workload, monotonic_now_ns() + WATCHDOG_INTERVAL_NS)) {
+        struct watchdog_view view = {0};
+        size_t step = workload->parameters.fails_over ? 1 : workload->setup.node_count;
+        for (size_t i = self->node % step; i < watchdog_watched(&workload->parameters, self->node);
+             i += step)
+            if (workload->clients[i].node == self->node)
+                watchdog_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
+                                  atomic_load(&workload->clients[i].latency_ns));
+        uint64_t timeout_ns = watchdog_plan(&watchdog, &view, &workload->parameters,
+                                            workload->start_ns, monotonic_now_ns(), &self->client);
         if (timeout_ns == 0)
             continue;
         if (process == UINT32_MAX)
@@ -319,17 +340,21 @@ static void send_probes(struct client_thread *self)
         struct workload_attempt attempt = {.number = 1};
         enum attempt_result result = operate(self, &process, &attempt, timeout_ns);
         if (result != ATTEMPT_NOT_SENT)
-            probe_note(&probe, &self->client, result == ATTEMPT_DONE, attempt.ended_ns);
+            watchdog_note(&watchdog, &self->client, result == ATTEMPT_DONE, attempt.ended_ns);
     }
 }
 
 static void *client_main(void *context)
 {
     struct client_thread *self = context;
+    if (self->workload->parameters.skipped_nodes >> self->node & 1) {
+        eventfd_write(self->workload->there_fd, 1);
+        return NULL;
+    }
     open_connection(self);
     wait_at_gate(self);
-    if (is_prober(self))
-        send_probes(self);
+    if (is_watchdog(self))
+        watch_node(self);
     else
         send_load(self);
     self->workload->driver->close(self->connection);
@@ -363,7 +388,8 @@ static struct workload *create(const struct workload_setup *setup)
 {
     struct workload *workload = memory_allocate_zeroed(1, sizeof(*workload));
     workload->setup = *setup;
-    workload->driver = driver_of(setup->system);
+    workload->driver =
+        setup->workload->kind == EXPERIMENT_PROBES ? &driver_probe : driver_of(setup->system);
     workload->parameters = *setup->workload;
     workload->setup.workload = &workload->parameters;
     workload->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -373,7 +399,7 @@ static struct workload *create(const struct workload_setup *setup)
     pthread_mutex_init(&workload->lock, NULL);
     workload->counts = memory_allocate_zeroed(setup->node_count, sizeof(*workload->counts));
     workload->count =
-        workload->parameters.clients + probe_count(&workload->parameters, setup->node_count);
+        workload->parameters.clients + watchdog_count(&workload->parameters, setup->node_count);
     workload->clients = memory_allocate_zeroed(workload->count, sizeof(*workload->clients));
     atomic_init(&workload->stopped_ns, UINT64_MAX);
     atomic_init(&workload->next_process, workload->parameters.clients);
@@ -476,11 +502,17 @@ void workload_read_counts(struct workload *workload, struct workload_counts *cou
     pthread_mutex_unlock(&workload->lock);
 }
 
-void workload_stop(struct workload *workload, bool abandon, struct history *history)
+void workload_end_schedule(struct workload *workload)
 {
-    atomic_store(&workload->stopped_ns, monotonic_now_ns());
+    if (!atomic_load(&workload->stopping))
+        atomic_store(&workload->stopped_ns, monotonic_now_ns());
     atomic_store(&workload->stopping, true);
     raise_flag(workload->stop_fd);
+}
+
+void workload_stop(struct workload *workload, bool abandon, struct history *history)
+{
+    workload_end_schedule(workload);
     if (abandon)
         raise_flag(workload->abort_fd);
     if (!workload->gate_open)

@@ -4,7 +4,8 @@
  * Client k (from 0) connects only to node k mod nodes, through severd and from its own address, and
  * has one operation in flight. The function and key of its n-th operation depend only on the seed
  * and the client. The cluster determines when it runs, what it finds and how often it is retried.
- * While all clients of a node hang, one more thread probes the node (chaos/workload/probe.h). */
+ * While all clients of a node hang, one more thread watches the node (chaos/workload/watchdog.h).
+ * With `failover`, a client turns to the next node after each failure. */
 #ifndef SEVER_CHAOS_DRIVER_THREADS_H
 #define SEVER_CHAOS_DRIVER_THREADS_H
 
@@ -57,6 +58,8 @@ int workload_start(const struct workload_setup *setup, struct workload **workloa
                    uint64_t *start_ns, struct error *error);
 /* Any thread. counts: node_count entries. */
 void workload_read_counts(struct workload *workload, struct workload_counts *counts);
+/* Lets no further operation begin, and does not wait. workload_stop must follow. */
+void workload_end_schedule(struct workload *workload);
 /* No new operations; those in flight end or time out. abandon: they are given up at once. Joins
  * the threads and hands over the history, sorted; the caller frees it. The workload is freed. */
 void workload_stop(struct workload *workload, bool abandon, struct history *history);

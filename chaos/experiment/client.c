@@ -195,9 +195,7 @@ enum { METHODS = sizeof(methods) / sizeof(methods[0]) };
 static int read_http(const struct reader *reader, const struct document_node *node,
                      const char *const *more, struct experiment_request *request)
 {
-    static const char *const keys[METHODS + 2] = {"get",   "put",  "post",   "delete",
-                                                  "patch", "body", "headers"};
-    int result = reader_check_map(reader, node, "an HTTP request", keys, METHODS + 2, 0);
+    int result = 0;
     for (size_t i = 0; i < METHODS && !result; i++) {
         const struct document_node *url = document_get(node, methods[i]);
         if (url && request->method)
@@ -220,6 +218,22 @@ static int read_http(const struct reader *reader, const struct document_node *no
     return !result && headers ? read_pairs(reader, headers, "headers", HEADERS_MAX, more,
                                            &request->headers, &request->header_count)
                               : result;
+}
+
+static int check_http_keys(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const keys[METHODS + 2] = {"get",   "put",  "post",   "delete",
+                                                  "patch", "body", "headers"};
+    return reader_check_map(reader, node, "an HTTP request", keys, METHODS + 2, 0);
+}
+
+int reader_read_request(const struct reader *reader, const struct document_node *node,
+                        struct experiment_request *request)
+{
+    const char *const *none = variables[EXPERIMENT_REQUEST_READY];
+    return node->kind == DOCUMENT_MAP
+               ? read_http(reader, node, none, request)
+               : read_template(reader, node, "a shell command", none, &request->command);
 }
 
 int reader_check_regex(const struct reader *reader, const struct document_node *node,
@@ -297,10 +311,10 @@ static int read_requests(const struct reader *reader, const struct document_node
         if (i == EXPERIMENT_REQUEST_TXN)
             return reader_refuse(reader, part,
                                  "transactions need a client program: give the client a 'command'");
-        if (part->kind == DOCUMENT_MAP)
-            result = read_http(reader, part, variables[i], request);
-        else
+        if (part->kind != DOCUMENT_MAP)
             result = read_template(reader, part, request_names[i], variables[i], &request->command);
+        else if ((result = check_http_keys(reader, part)) == 0)
+            result = read_http(reader, part, variables[i], request);
         if (!result && request->command)
             result = check_names(reader, part, variables[i]);
         if (!result)
@@ -319,7 +333,7 @@ int reader_read_client(const struct reader *reader, const struct document_node *
 {
     const struct document_node *node = document_get(cluster, "client");
     struct experiment_cluster *here = &reader->experiment->cluster;
-    if (!node && here->system != EXPERIMENT_CLIENT)
+    if (!node && (here->system != EXPERIMENT_CLIENT || !here->speaks))
         return 0;
     if (!node)
         return reader_refuse(reader, document_get(cluster, "system"),

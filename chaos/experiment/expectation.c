@@ -84,7 +84,7 @@ static int take_within(struct sentence *sentence, struct experiment_expectation 
                                     : refuse(sentence, "'within' and a duration");
 }
 
-/* "of reads" or "of writes", when it is there. */
+/* Takes "of reads", "of writes" or "of probes", if one of them is there. */
 static void take_part(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     size_t begin = sentence->next;
@@ -93,6 +93,8 @@ static void take_part(struct sentence *sentence, struct experiment_expectation *
         expectation->part = EXPERIMENT_PART_READS;
     else if (of && take(sentence, "writes"))
         expectation->part = EXPERIMENT_PART_WRITES;
+    else if (of && sentence->reader->experiment->probe_count && take(sentence, "probes"))
+        expectation->of_probes = true;
     else
         sentence->next = begin;
 }
@@ -314,9 +316,17 @@ static const struct expectation_type shuts_down = {
     .take = take_minority,
 };
 
+static int take_recovers(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    expectation->of_probes = strcmp(sentence->words[0], "probes") == 0;
+    if (expectation->of_probes && !take(sentence, "recover"))
+        return refuse(sentence, "'recover within' and a duration");
+    return take_within(sentence, expectation);
+}
+
 static const struct expectation_type recovers = {
-    .beginnings = {{"recovers", " within 5s"}},
-    .take = take_within,
+    .beginnings = {{"recovers", " within 5s"}, {"probes", " recover within 5s"}},
+    .take = take_recovers,
 };
 
 static const struct expectation_type availability = {
@@ -479,6 +489,13 @@ static const struct expectation_type invariants = {
     .take = take_invariants,
 };
 
+static const struct expectation_type command = {
+    .beginnings = {{"command", " succeeds"}},
+    .only = "this expectation applies only to a workload with a 'command'",
+    .workloads = {[EXPERIMENT_COMMAND] = true},
+    .whole = true,
+};
+
 #define ROW(NAME, name) [EXPECT_##NAME] = &name
 static const struct expectation_type *const types[EXPERIMENT_EXPECTATIONS] = {
     EXPERIMENT_EXPECTATION_LIST(ROW)};
@@ -556,6 +573,29 @@ static int check_workload(const struct sentence *sentence, const struct expectat
                                workload_type_of(kind)->main_expectation);
 }
 
+/* Without Sever's clients, the probes are the only operations that there are. */
+static int check_probes(const struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    static const bool needs_operations[EXPERIMENT_EXPECTATIONS] = {
+        [EXPECT_AVAILABILITY] = true, [EXPECT_LATENCY] = true,        [EXPECT_RECOVERS] = true,
+        [EXPECT_SHUTS_DOWN] = true,   [EXPECT_MINORITY_STOPS] = true, [EXPECT_WRITES_WAIT] = true};
+    const struct experiment *experiment = sentence->reader->experiment;
+    expectation->of_probes |=
+        needs_operations[expectation->kind] && !workload_has_clients(&experiment->workload);
+    if (!expectation->of_probes)
+        return 0;
+    if (expectation->kind == EXPECT_WRITES_WAIT || expectation->part == EXPERIMENT_PART_WRITES)
+        return reader_refuse(sentence->reader, sentence->node,
+                             "'%.80s' needs writes: give the workload a 'kind' and 'clients'",
+                             sentence->node->text);
+    if (expectation->part == EXPERIMENT_PART_READS)
+        expectation->part = EXPERIMENT_PART_ALL; /* Every probe is a read, even one that is late. */
+    return experiment->probe_count ? 0
+                                   : reader_refuse(sentence->reader, sentence->node,
+                                                   "'%.80s' needs probes: add the section 'probes'",
+                                                   sentence->node->text);
+}
+
 static bool take_beginning(struct sentence *sentence, const struct expectation_type *type)
 {
     const char *first = peek(sentence);
@@ -598,14 +638,16 @@ static int take_expectation(struct sentence *sentence, struct experiment_expecta
         result = take_whole(sentence, types[kind]->beginnings[0].rest);
     if (!result && types[kind]->take)
         result = types[kind]->take(sentence, expectation);
-    return result ? result : check_workload(sentence, types[kind]);
+    if (!result)
+        result = check_workload(sentence, types[kind]);
+    return result ? result : check_probes(sentence, expectation);
 }
 
 /* Letter case matters only in the name of a node, which follows "of" or "of the". */
 static bool keeps_case(const struct sentence *sentence, const char *word)
 {
-    static const char *const keywords[] = {"reads",    "writes",   "operations",
-                                           "majority", "minority", "the"};
+    static const char *const keywords[] = {"reads",    "writes", "operations", "majority",
+                                           "minority", "the",    "probes"};
     const char *before = sentence->count ? sentence->words[sentence->count - 1] : "";
     if (strcmp(before, "of") != 0 && strcmp(before, "the") != 0)
         return false;
@@ -716,7 +758,8 @@ static int read_expectation(const struct reader *reader, const struct document_n
     if (result)
         return result;
     expectation->text = memory_copy_text(text);
-    expectation->clients = reader->experiment->workload.clients;
+    if (!expectation->of_probes && workload_has_clients(&reader->experiment->workload))
+        expectation->clients = reader->experiment->workload.clients;
     expectation->random_faults = reader->experiment->random_faults;
     expectation->line = node->line;
     expectation->column = node->column;
@@ -731,6 +774,17 @@ bool experiment_expects(const struct experiment *experiment, enum experiment_exp
     return false;
 }
 
+/* Adds an expectation unless the file has it. */
+static void imply(struct experiment *experiment, enum experiment_expectation_kind kind,
+                  const char *text)
+{
+    if (!experiment_expects(experiment, kind))
+        experiment->expectations[experiment->expectation_count++] =
+            (struct experiment_expectation){.kind = kind,
+                                            .text = memory_copy_text(text),
+                                            .random_faults = experiment->random_faults};
+}
+
 int reader_read_expectations(const struct reader *reader, const struct document_node *node)
 {
     struct experiment *experiment = reader->experiment;
@@ -738,7 +792,7 @@ int reader_read_expectations(const struct reader *reader, const struct document_
     if (result)
         return result;
     experiment->expectations =
-        memory_allocate_zeroed(node->count + 1, sizeof(experiment->expectations[0]));
+        memory_allocate_zeroed(node->count + 2, sizeof(experiment->expectations[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         struct experiment_expectation *here = &experiment->expectations[i];
         experiment->expectation_count++;
@@ -749,10 +803,9 @@ int reader_read_expectations(const struct reader *reader, const struct document_
                                        "duplicate expectation '%s' (first on line %u): remove one",
                                        here->text, experiment->expectations[j].line);
     }
-    if (!result && experiment->random_faults && !experiment_expects(experiment, EXPECT_NO_CRASH))
-        experiment->expectations[experiment->expectation_count++] =
-            (struct experiment_expectation){.kind = EXPECT_NO_CRASH,
-                                            .text = memory_copy_text("no node crashes"),
-                                            .random_faults = true};
+    if (!result && experiment->workload.kind == EXPERIMENT_COMMAND)
+        imply(experiment, EXPECT_COMMAND, "command succeeds");
+    if (!result && experiment->random_faults)
+        imply(experiment, EXPECT_NO_CRASH, "no node crashes");
     return result;
 }

@@ -20,7 +20,8 @@
         EXPECTATION(ECHOES, echoes), EXPECTATION(ORDER, order), EXPECTATION(BEHIND, behind),       \
         EXPECTATION(SHUTS_DOWN, shuts_down), EXPECTATION(NO_CRASH, no_crash),                      \
         EXPECTATION(COME_BACK, come_back), EXPECTATION(ONE_LEADER, one_leader),                    \
-        EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants)
+        EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants),                              \
+        EXPECTATION(COMMAND, command)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),
@@ -56,10 +57,11 @@ struct experiment_expectation {
     uint32_t share_ppb;
     uint64_t count;               /* terms, writes lost */
     char model[RULESET_NAME_MAX]; /* of transactions */
-    unsigned clients;   /* of the workload: higher client numbers are probers. 0: there are none */
+    unsigned clients; /* of the workload: higher client numbers are watchdogs. 0: there are none */
     bool random_faults; /* as in the experiment */
     char *pattern;      /* the regular expression of "logs never match" */
     bool in_simulation; /* A real run leaves this expectation out. */
+    bool of_probes;     /* It is checked for each probe, and not for the workload. */
     unsigned line, column;
 };
 

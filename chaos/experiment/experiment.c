@@ -13,6 +13,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
+#define COMMAND_LIMIT_NS (600 * NS_PER_S)
 enum { NAME_MAX_BYTES = 200, REQUIREMENTS_MAX = 16 };
 
 static const struct experiment_overrides no_overrides;
@@ -60,7 +61,36 @@ static int read_head(const struct reader *reader, const struct document_node *ro
     return 0;
 }
 
-/* Only a file with a nemesis may leave out the workload and the expectations. */
+/* Without Sever's clients, the default system is none. Such a cluster has an empty client. */
+static void set_defaults(const struct document_node *root, struct experiment *experiment)
+{
+    const struct document_node *cluster = document_get(root, "cluster");
+    const struct document_node *workload = document_get(root, "workload");
+    experiment->cluster.speaks = !reader_lacks_clients(root) || document_get(cluster, "system") ||
+                                 document_get(cluster, "leader") || document_get(cluster, "client");
+    if (!experiment->cluster.speaks)
+        experiment->cluster.system = EXPERIMENT_CLIENT;
+    if (workload && document_get(workload, "command"))
+        experiment->duration_ns = COMMAND_LIMIT_NS;
+}
+
+/* With a nemesis, only the cluster is required. A command has its own duration and expectation, and
+ * probes can take the place of the workload. */
+static int check_required(const struct reader *reader, const struct document_node *root)
+{
+    static const char *const keys[] = {"name", "duration", "cluster", "workload", "expect"};
+    const struct document_node *workload = document_get(root, "workload");
+    bool has_command = workload && document_get(workload, "command");
+    bool optional[] = {false, has_command, false, document_get(root, "probes") != NULL,
+                       has_command};
+    if (document_get(root, "nemesis") && document_get(root, "cluster"))
+        return 0;
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        if (!optional[i] && !document_get(root, keys[i]))
+            return reader_refuse(reader, root, "the experiment needs the key '%s'", keys[i]);
+    return 0;
+}
+
 static int read_sections(const struct reader *reader, const struct document_node *root)
 {
     const struct experiment *experiment = reader->experiment;
@@ -70,11 +100,15 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result && (node = document_get(root, "nemesis")))
         result = reader_read_nemesis(reader, node);
     node = document_get(root, "workload");
-    if (!result)
+    if (!result && reader_lacks_clients(root))
+        result = reader_read_other_load(reader, root);
+    else if (!result)
         result = reader_read_workload(
             reader, node ? node : nemesis_default_workload(experiment, &defaults));
-    if (!result)
+    if (!result && !reader_lacks_clients(root))
         result = reader_check_own_keys(reader, cluster);
+    if (!result && (node = document_get(root, "probes")))
+        result = reader_read_probes(reader, node);
     if (!result && (node = document_get(root, "timeline")))
         result = reader_read_timeline(reader, node);
     node = document_get(root, "expect");
@@ -112,20 +146,21 @@ static int read_root(const struct reader *reader, const struct document *documen
 {
     static const char *const keys[] = {"name", "duration", "cluster",  "workload", "expect",
                                        "seed", "timeline", "nemesis",  "replay",   "paths",
-                                       "vars", "matrix",   "expected", "requires"};
-    enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 5 };
+                                       "vars", "matrix",   "expected", "requires", "probes"};
+    enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;
     if (!root)
         return reader_refuse(reader, &nothing,
                              "the file is empty: an experiment needs the keys name, duration, "
                              "cluster, workload and expect");
-    bool has_defaults = document_get(root, "nemesis") && document_get(root, "cluster");
-    int result =
-        reader_check_map(reader, root, "the experiment", keys, KEYS, has_defaults ? 0 : REQUIRED);
-    reader->experiment->cluster.speaks = true;
+    int result = reader_check_map(reader, root, "the experiment", keys, KEYS, 0);
     if (!result)
-        result = read_head(reader, root);
+        result = check_required(reader, root);
+    if (result)
+        return result;
+    set_defaults(root, reader->experiment);
+    result = read_head(reader, root);
     if (!result)
         result = read_suite_keys(reader, root);
     return result ? result : read_sections(reader, root);
@@ -267,6 +302,10 @@ void experiment_free(struct experiment *experiment)
         free(experiment->expectations[i].text);
         free(experiment->expectations[i].pattern);
     }
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        experiment_free_client(&experiment->probes[i].client);
+    free(experiment->probes);
+    free_words(&experiment->workload.command);
     free_words(&experiment->requirements);
     free_words(&experiment->assignments);
     free(experiment->steps);

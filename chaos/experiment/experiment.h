@@ -32,6 +32,7 @@ enum {
     EXPERIMENT_PREFIX_MAX = 24,
     EXPERIMENT_VARS_MAX = 32, /* the variables of `vars` and `matrix` together */
     EXPERIMENT_COMBINATIONS_MAX = 256,
+    EXPERIMENT_PROBES_MAX = 8,
 };
 
 /* What each is like: type.h. */
@@ -117,7 +118,7 @@ enum experiment_network { EXPERIMENT_ROUTES, EXPERIMENT_LAB, EXPERIMENT_ADOPT };
 
 struct experiment_cluster {
     enum experiment_system system;
-    bool speaks; /* the system is known; else (sever wrap) nobody knows how to ask a node */
+    bool speaks; /* Otherwise there is no `system`, and only ports show that a node is up. */
     enum experiment_network network;
     char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;                  /* 0: they are yet to be adopted */
@@ -164,6 +165,19 @@ struct experiment_workload {
     uint64_t timeout_ns;
     struct experiment_retry retry;
     unsigned weights[EXPERIMENT_MIX_MAX]; /* of what its mix names (type.h), in that order */
+    enum experiment_client_side side;
+    bool fails_over;                 /* After a failure, a client turns to the next node. */
+    struct experiment_words command; /* of EXPERIMENT_COMMAND */
+    /* The workload of one probe has a client for each node, and these instead of a rate: */
+    char probe[RULESET_NAME_MAX];
+    uint64_t interval_ns;
+    uint64_t skipped_nodes; /* one bit for each node that the probe leaves out */
+};
+
+/* A probe is a small workload of its own. Its request is the `ready` of its client. */
+struct experiment_probe {
+    struct experiment_workload workload;
+    struct experiment_client client;
 };
 
 /* The words that select nodes, in the order in which a step resolves them. EXPERIMENTS.md defines
@@ -251,6 +265,8 @@ struct experiment {
     uint64_t duration_ns;
     struct experiment_cluster cluster;
     struct experiment_workload workload;
+    struct experiment_probe *probes;
+    size_t probe_count;
     struct experiment_nemesis nemesis;
     /* Relative paths start here. Both are NULL unless the file has the key `paths`. */
     char *file_directory, *program_directory;

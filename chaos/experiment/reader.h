@@ -79,7 +79,16 @@ int reader_check_regex(const struct reader *reader, const struct document_node *
                        const char *text);
 int reader_check_client(const struct reader *reader, const struct document_node *workload);
 void experiment_free_client(struct experiment_client *client);
+/* Reads a shell command, or an HTTP request whose map the caller has checked for unknown keys. */
+int reader_read_request(const struct reader *reader, const struct document_node *node,
+                        struct experiment_request *request);
+/* Returns whether the file's load is only a command or probes. */
+bool reader_lacks_clients(const struct document_node *root);
 int reader_read_workload(const struct reader *reader, const struct document_node *node);
+/* Reads the workload of a file that lacks clients. The file need not have the section. */
+int reader_read_other_load(const struct reader *reader, const struct document_node *root);
+int reader_read_probes(const struct reader *reader, const struct document_node *node);
+
 int reader_read_retry(const struct reader *reader, const struct document_node *node,
                       struct experiment_retry *retry);
 int reader_read_timeline(const struct reader *reader, const struct document_node *node);

@@ -62,7 +62,8 @@ static void expire_names(struct names *names, uint64_t at_ns)
 static int read_isolate(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {
-    if (reader->experiment->cluster.node_count == 1)
+    if (reader->experiment->cluster.node_count == 1 &&
+        reader->experiment->workload.side != EXPERIMENT_WITH_MAJORITY)
         return reader_refuse(reader, value, "isolate needs a cluster of at least two nodes");
     return reader_read_nodes(reader, value, step);
 }

@@ -177,13 +177,24 @@ static const struct workload_type workload_long_fork = {
     .main_expectation = "transactions fit snapshot-isolation",
 };
 
+static const struct workload_type workload_probes = {
+    .name = "probes",
+    .mix = {{"read", 100}},
+    .main_expectation = "recovers within 3s",
+};
+
+static const struct workload_type workload_command = {
+    .name = "command",
+    .main_expectation = "command succeeds",
+};
+
 #define ROW(NAME, name) [EXPERIMENT_##NAME] = &name
 static const struct system_type *const systems[EXPERIMENT_SYSTEMS] = {EXPERIMENT_SYSTEM_LIST(ROW)};
 #undef ROW
 
 #define ROW(NAME, name) [EXPERIMENT_##NAME] = &workload_##name
 static const struct workload_type *const workloads[EXPERIMENT_WORKLOADS] = {
-    EXPERIMENT_WORKLOAD_LIST(ROW)};
+    EXPERIMENT_WORKLOAD_LIST(ROW), ROW(PROBES, probes), ROW(COMMAND, command)};
 
 const struct system_type *system_type_of(enum experiment_system system)
 {
@@ -195,6 +206,11 @@ const struct workload_type *workload_type_of(enum experiment_workload_kind kind)
 {
     assert((unsigned)kind < EXPERIMENT_WORKLOADS);
     return workloads[kind];
+}
+
+bool workload_has_clients(const struct experiment_workload *workload)
+{
+    return workload->kind < EXPERIMENT_PROBES;
 }
 
 static bool is_named(enum experiment_workload_kind kind, unsigned part, const char *name)

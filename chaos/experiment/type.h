@@ -50,6 +50,8 @@ struct workload_type {
 const struct system_type *system_type_of(enum experiment_system system);
 const struct workload_type *workload_type_of(enum experiment_workload_kind kind);
 
+/* Returns whether Sever's clients send the load, and not only a command or probes. */
+bool workload_has_clients(const struct experiment_workload *workload);
 /* Whether this part of the mix of a workload only reads. */
 bool workload_part_reads(enum experiment_workload_kind kind, unsigned part);
 /* Whether the clients of a workload send operations that only read, and ones that don't. */

@@ -272,6 +272,8 @@ static enum context context_of(const char *section, const char *key)
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
         if (strcmp(key, commands[i]) == 0 || strcmp(section, "also") == 0)
             return CONTEXT_COMMAND;
+    if (*section && strcmp(key, "shell") == 0)
+        return CONTEXT_SCRIPT;
     for (enum experiment_request_kind kind = 0; kind < EXPERIMENT_REQUESTS; kind++)
         if (strcmp(section, "client") == 0 && strcmp(key, experiment_request_name(kind)) == 0)
             return CONTEXT_SCRIPT;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/step.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -147,7 +148,7 @@ static int read_final(const struct reader *reader, const struct document_node *n
 static size_t list_workloads(const struct system_type *system, const char **names)
 {
     size_t count = 0;
-    for (unsigned i = 0; i < EXPERIMENT_WORKLOADS; i++)
+    for (unsigned i = 0; i < EXPERIMENT_PROBES; i++)
         if (!system || system->workloads[i])
             names[count++] = workload_type_of((enum experiment_workload_kind)i)->name;
     return count;
@@ -244,13 +245,116 @@ static int check_use(const struct reader *reader, const struct document_node *wo
     return result ? result : check_sentinel(reader, document_get(workload, "sentinel"));
 }
 
+/* ---- sides and failover ---------------------------------------------------------------------- */
+
+static int read_choice(const struct reader *reader, const struct document_node *map,
+                       const char *key, const char *const *words, size_t count, unsigned *index)
+{
+    const struct document_node *node = document_get(map, key);
+    const char *text;
+    if (!node)
+        return 0;
+    if (reader_adopts(reader))
+        return reader_refuse(reader, node,
+                             "'%s' needs nodes that sever starts, because the clients of adopted "
+                             "nodes run inside them: remove it",
+                             key);
+    int result = reader_line(reader, node, key, 60, &text);
+    return result ? result : reader_one_of(reader, node, key, words, count, index);
+}
+
+static int read_side(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const flags[] = {"false", "true"};
+    static const char *const sides[] = {"node", "all", "majority"};
+    struct experiment_workload *workload = &reader->experiment->workload;
+    unsigned fails_over = 0;
+    int result = read_choice(reader, map, "failover", flags, 2, &fails_over);
+    bool roams = fails_over || workload->kind == EXPERIMENT_COMMAND;
+    unsigned side = fails_over ? EXPERIMENT_WITH_ALL : workload->side;
+    if (!result)
+        result = read_choice(reader, map, "side", sides, 3, &side);
+    workload->fails_over = fails_over;
+    workload->side = (enum experiment_client_side)side;
+    if (!result && roams && side == EXPERIMENT_WITH_NODE)
+        return reader_refuse(reader, document_get(map, "side"),
+                             "%s has no node of its own: write side: all or side: majority",
+                             fails_over ? "a client that fails over" : "the command");
+    return result;
+}
+
+/* ---- a command, or only probes --------------------------------------------------------------- */
+
+bool reader_lacks_clients(const struct document_node *root)
+{
+    const struct document_node *workload = document_get(root, "workload");
+    if (workload && (document_get(workload, "kind") || document_get(workload, "clients")))
+        return false;
+    return document_get(root, "probes") || (workload && document_get(workload, "command"));
+}
+
+static int check_argument(const struct reader *reader, const struct document_node *argument)
+{
+    static const char *const of_node[] = {"{name}", "{id}", "{address}"};
+    for (size_t i = 0; i < 3 && reader->experiment->cluster.node_count > 1; i++)
+        if (step_mentions(argument->text, of_node[i]))
+            return reader_refuse(reader, argument,
+                                 "%s belongs to a node, but the command is for the whole cluster: "
+                                 "use {address.NODE} or {peers}",
+                                 of_node[i]);
+    return reader_check_argument(reader, argument);
+}
+
+/* `clients` counts the places on the network: one for the probes of each node, and then one for the
+ * command. */
+int reader_read_other_load(const struct reader *reader, const struct document_node *root)
+{
+    static const char *const keys[] = {"command", "side", "port"};
+    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    struct experiment_workload *workload = &reader->experiment->workload;
+    const struct document_node *map = document_get(root, "workload");
+    const struct document_node none = {.kind = DOCUMENT_MAP, .line = root->line, .column = 1};
+    map = map ? map : &none;
+    const struct document_node *command = document_get(map, "command");
+    *workload = (struct experiment_workload){
+        .kind = command ? EXPERIMENT_COMMAND : EXPERIMENT_PROBES,
+        .clients = (unsigned)cluster->node_count + 1,
+        .weights = {1},
+        .side = reader_adopts(reader) ? EXPERIMENT_WITH_NODE : EXPERIMENT_WITH_MAJORITY};
+    int result = reader_check_map(reader, map, "a workload without a 'kind'", keys, 3, 0);
+    if (!result && !cluster->speaks && cluster->port_count == 0)
+        return reader_refuse(reader, document_get(root, "cluster"),
+                             "sever can't detect when a node has started: add 'ports', as in "
+                             "ports: {http: 8080}");
+    const char *port = needs_port(reader) ? "client"
+                       : cluster->speaks  ? NULL
+                                          : cluster->ports->name;
+    if (!result)
+        result = read_port(reader, map, "port", port, workload->port);
+    if (!result && command && reader_adopts(reader))
+        return reader_refuse(reader, command,
+                             "a 'command' needs nodes that sever starts: for adopted nodes, use "
+                             "'probes', or start the command in a 'run' step");
+    if (!result && command)
+        result =
+            reader_read_command(reader, command, "command", check_argument, &workload->command);
+    return result ? result : read_side(reader, map);
+}
+
+/* ---- the section ----------------------------------------------------------------------------- */
+
 int reader_read_workload(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"kind", "clients", "port",     "keys",  "rate",   "timeout",
-                                       "mix",  "final",   "sentinel", "retry", "readers"};
+    static const char *const keys[] = {"kind",    "clients",  "port",  "keys",     "rate",
+                                       "timeout", "mix",      "final", "sentinel", "retry",
+                                       "readers", "failover", "side"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_workload *workload = &reader->experiment->workload;
     *workload = (struct experiment_workload){.rate_per_s = 100, .timeout_ns = NS_PER_S};
+    if (document_get(node, "command"))
+        return reader_refuse(reader, document_get(node, "command"),
+                             "a 'command' replaces Sever's clients: remove 'kind' and 'clients', "
+                             "or remove the command");
     int result = reader_check_map(reader, node, "the workload", keys, KEYS, REQUIRED);
     if (!result)
         result = read_kind(reader, document_get(node, "kind"));
@@ -268,6 +372,8 @@ int reader_read_workload(const struct reader *reader, const struct document_node
         result = read_readers(reader, node);
     if (!result)
         result = read_keys(reader, node);
+    if (!result)
+        result = read_side(reader, node);
     if (!result)
         result = read_count(reader, node, "rate", "rate", 1, 1000000, &workload->rate_per_s);
     const struct document_node *part = result ? NULL : document_get(node, "timeout");

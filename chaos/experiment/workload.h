@@ -10,7 +10,17 @@
 #define EXPERIMENT_WORKLOAD(NAME, name) EXPERIMENT_##NAME
 enum experiment_workload_kind {
     EXPERIMENT_WORKLOAD_LIST(EXPERIMENT_WORKLOAD),
+    /* A file can't name these two. Sever has no clients of its own for them. */
+    EXPERIMENT_PROBES,  /* Only the probes send requests. */
+    EXPERIMENT_COMMAND, /* The user's command is the load. */
     EXPERIMENT_WORKLOADS
+};
+
+/* Where the clients are when a split or an isolation divides the nodes. */
+enum experiment_client_side {
+    EXPERIMENT_WITH_NODE,     /* Each is cut off together with its node. */
+    EXPERIMENT_WITH_ALL,      /* They reach every node. */
+    EXPERIMENT_WITH_MAJORITY, /* They reach only the largest group. */
 };
 
 #endif

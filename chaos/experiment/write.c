@@ -93,9 +93,13 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     const struct document_node *root = document.root, *workload = document_get(root, "workload");
     append_head(out, experiment);
     append_section(out, "cluster", document_get(root, "cluster"), edits, edit_count);
-    append_section(out, "workload",
-                   workload ? workload : nemesis_default_workload(experiment, &document), edits,
-                   edit_count);
+    const struct document_node *probes = document_get(root, "probes");
+    if (!workload && !probes)
+        workload = nemesis_default_workload(experiment, &document);
+    if (workload && workload->count)
+        append_section(out, "workload", workload, edits, edit_count);
+    if (probes)
+        append_section(out, "probes", probes, edits, edit_count);
     for (size_t i = 0; i < experiment->step_count; i++) {
         text_append(out, "%s  - ", i ? "" : "timeline:\n");
         step_format(&experiment->steps[i], out);

@@ -103,6 +103,7 @@ void history_piece(int64_t value, char piece[HISTORY_PIECE_MAX]);
 struct history_missed {
     uint64_t due_ns;
     char node[HISTORY_NODE_MAX]; /* whom it would have asked */
+    unsigned probe;              /* In a history of probes, this is the index of the probe. */
 };
 
 /* The elements of the set at the end. */

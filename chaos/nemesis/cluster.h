@@ -35,7 +35,8 @@ struct cluster_rule {
     char name[RULESET_NAME_MAX];
     struct ruleset_partition partition; /* It has no links if the rule consists of faults. */
     bool cuts_clients;                  /* A node's clients lose the same links as the node. */
-    struct ruleset_fault *faults;       /* There is one for each link that the step selected. */
+    uint64_t unreachable; /* All clients lose their links to these nodes, one bit for each. */
+    struct ruleset_fault *faults; /* There is one for each link that the step selected. */
     size_t fault_count;
     /* The implementation keeps its counters here, from the moment at which it adds the rule. The
      * nemesis frees `links`. The implementation may add its clients' links to the partition. */

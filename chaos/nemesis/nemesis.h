@@ -26,6 +26,7 @@ struct nemesis_setup {
     uint64_t seed;
     uint64_t start_ns; /* time 0 of the timeline */
     struct nemesis_events events;
+    const bool *stop; /* If this is set and becomes true, nemesis_play plays no further step. */
 };
 
 struct nemesis;

@@ -259,6 +259,8 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
     int code = nemesis_observe(nemesis, error);
     size_t played;
     *next_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;
+    if (nemesis->setup.stop && *nemesis->setup.stop)
+        return code;
     if (code == 0)
         code = complete_steps(nemesis, error);
     if (code == 0 && nemesis->generator)
@@ -281,6 +283,29 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
     return code;
 }
 
+/* Ends the timeline early. Steps that have begun are completed, and restarted nodes get time to
+ * respond. What the faults do to traffic in that time is not measured before nemesis_finish. */
+static int wind_down(struct nemesis *nemesis, struct error *error)
+{
+    uint64_t until_ns = nemesis_now(nemesis) + nemesis->setup.experiment->cluster.ready_within_ns;
+    int code = nemesis_look_for_proof(nemesis, error);
+    nemesis->next_proof_ns = UINT64_MAX;
+    while (code == 0) {
+        bool restarting = false;
+        for (size_t i = 0; i < nemesis->state.count; i++)
+            restarting |= nemesis->state.restarting[i] && nemesis_now(nemesis) < until_ns;
+        if (!restarting && nemesis->completed == nemesis->played)
+            break;
+        code =
+            nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS, error);
+        if (code == 0)
+            code = nemesis_observe(nemesis, error);
+        if (code == 0)
+            code = complete_steps(nemesis, error);
+    }
+    return code;
+}
+
 int nemesis_play(struct nemesis *nemesis, struct error *error)
 {
     for (;;) {
@@ -288,6 +313,8 @@ int nemesis_play(struct nemesis *nemesis, struct error *error)
         int code = nemesis_advance(nemesis, &next_ns, error);
         if (code < 0 || next_ns == 0)
             return code;
+        if (nemesis->setup.stop && *nemesis->setup.stop)
+            return wind_down(nemesis, error);
         uint64_t now_ns = nemesis_now(nemesis);
         next_ns = next_ns > now_ns ? next_ns : now_ns;
         code = nemesis->cluster->wait(nemesis->context, next_ns, error);

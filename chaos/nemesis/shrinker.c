@@ -163,7 +163,7 @@ static struct variant apply(const struct variant *before, const struct change *c
     after.experiment.duration_ns = move_time(change, before->experiment.duration_ns);
     if (change->kind == RATE && workload->rate_per_s / change->size >= RATE_MIN_PER_S)
         workload->rate_per_s /= (unsigned)change->size;
-    if (change->kind == CLIENTS && workload->clients > clients_min)
+    if (change->kind == CLIENTS && workload->rate_per_s && workload->clients > clients_min)
         workload->clients =
             workload->clients / 2 > clients_min ? workload->clients / 2 : clients_min;
     if (change->kind == KEYS && workload->keys > 1)

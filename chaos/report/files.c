@@ -64,6 +64,11 @@ int report_write_history(const struct report *report, struct error *error)
         history_write(report->history, &history);
         code = report_write_file(report, "history.jsonl", &history, error);
     }
+    if (report->probes && report->probes != report->history && code == 0) {
+        text_clear(&history);
+        history_write(report->probes, &history);
+        code = report_write_file(report, "probes.jsonl", &history, error);
+    }
     if (report->logs && code == 0) {
         append_json(report_logs_json(report), JSON_COMPACT, &logs);
         code = report_write_file(report, "logs.json", &logs, error);
@@ -94,6 +99,7 @@ void report_remove_verdict(const struct report *report)
 {
     for (size_t i = 0; i < VERDICT_FILES; i++)
         unlinkat(report->directory_fd, verdict_files[i], 0);
+    unlinkat(report->directory_fd, "probes.html", 0);
 }
 
 /* ---- the HTML report ------------------------------------------------------------------------- */
@@ -188,12 +194,30 @@ int report_make_html(int directory_fd, const char *directory, const json_t *jour
     return code;
 }
 
+/* Draws the probes that ran beside a workload. The evidence refers to the workload's history. */
+static int write_probes_html(const struct report *report, json_t *journal, struct error *error)
+{
+    struct text html = {0};
+    json_t *item;
+    size_t i;
+    json_array_foreach(json_object_get(json_object_get(journal, "verdict"), "expectations"), i,
+                       item) json_object_del(item, "evidence");
+    json_object_set_new(json_object_get(journal, "experiment"), "workload", json_string("probes"));
+    int code = html_write(&(struct html_run){journal, report->probes}, NULL, 0, &html, error);
+    if (code == 0)
+        code = report_write_file(report, "probes.html", &html, error);
+    text_free(&html);
+    return code;
+}
+
 int report_write_html(const struct report *report, struct error *error)
 {
     const struct history none = {0};
     json_t *journal = report_journal_json(report);
     int code = report_make_html(report->directory_fd, report->directory, journal,
                                 report->history ? report->history : &none, error);
+    if (code == 0 && report->probes && report->probes != report->history)
+        code = write_probes_html(report, journal, error);
     json_decref(journal);
     return code;
 }

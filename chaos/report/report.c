@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/type.h"
 #include "chaos/report/html/html.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -130,28 +131,39 @@ void report_append_real_command(const struct report *report, struct text *out)
 static void append_counts(const struct report *report, struct text *out)
 {
     struct workload_counts counts = {0};
-    size_t probes = 0;
+    size_t watchdogs = 0;
     const struct history *history = report->history;
     if (!history || history->count == 0)
         return;
     for (size_t i = 0; i < history->count; i++) {
         workload_count(&counts, &history->operations[i]);
-        probes += history->operations[i].client >= report->experiment->workload.clients;
+        watchdogs += workload_has_clients(&report->experiment->workload) &&
+                     history->operations[i].client >= report->experiment->workload.clients;
     }
     text_append(out, "%zu operations: %" PRIu64 " ok, %" PRIu64 " refused, %" PRIu64 " unknown",
                 history->count, counts.ok, counts.refused, counts.unknown);
     if (counts.timed_out)
         text_append(out, ", %" PRIu64 " timed out without effect", counts.timed_out);
     text_append(out, "\n");
-    if (probes)
+    if (watchdogs)
         text_append(
-            out,
-            "%zu of them were extra probes, sent to a node while all its clients were waiting\n",
-            probes);
+            out, "%zu of them were sent by watchdog clients, to a node whose own clients were %s\n",
+            watchdogs, report->experiment->workload.fails_over ? "waiting or gone" : "all waiting");
     if (history->missed_count)
         text_append(out,
                     "%zu more were due but never started, because their client was still waiting\n",
                     history->missed_count);
+}
+
+static void append_probe_counts(const struct report *report, struct text *out)
+{
+    size_t ok = 0;
+    if (!report->probes || report->probes == report->history)
+        return;
+    for (size_t i = 0; i < report->probes->count; i++)
+        ok += report->probes->operations[i].outcome == HISTORY_OK;
+    text_append(out, "%zu probes: %zu ok, %zu failed (see probes.html)\n", report->probes->count,
+                ok, report->probes->count - ok);
 }
 
 /* A line that others have a part in: their text stays in it. */
@@ -237,6 +249,7 @@ void report_append_verdict(const struct report *report, struct text *out)
     static const char *const marks[] = {"PASS   ", "FAIL   ", "UNKNOWN"};
     enum report_outcome outcome = report_decide(report);
     append_counts(report, out);
+    append_probe_counts(report, out);
     append_harmless(report, out);
     for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++) {
         const struct report_result *result = &report->results[i];

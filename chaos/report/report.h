@@ -65,6 +65,10 @@ struct report { /* all borrowed but what report_free says */
     struct report_role_change *roles; /* owned */
     size_t role_count;
     const struct history *history;
+    /* These are the probes, with their names as keys. Without a workload of Sever's clients, this
+     * is the same as `history`. It is NULL without probes. */
+    const struct history *probes;
+    const struct check_command *command;       /* NULL unless the workload's command has ended */
     const struct check_invariants *invariants; /* NULL unless the run is simulated */
     struct report_result *results; /* per expectation, owned; NULL until they are checked */
     size_t result_count;           /* so many of their logs are owned */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/experiment/step.h"
+#include "chaos/experiment/type.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/report/report.h"
 #include "proxy/base/monotonic.h"
@@ -23,6 +24,17 @@ void print_load(struct event_printer *printer, uint64_t start_ns)
     char duration[UNITS_TEXT_MAX];
     printer->counts_ns = start_ns;
     event_log_set_origin(printer->event_log, start_ns);
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN, "probe %s, every %s",
+                      experiment->probes[i].workload.probe,
+                      units_format_duration(experiment->probes[i].workload.interval_ns, duration));
+    if (experiment->workload.kind == EXPERIMENT_COMMAND)
+        event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN,
+                      "running %s for at most %s; its output goes to command.log",
+                      experiment->workload.command.items[0],
+                      units_format_duration(experiment->duration_ns, duration));
+    if (!workload_has_clients(&experiment->workload))
+        return;
     event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN,
                   "%u client%s, %u operations per second in total, for %s",
                   experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s",
@@ -89,7 +101,8 @@ static void print_counts(struct event_printer *printer, uint64_t now_ns,
     size_t count = printer->experiment->cluster.node_count;
     report_append_sides((const char(*)[RULESET_NAME_MAX])printer->experiment->cluster.nodes, count,
                         printer->side, printer->counts, now, &line);
-    if (line.length)
+    if (line.length &&
+        (printer->experiment->probe_count || workload_has_clients(&printer->experiment->workload)))
         event_log_say(printer->event_log, now_ns, EVENT_LOG_PLAIN, "%s", text_get(&line));
     text_free(&line);
     memcpy(printer->counts, now, sizeof(*now) * count);

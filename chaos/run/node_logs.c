@@ -7,11 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cluster/load.h"
 #include "chaos/cluster/process/log_file.h"
 #include "chaos/nemesis/nemesis.h"
 #include "proxy/base/safe_path.h"
 
-enum { TAIL_LINES = 10, SHOWN_BYTES = 200, READ_BYTES = 32 * 1024 };
+enum { TAIL_LINES = 10, COMMAND_LINES = 25, SHOWN_BYTES = 200, READ_BYTES = 32 * 1024 };
 
 struct log {
     struct text name; /* relative to the run's directory */
@@ -41,6 +42,14 @@ static void read_file(const struct report *report, struct log *log)
         close(fd);
 }
 
+/* A NUL byte would hide the rest of its line. */
+static void replace_nul_bytes(struct log *log)
+{
+    for (size_t i = 0; i < log->content.length; i++)
+        if (log->content.data[i] == '\0')
+            log->content.data[i] = ' ';
+}
+
 /* `process` is the name of a process beside the node, or NULL for the node itself. */
 static struct log read_log(const struct report *report, size_t node, const char *process)
 {
@@ -52,10 +61,7 @@ static struct log read_log(const struct report *report, size_t node, const char 
                           report->log_texts[node].length);
     else
         read_file(report, &log);
-    /* A NUL byte would hide the rest of its line from regexec. */
-    for (size_t i = 0; i < log.content.length; i++)
-        if (log.content.data[i] == '\0')
-            log.content.data[i] = ' ';
+    replace_nul_bytes(&log);
     return log;
 }
 
@@ -66,11 +72,11 @@ static void free_log(struct log *log)
     text_free(&log->gap);
 }
 
-static void append_lines_before(const struct log *log, size_t end, struct text *out)
+static void append_lines_before(const struct log *log, size_t end, size_t most, struct text *out)
 {
     const char *content = text_get(&log->content);
     size_t at = end;
-    for (size_t lines = 0; at > 0 && lines < TAIL_LINES;) {
+    for (size_t lines = 0; at > 0 && lines < most;) {
         at--;
         lines += at == 0 || content[at - 1] == '\n';
     }
@@ -95,7 +101,19 @@ void node_logs_append_tail(const struct report *report, size_t node, uint64_t at
             end = (size_t)marks->marks[i - 2].length;
     if (end > 0)
         text_append(out, "  The last lines of %s at that time were:\n", text_get(&log.name));
-    append_lines_before(&log, end, out);
+    append_lines_before(&log, end, TAIL_LINES, out);
+    free_log(&log);
+}
+
+void node_logs_append_command_tail(const struct report *report, struct text *out)
+{
+    struct log log = {0};
+    text_append(&log.name, CLUSTER_LOAD_LOG);
+    read_file(report, &log);
+    replace_nul_bytes(&log);
+    if (log.content.length)
+        text_append(out, "  The last lines of " CLUSTER_LOAD_LOG " were:\n");
+    append_lines_before(&log, log.content.length, COMMAND_LINES, out);
     free_log(&log);
 }
 
@@ -117,7 +135,7 @@ static void search_log(struct log *log, const regex_t *regex, struct check_log_s
                     length > SHOWN_BYTES ? SHOWN_BYTES : (int)length, line);
         text_append(excerpt, "  The last lines of %s up to the first match were:\n",
                     text_get(&log->name));
-        append_lines_before(log, at, excerpt);
+        append_lines_before(log, at, TAIL_LINES, excerpt);
     }
     if (search->gap.length == 0)
         text_append(&search->gap, "%s", text_get(&log->gap));

@@ -25,6 +25,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/events.h"
 #include "chaos/run/hold.h"
+#include "chaos/run/load.h"
 #include "chaos/run/search.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/array.h"
@@ -36,13 +37,12 @@
 struct run {
     struct account account;
     struct event_printer printer;
-    struct history history;
+    struct load load;
     char *file_directory; /* absolute; where the experiment's file is */
     int abort_fd;
     struct real_cluster *cluster;
     struct cluster_control control;
     struct observer *observer;
-    struct workload *workload;
     struct workload_setup workload_setup;
     struct address direct[EXPERIMENT_NODES_MAX]; /* of the setup */
     struct nemesis *nemesis;
@@ -99,7 +99,7 @@ static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = context;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
-    workload_read_counts(run->workload, now);
+    load_tick(&run->load, now);
     print_sides(&run->printer, now_ns, side, now);
 }
 
@@ -205,7 +205,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             &run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
-    if (code == 0)
+    if (code == 0 && (made || workload_has_clients(run->workload_setup.workload)))
         code = workload_prepare(&run->workload_setup, monotonic_now_ns() + cluster->ready_within_ns,
                                 run->abort_fd, error);
     return code == 0 && made ? wait_until_ready(run, true, deadline_ns, error) : code;
@@ -298,10 +298,11 @@ static int bring_up(struct run *run, struct error *error)
     cluster_warn_of_shared_files(run->cluster, &run->account.report.warnings);
     if (code == 0)
         event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
-                      "ready after %.2f s: every node responds, and %s%s",
+                      "ready after %.2f s: every node responds%s%s",
                       (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
-                      experiment->cluster.prefix[0] ? "this run's keys begin with "
-                                                    : "the cluster is empty",
+                      experiment->cluster.prefix[0] ? ", and this run's keys begin with "
+                      : workload_has_clients(&experiment->workload) ? ", and the cluster is empty"
+                                                                    : "",
                       experiment->cluster.prefix);
     else if (code != -ECANCELED)
         directory_print_if_closed(run->account.absolute, experiment->cluster.user);
@@ -318,14 +319,14 @@ static int read_final(struct run *run, struct error *error)
         return 0;
     int code =
         workload_read_final(&run->workload_setup, began_ns + experiment->cluster.ready_within_ns,
-                            run->abort_fd, &run->history.final, &cause);
+                            run->abort_fd, &run->load.history.final, &cause);
     if (code == -ECANCELED)
         return error_set(error, code, "%s", cause.message);
     if (code < 0)
         event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_BAD, "%s",
                       cause.message);
     else
-        print_final(&run->printer, &run->history.final, began_ns);
+        print_final(&run->printer, &run->load.history.final, began_ns);
     return 0;
 }
 
@@ -351,7 +352,8 @@ static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->account.experiment;
     struct report *report = &run->account.report;
-    int code = workload_start(&run->workload_setup, &run->workload, &report->start_ns, error);
+    run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
+    int code = load_start(&run->load, &run->workload_setup, &report->start_ns, error);
     if (code < 0)
         return code;
     print_load(&run->printer, report->start_ns);
@@ -366,11 +368,11 @@ static int play(struct run *run, struct error *error)
                    .on_exit = on_exit_by_itself,
                    .on_stall = on_stall,
                    .on_tick = on_tick},
+        .stop = &run->load.command_ended,
     };
     run->nemesis = nemesis_create(&setup);
-    code = nemesis_play(run->nemesis, error);
-    workload_stop(run->workload, code < 0, &run->history);
-    run->workload = NULL;
+    code = load_play(&run->load, run->nemesis, error);
+    load_stop(&run->load, code < 0, report);
     report->end_ns = monotonic_now_ns();
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
@@ -384,7 +386,6 @@ static int play(struct run *run, struct error *error)
         text_append(&report->warnings,
                     "the machine was overloaded and stalled Sever for %.2f s in total\n",
                     (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
-    report->history = &run->history;
     report->records = nemesis_records(run->nemesis, &report->record_count);
     report->logs = run->control.logs;
     stop_observing(run); /* It would record new roles while the nodes end one after the other. */
@@ -453,7 +454,7 @@ static void release(struct run *run)
     nemesis_destroy(run->nemesis);
     cluster_control_free(&run->control);
     account_free(&run->account);
-    history_free(&run->history);
+    load_free(&run->load);
     pthread_mutex_destroy(&run->roles_lock);
     free(run->file_directory);
     signals_close();

@@ -8,10 +8,13 @@
 #include "chaos/driver/driver.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/run/node_logs.h"
+#include "chaos/run/probe_verdicts.h"
 
 void check_clients(struct report *report)
 {
     struct error error = {0};
+    if (report->history == report->probes)
+        return;
     int code = report->experiment->cluster.system == EXPERIMENT_CLIENT
                    ? driver_check_client(report->history, &error)
                    : driver_check_commands(report->history, &error);
@@ -106,8 +109,11 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
         node_logs_search(report, expectation->pattern, &search, &result->log);
         timeline.log_search = &search;
     }
-    check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
-                   settings, &finding);
+    if (expectation->of_probes)
+        probes_evaluate(report, expectation, &timeline, settings, &finding);
+    else
+        check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
+                       settings, &finding);
     result->verdict = finding.verdict;
     result->explained = finding.explained;
     snprintf(result->summary, sizeof(result->summary), "%s", text_get(&finding.summary));
@@ -117,6 +123,8 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
         explain(report, expectation->kind == EXPECT_LINEARIZABLE, &finding);
     if (finding.log.at_ns && settings->width)
         node_logs_append_tail(report, finding.log.node, finding.log.at_ns, &result->log);
+    if (expectation->kind == EXPECT_COMMAND && report->command && !report->command->succeeded)
+        node_logs_append_command_tail(report, &result->log);
     check_finding_free(&finding);
     text_free(&search.first);
     text_free(&search.gap);
@@ -133,6 +141,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
     struct check_crash *crashes =
         verdict_crashes(report->exits, report->exit_count, &timeline.crash_count);
     timeline.crashes = crashes;
+    timeline.command = report->command;
     timeline.invariants = report->invariants;
     timeline.start_ns = report->start_ns;
     report->results =

@@ -78,6 +78,10 @@ static int check_step(const struct sim_system *system, const struct experiment_s
 int sim_check(const struct sim_setup *setup, struct error *error)
 {
     const struct experiment *experiment = setup->experiment;
+    if (experiment->probe_count || !workload_has_clients(&experiment->workload))
+        return error_set_at(
+            error, -EOPNOTSUPP, experiment->probe_count ? "probes" : "workload.command",
+            "sever sim starts no programs and sends no HTTP requests: use sever run");
     int code = check_cluster(&experiment->cluster, error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
         code = check_step(systems[experiment->cluster.system], &experiment->steps[i], error);

@@ -8,7 +8,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
 #include "chaos/sim/world.h"
-#include "chaos/workload/probe.h"
+#include "chaos/workload/watchdog.h"
 
 struct sim_client {
     struct sim_world *world;
@@ -20,13 +20,14 @@ struct sim_client {
     unsigned key;
     uint32_t process;
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
+    bool has_failed;                          /* Its last operation was not answered. */
     bool pauses;                              /* before it tries again */
-    uint64_t busy_since_ns, latency_ns;       /* as probe_view_add takes them */
-    struct probe probe;                       /* of a prober */
+    uint64_t busy_since_ns, latency_ns;       /* as watchdog_view_add takes them */
+    struct watchdog watchdog;                 /* of a watchdog */
 };
 
 struct sim_clients {
-    struct sim_client *items; /* followed by the probers */
+    struct sim_client *items; /* followed by the watchdogs */
     size_t count, flying;
     uint32_t next_process;
     uint64_t stopped_ns; /* UINT64_MAX until then */
@@ -53,6 +54,8 @@ static void begin(struct sim_client *client, uint64_t timeout_ns)
     struct sim_world *world = client->world;
     const struct experiment_workload *workload = &world->experiment->workload;
     struct history_operation *operation = &client->operation;
+    if (workload->fails_over && client->has_failed)
+        sim_session_move(client->session, (client->session->node + 1) % world->node_count);
     *operation = (struct history_operation){
         .process = client->process, .client = client->choice.index, .invoke_ns = sim_now(world)};
     (client->attempt.number > 1 ? workload_choose_again : workload_choose)(
@@ -156,6 +159,7 @@ static void on_done(struct sim_session *session)
     struct sim_client *client = &clients->items[session->index];
     const struct experiment_retry *retry = &world->experiment->workload.retry;
     bool answered = note(client);
+    client->has_failed = !answered;
     clients->flying--;
     if (answered || !retry->first_ns || world->stopped) {
         end_slot(client);
@@ -169,48 +173,50 @@ static void on_done(struct sim_session *session)
     clients->idle = world->stopped && clients->flying == 0;
 }
 
-/* ---- probes ---------------------------------------------------------------------------------- */
+/* ---- watchdogs ------------------------------------------------------------------------------- */
 
-static void on_probe_due(void *object, uint64_t number);
+static void on_watchdog_due(void *object, uint64_t number);
 
-static void schedule_probe(struct sim_client *prober)
+static void schedule_watchdog(struct sim_client *watchdog)
 {
-    if (!prober->world->stopped)
-        sim_events_add(&prober->world->events, sim_now(prober->world) + PROBE_INTERVAL_NS,
-                       on_probe_due, prober, 0);
+    if (!watchdog->world->stopped)
+        sim_events_add(&watchdog->world->events, sim_now(watchdog->world) + WATCHDOG_INTERVAL_NS,
+                       on_watchdog_due, watchdog, 0);
 }
 
-static void on_probe_due(void *object, uint64_t number)
+static void on_watchdog_due(void *object, uint64_t number)
 {
-    struct sim_client *prober = object;
-    struct sim_world *world = prober->world;
+    struct sim_client *watchdog = object;
+    struct sim_world *world = watchdog->world;
     const struct experiment_workload *workload = &world->experiment->workload;
-    struct probe_view view = {0};
+    struct watchdog_view view = {0};
     (void)number;
-    size_t node = prober->session->node;
-    for (size_t i = node; i < probe_watched(workload, node); i += world->node_count)
-        probe_view_add(&view, world->clients->items[i].busy_since_ns,
-                       world->clients->items[i].latency_ns);
-    uint64_t timeout_ns = probe_plan(&prober->probe, &view, workload, world->result->start_ns,
-                                     sim_now(world), &prober->choice);
+    size_t node = watchdog->session->node;
+    size_t step = workload->fails_over ? 1 : world->node_count;
+    for (size_t i = node % step; i < watchdog_watched(workload, node); i += step)
+        if (world->sessions[i].node == node)
+            watchdog_view_add(&view, world->clients->items[i].busy_since_ns,
+                              world->clients->items[i].latency_ns);
+    uint64_t timeout_ns = watchdog_plan(&watchdog->watchdog, &view, workload,
+                                        world->result->start_ns, sim_now(world), &watchdog->choice);
     if (timeout_ns == 0 || world->stopped) {
-        schedule_probe(prober);
+        schedule_watchdog(watchdog);
         return;
     }
-    if (prober->attempt.number == 0) /* It takes a process number when it first needs one. */
-        prober->process = world->clients->next_process++;
-    prober->attempt.number = 1;
-    begin(prober, timeout_ns);
+    if (watchdog->attempt.number == 0) /* It takes a process number when it first needs one. */
+        watchdog->process = world->clients->next_process++;
+    watchdog->attempt.number = 1;
+    begin(watchdog, timeout_ns);
 }
 
-static void on_probe_done(struct sim_session *session)
+static void on_watchdog_done(struct sim_session *session)
 {
     struct sim_clients *clients = session->world->clients;
-    struct sim_client *prober = &clients->items[session->index];
-    probe_note(&prober->probe, &prober->choice, note(prober), sim_now(session->world));
+    struct sim_client *watchdog = &clients->items[session->index];
+    watchdog_note(&watchdog->watchdog, &watchdog->choice, note(watchdog), sim_now(session->world));
     clients->flying--;
     clients->idle = session->world->stopped && clients->flying == 0;
-    schedule_probe(prober);
+    schedule_watchdog(watchdog);
 }
 
 /* ---- all of them ----------------------------------------------------------------------------- */
@@ -220,8 +226,8 @@ static void create(struct sim_world *world, struct sim_client *client, unsigned 
     const struct experiment_workload *workload = &world->experiment->workload;
     *client =
         (struct sim_client){.world = world, .session = &world->sessions[index], .process = index};
-    client->session->done = index < workload->clients ? on_done : on_probe_done;
-    client->probe = probe_begin(workload, world->node_count, index);
+    client->session->done = index < workload->clients ? on_done : on_watchdog_done;
+    client->watchdog = watchdog_begin(workload, world->node_count, index);
     workload_client_init(&client->choice, index, world->setup->seed, workload->keys);
     if (workload_type_of(workload->kind)->transactions)
         client->choice.txns = client->history.txns =
@@ -231,7 +237,7 @@ static void create(struct sim_world *world, struct sim_client *client, unsigned 
 void sim_clients_start(struct sim_world *world)
 {
     const struct experiment_workload *workload = &world->experiment->workload;
-    unsigned count = workload->clients + probe_count(workload, world->node_count);
+    unsigned count = workload->clients + watchdog_count(workload, world->node_count);
     struct sim_clients *clients = memory_allocate_zeroed(1, sizeof(*clients));
     *clients = (struct sim_clients){
         .items = memory_allocate_zeroed(count, sizeof(*clients->items)),
@@ -245,7 +251,7 @@ void sim_clients_start(struct sim_world *world)
         if (i < workload->clients)
             go_on(&clients->items[i], 0);
         else
-            schedule_probe(&clients->items[i]);
+            schedule_watchdog(&clients->items[i]);
     }
 }
 

@@ -101,8 +101,9 @@ struct sim_network {
     const struct sim_transport *transport; /* It must be set before the first packet is sent. */
     struct sim_network_hooks hooks;
     size_t node_count;
-    struct sim_link *links;             /* [from * node_count + to] */
-    struct sim_connection *connections; /* [from * node_count + to] */
+    unsigned client_cuts[RULESET_NODES_MAX]; /* how many partitions keep clients from each node */
+    struct sim_link *links;                  /* [from * node_count + to] */
+    struct sim_connection *connections;      /* [from * node_count + to] */
     struct ruleset ruleset;
     struct fault_plan *plan;
     struct fault_states *states;

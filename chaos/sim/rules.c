@@ -27,6 +27,12 @@ int sim_rules_change(struct sim_network *network, const struct cluster_change *c
     struct ruleset before;
     ruleset_copy(&before, &network->ruleset);
     cluster_change_apply(change, &network->ruleset);
+    for (size_t node = 0; node < network->node_count && node < EXPERIMENT_NODES_MAX; node++) {
+        for (size_t i = 0; i < change->removed_count; i++)
+            network->client_cuts[node] -= (unsigned)(change->removed[i]->unreachable >> node & 1);
+        for (size_t i = 0; i < change->added_count; i++)
+            network->client_cuts[node] += (unsigned)(change->added[i]->unreachable >> node & 1);
+    }
     int code = sim_network_apply(network, &before, error);
     for (size_t i = 0; code == 0 && i < change->added_count; i++) {
         struct cluster_rule *rule = change->added[i];

@@ -1,12 +1,25 @@
-/* A session is a client's connection to its node. No step can cut or delay it, because a partition
- * keeps clients with their node, so its data always arrives after 0.1 to 0.3 ms. Like a real
- * client, it connects on demand and disconnects when an operation times out. A late response must
- * never be mistaken for the response to the next request.
+/* A session is a client's connection to its node. Its data arrives after 0.1 to 0.3 ms, unless the
+ * workload has `side: majority` and a partition separates the two. It is then retransmitted until
+ * the heal. Like a real client, it connects on demand and disconnects when an operation times out.
+ * A late response must never be mistaken for the response to the next request.
  *
  * Each event carries the number of its request, and is ignored once that request is over. */
 #include <errno.h>
 
 #include "chaos/sim/world.h"
+
+#define RETRANSMISSION_NS (200 * NS_PER_MS)
+
+/* Returns whether a partition holds up what has arrived, and if so schedules it again. */
+static bool is_held(struct sim_session *session, sim_event_fn *run)
+{
+    struct sim_world *world = session->world;
+    if (!world->network.client_cuts[session->node])
+        return false;
+    sim_events_add(&world->events, sim_now(world) + RETRANSMISSION_NS, run, session,
+                   session->request);
+    return true;
+}
 
 static void later(struct sim_session *session, sim_event_fn *run)
 {
@@ -61,7 +74,7 @@ static void on_response(void *object, uint64_t number)
 {
     struct sim_session *session = object;
     struct resp_reply reply;
-    if (session->request != number)
+    if (session->request != number || is_held(session, on_response))
         return;
     long used = resp_parse_reply(text_get(&session->answer), session->answer.length, &reply);
     if (used <= 0)
@@ -73,7 +86,7 @@ static void on_response(void *object, uint64_t number)
 static void on_end(void *object, uint64_t number)
 {
     struct sim_session *session = object;
-    if (session->request == number)
+    if (session->request == number && !is_held(session, on_end))
         fail(session, -ECONNRESET, "connection closed");
 }
 
@@ -88,7 +101,7 @@ static void on_request(void *object, uint64_t number)
 {
     struct sim_session *session = object;
     const struct text *request = &session->exchange.request;
-    if (session->request == number && session->connection)
+    if (session->request == number && session->connection && !is_held(session, on_request))
         sim_node_take(node_of(session), SIM_REQUEST, session->connection, text_get(request),
                       request->length);
 }
@@ -106,7 +119,7 @@ static void on_connected(void *object, uint64_t number)
 static void on_dialled(void *object, uint64_t number)
 {
     struct sim_session *session = object;
-    if (session->request != number)
+    if (session->request != number || is_held(session, on_dialled))
         return;
     if (node_of(session)->state == SIM_DOWN) {
         later(session, on_refusal);
@@ -144,6 +157,12 @@ void sim_session_operate(struct sim_session *session, struct history_operation *
     exchange_begin(&session->exchange, world->experiment->cluster.system, "", operation, txns);
     sim_timer_set(&session->timer, deadline_ns);
     ask(session);
+}
+
+void sim_session_move(struct sim_session *session, size_t node)
+{
+    hang_up(session);
+    session->node = node;
 }
 
 void sim_session_give_up(struct sim_session *session)

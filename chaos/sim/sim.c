@@ -3,7 +3,7 @@
  * the clients stop, the proofs are settled, the network is healed, and the final read is done.
  * Where a real run waits, this one plays events. */
 #include "chaos/sim/sim.h"
-#include "chaos/workload/probe.h"
+#include "chaos/workload/watchdog.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -43,7 +43,7 @@ static void create_sessions(struct sim_world *world)
     world->answer = sim_session_response;
     world->lose = sim_sessions_lose;
     const struct experiment_workload *workload = &world->experiment->workload;
-    world->session_count = workload->clients + probe_count(workload, world->node_count) + 1;
+    world->session_count = workload->clients + watchdog_count(workload, world->node_count) + 1;
     world->sessions = memory_allocate_zeroed(world->session_count, sizeof(*world->sessions));
     for (size_t i = 0; i < world->session_count; i++)
         sim_session_init(&world->sessions[i], world, i);

@@ -128,6 +128,8 @@ void sim_session_free(struct sim_session *session);
  * `exchange`. */
 void sim_session_operate(struct sim_session *session, struct history_operation *operation,
                          struct txn_history *txns, uint64_t deadline_ns);
+/* Closes the connection between two operations. The next one goes to `node`. */
+void sim_session_move(struct sim_session *session, size_t node);
 void sim_session_give_up(struct sim_session *session); /* the one that is under way */
 /* A node's answer has left it. */
 void sim_session_response(struct sim_world *world, unsigned connection, const void *bytes,

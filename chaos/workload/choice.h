@@ -14,7 +14,7 @@ struct workload_choice {
 };
 
 #define CHOICE(NAME, name) workload_choice_##name
-extern const struct workload_choice EXPERIMENT_WORKLOAD_LIST(CHOICE);
+extern const struct workload_choice EXPERIMENT_WORKLOAD_LIST(CHOICE), CHOICE(PROBES, probes);
 #undef CHOICE
 
 /* Returns a value that is unique in the run, and small enough to compare by eye. */

@@ -8,7 +8,7 @@
 
 #define ROW(NAME, name) [EXPERIMENT_##NAME] = &workload_choice_##name
 static const struct workload_choice *const choices[EXPERIMENT_WORKLOADS] = {
-    EXPERIMENT_WORKLOAD_LIST(ROW)};
+    EXPERIMENT_WORKLOAD_LIST(ROW), ROW(PROBES, probes)};
 
 void workload_client_init(struct workload_client *client, unsigned index, uint64_t seed,
                           unsigned keys)
@@ -47,7 +47,7 @@ void workload_choose(struct workload_client *client, const struct experiment_wor
     *key_index = 0;
     operation->value = operation->expected = HISTORY_NIL;
     client->before = client->stream;
-    /* Probers that write are numbered right after the clients, and never outnumber them. */
+    /* Watchdogs that write are numbered right after the clients, and never outnumber them. */
     client->stride = 2 * (uint64_t)workload->clients;
     assert(client->index < client->stride || client->only == WORKLOAD_READS);
     if (client->index < workload->clients && client->index >= workload->clients - workload->readers)
@@ -78,6 +78,8 @@ void workload_learn(struct workload_client *client, const struct experiment_work
 
 uint64_t workload_slot_ns(const struct experiment_workload *workload)
 {
+    if (workload->interval_ns)
+        return workload->interval_ns;
     return (uint64_t)workload->clients * NS_PER_S / workload->rate_per_s;
 }
 

@@ -7,7 +7,7 @@
 # time, the reads are stale and "linearizable" fails too.
 #
 # With a timeout of 10 s, both clients of the old leader wait in their first write for most of that
-# time. Sever's probes keep reading there, so the result does not depend on the timeout.
+# time. Sever's watchdog keeps reading there, so the result does not depend on the timeout.
 #
 # Needs (Debian): nats-server python3
 name: nats, stale read

@@ -163,8 +163,8 @@ static struct history run(enum mode mode, uint64_t enough)
     return history;
 }
 
-/* A prober steps in whenever a busy machine stalls all clients for half a second. */
-static bool is_probe(const struct history_operation *operation)
+/* A watchdog steps in whenever a busy machine stalls all clients for half a second. */
+static bool is_watchdog(const struct history_operation *operation)
 {
     return operation->client >= parameters.clients;
 }
@@ -180,7 +180,7 @@ static void a_good_server_gives_a_good_history(void **state)
         assert_compare(o->return_ns, >=, o->invoke_ns);
         assert_compare(o->return_ns, ==, o->settled_ns);
         assert_true(i == 0 || o->invoke_ns >= history.operations[i - 1].invoke_ns);
-        assert_true(is_probe(o) || o->process == o->client);
+        assert_true(is_watchdog(o) || o->process == o->client);
         reads += o->function == HISTORY_READ;
         cas += o->function == HISTORY_CAS && o->outcome == HISTORY_OK;
     }
@@ -196,7 +196,7 @@ static void refusals_are_failures_and_keep_the_process(void **state)
     for (size_t i = 0; i < history.count; i++) {
         assert_int_equal(history.operations[i].outcome, HISTORY_FAIL);
         assert_string_equal(history.operations[i].reason, "NOQUORUM no majority");
-        if (!is_probe(&history.operations[i]))
+        if (!is_watchdog(&history.operations[i]))
             assert_compare(history.operations[i].process, <, parameters.clients);
     }
     history_free(&history);
@@ -211,7 +211,7 @@ static void what_is_refused_is_asked_again(void **state)
     parameters.retry.first_ns = 0;
     for (size_t i = 0; i < history.count; i++) {
         const struct history_operation *o = &history.operations[i];
-        if (is_probe(o))
+        if (is_watchdog(o))
             continue;
         const struct history_operation *before = first[o->client];
         first[o->client] = before ? before : o;

@@ -159,6 +159,9 @@ class Reference(unittest.TestCase):
             (client('command: [x], ?: 1'), 'Client programs', DEFINITIONS['clientProgram']),
             (client('read: {?: 1}'), 'HTTP requests', DEFINITIONS['http']),
             (workload('register', '?: 1'), 'Workload', DEFINITIONS['workload']),
+            ('workload: {command: x, ?: 1}', 'Your own tests as the load',
+             DEFINITIONS['commandWorkload']),
+            ('probes: {a: {?: 1}}', 'Probes', DEFINITIONS['probe']),
             ('nemesis: {?: 1}', 'Random nemesis', DEFINITIONS['nemesis']),
             (step('?: 1'), 'Timeline', DEFINITIONS['step']),
             (step('delay: {?: 1}'), 'delay', steps['delay']),
@@ -239,7 +242,10 @@ class Reference(unittest.TestCase):
             heading = anchor.replace('--', ' ... ').replace('-', ' ')
             self.assertIn('**Coverage:**', section(heading))
             for kind in first_column('Workload kinds') - {'cas-register', 'broadcast'}:
-                words = parse(complete(workload(kind) + f'\nexpect: [{sentence}]')).split()
+                load = workload(kind)
+                if workloads == 'command' and kind == 'echo':  # A command is not a kind.
+                    kind, load = 'command', 'workload: {command: x}'
+                words = parse(complete(load + f'\nexpect: [{sentence}]')).split()
                 applies = workloads == 'all' or kind in workloads.split(', ')
                 self.assertEqual(words[0] == 'ok', applies, (sentence, kind, words))
                 if applies:
@@ -290,6 +296,8 @@ class Reference(unittest.TestCase):
             cluster('private: [tmp]'), cluster('privileged: 1'), cluster('minority_exit: [256]'),
             client('command: [x], read: y'), client('read: {get: u, put: u}'), client('raed: y'),
             'workload: {kind: register}', 'workload: {kind: register, clients: many}',
+            'probes: {}', 'probes: {a: {every: 1s}}', 'probes: {a: {shell: x, get: u}}',
+            'probes: {a b: {shell: x}}', workload('echo', 'command: x'), workload('echo', 'side: x'),
             workload('stack'), workload('counter', 'keys: 2'), workload('set', 'mix: {cas: 1}'),
             step('name: x'), step('isolat: n1'), step('isolate: n1, kill: n2'),
             step('heal: all, nmae: '), step('split: n1 / n2, nmae: x'), step('kill: [[n1]]'),

@@ -101,7 +101,7 @@ static inline size_t count_answers(const struct played *played, const char *node
         const struct history_operation *operation = &history->operations[i];
         double at_s = (double)(operation->invoke_ns - played->result.start_ns) / (double)NS_PER_S;
         if (operation->client >= played->experiment.workload.clients)
-            continue; /* It is a probe. */
+            continue; /* It is a watchdog. */
         count += strcmp(operation->node, node) == 0 && at_s >= from_s && at_s < until_s &&
                  (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH);
     }

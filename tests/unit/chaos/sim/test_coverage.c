@@ -280,7 +280,45 @@ static void terms_need_no_phase(void **state)
                CHECK_PASS, "from 1 to 1");
 }
 
-/* ---- probes and readers ---------------------------------------------------------------------- */
+/* ---- sides and failover ---------------------------------------------------------------------- */
+
+#define CLIENTS(options)                                                                           \
+    "workload: {kind: register, clients: 6, rate: 120, timeout: 200ms, " options "}\n"
+#define EXPECT(sentence) "expect: [" sentence "]\n"
+
+static void clients_on_the_majority_side_lose_an_isolated_node(void **state)
+{
+    (void)state;
+    assert_run(RAFTKV CLIENTS("side: majority")
+                   SPLIT EXPECT("availability during faults at least 75%"),
+               CHECK_FAIL, "were answered");
+    assert_run(RAFTKV CLIENTS("side: majority") SPLIT EXPECT("recovers within 2s"), CHECK_PASS,
+               "served again");
+    assert_run(RAFTKV CLIENTS("side: majority")
+                   SPLIT EXPECT("availability of n1 during faults at most 50%"),
+               CHECK_UNKNOWN, "could not reach");
+    assert_run(RAFTKV CLIENTS("side: majority") SPLIT STOPS, CHECK_UNKNOWN, "could not reach");
+    assert_run(RAFTKV CLIENTS("side: majority")
+                   SPLIT EXPECT("availability of minority at most 50%"),
+               CHECK_UNKNOWN, "could not reach");
+    assert_run(RAFTKV CLIENTS("side: majority") SPLIT EXPECT("linearizable"), CHECK_PASS,
+               "nodes that were cut off were not tested");
+}
+
+static void clients_fail_over_and_watchdogs_stay(void **state)
+{
+    (void)state;
+    assert_run(RAFTKV CLIENTS("failover: true, side: majority")
+                   SPLIT EXPECT("availability during faults at least 75%"),
+               CHECK_PASS, "were answered");
+    assert_run(RAFTKV CLIENTS("failover: true") SPLIT STOPS, CHECK_PASS, "none succeeded");
+    assert_run(RAFTKV CLIENTS("failover: true") SPLIT EXPECT("recovers within 2s"), CHECK_PASS,
+               "live nodes served again");
+    assert_run(RAFTKV CLIENTS("failover: true") SPLIT EXPECT("availability of n1 at least 10%"),
+               CHECK_UNKNOWN, "clients leave a node");
+}
+
+/* ---- watchdogs and readers ------------------------------------------------------------------- */
 
 static void play_with_stale_reads(const char *text, struct played *played)
 {
@@ -290,7 +328,7 @@ static void play_with_stale_reads(const char *text, struct played *played)
 }
 
 /* The old leader lets writes hang, so its one client hardly ever reads. */
-static void probes_find_stale_reads_while_all_clients_hang(void **state)
+static void watchdogs_find_stale_reads_while_all_clients_hang(void **state)
 {
     (void)state;
     struct played played;
@@ -310,7 +348,7 @@ static void probes_find_stale_reads_while_all_clients_hang(void **state)
 }
 
 /* Otherwise nobody would see a node that answers from stale data only after some seconds. */
-static void one_prober_waits_as_long_as_the_clients(void **state)
+static void one_watchdog_waits_as_long_as_the_clients(void **state)
 {
     (void)state;
     static const char *const kinds[] = {"register", "set, mix: {add: 1, read: 1}", "kv", "bank",
@@ -338,18 +376,18 @@ static void one_prober_waits_as_long_as_the_clients(void **state)
     }
 }
 
-static void readers_do_not_keep_the_prober_idle(void **state)
+static void readers_do_not_keep_the_watchdog_idle(void **state)
 {
     (void)state;
     struct played played;
-    size_t probes = 0;
+    size_t watchdogs = 0;
     play_with_stale_reads(RAFTKV
                           "workload: {kind: register, clients: 3, readers: 3, timeout: 10s}\n"
                           "timeline: [{at: 1s, isolate: leader}]\nexpect: [linearizable]\n",
                           &played);
     for (size_t i = 0; i < played.result.history.count; i++)
-        probes += played.result.history.operations[i].client >= 6;
-    assert_compare(probes, >, 0);
+        watchdogs += played.result.history.operations[i].client >= 6;
+    assert_compare(watchdogs, >, 0);
     forget(&played);
 }
 
@@ -364,7 +402,7 @@ static void reads_cannot_be_stale_if_nobody_writes(void **state)
     forget(&played);
 }
 
-static void readers_only_read_and_nobody_probes_a_healthy_cluster(void **state)
+static void readers_only_read_and_nobody_watches_a_healthy_cluster(void **state)
 {
     (void)state;
     static const char *const kinds[] = {
@@ -469,12 +507,14 @@ int main(void)
         cmocka_unit_test(a_client_that_restarts_is_not_charged_to_the_cluster),
         cmocka_unit_test(reads_do_not_hide_a_write_that_still_hangs),
         cmocka_unit_test(one_refusal_shows_a_replica_that_never_accepts_writes),
-        cmocka_unit_test(readers_do_not_keep_the_prober_idle),
+        cmocka_unit_test(clients_on_the_majority_side_lose_an_isolated_node),
+        cmocka_unit_test(clients_fail_over_and_watchdogs_stay),
+        cmocka_unit_test(readers_do_not_keep_the_watchdog_idle),
         cmocka_unit_test(terms_need_no_phase),
-        cmocka_unit_test(probes_find_stale_reads_while_all_clients_hang),
-        cmocka_unit_test(one_prober_waits_as_long_as_the_clients),
+        cmocka_unit_test(watchdogs_find_stale_reads_while_all_clients_hang),
+        cmocka_unit_test(one_watchdog_waits_as_long_as_the_clients),
         cmocka_unit_test(reads_cannot_be_stale_if_nobody_writes),
-        cmocka_unit_test(readers_only_read_and_nobody_probes_a_healthy_cluster),
+        cmocka_unit_test(readers_only_read_and_nobody_watches_a_healthy_cluster),
         cmocka_unit_test(readers_need_a_workload_that_can_read),
         cmocka_unit_test(a_late_step_postpones_the_rest_of_the_timeline),
         cmocka_unit_test(a_clear_after_a_heal_waits_for_traffic),

@@ -264,7 +264,7 @@ static void a_client_asks_after_it_was_answered(void **state)
 {
     (void)state;
     struct played played;
-    uint64_t answered_ns[EXPERIMENT_CLIENTS_MAX] = {0}; /* The probers follow the clients. */
+    uint64_t answered_ns[EXPERIMENT_CLIENTS_MAX] = {0}; /* The watchdogs follow the clients. */
     play(RAFTKV REGISTER "timeline: [{at: 2s, pause: leader}, {at: 4s, resume: leader}]\n"
                          "expect: [linearizable]\n",
          1, &played);

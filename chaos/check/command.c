@@ -1,0 +1,37 @@
+/* The expectation "command succeeds", and its coverage condition. */
+#include "chaos/check/conditions.h"
+
+void checker_command(struct checker *checker)
+{
+    const struct check_command *command = checker->timeline->command;
+    if (command)
+        checker_conclude(checker, command->succeeded ? CHECK_PASS : CHECK_FAIL, "the command %s",
+                         command->ending);
+    else
+        checker_conclude(checker, CHECK_UNKNOWN, "not checked: the command did not run to its end");
+}
+
+bool coverage_command_met_faults(struct coverage *coverage)
+{
+    const struct check_command *command = coverage->checker.timeline->command;
+    if (!command)
+        return coverage_missing(coverage, "no command ran; give the workload a 'command'");
+    if (command->unplayed_line)
+        return coverage_missing(coverage,
+                                "the command %s, before the step on line %u was due; move the step "
+                                "to an earlier time",
+                                command->ending, command->unplayed_line);
+    if (command->faults == 0)
+        return coverage_missing(coverage,
+                                "the command %s, but no fault had an effect while it ran; add a "
+                                "fault, or start it earlier",
+                                command->ending);
+    if (!command->had_traffic)
+        return coverage_missing(
+            coverage,
+            "the command %s, but it sent nothing to a node during a fault; check that it connects "
+            "to {address.NODE} or SEVER_ADDRESSES, and when it does so",
+            command->ending);
+    return coverage_met(coverage, "%zu fault%s had an effect while the command ran",
+                        command->faults, command->faults == 1 ? "" : "s");
+}

@@ -1,0 +1,125 @@
+/* Runs the workload's command. It takes the place of the last client, so its traffic crosses
+ * severd. Like a client program, it runs as sever's user in the experiment's directory. */
+#include "chaos/cluster/load.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+
+/* Adds a variable such as SEVER_ADDRESS_DB_1, for the name "db-1". */
+static void add_variable(char ***environment, const char *prefix, const char *name,
+                         const char *value)
+{
+    struct text word = {0};
+    text_append(&word, "SEVER_%s", prefix);
+    for (; *name; name++)
+        text_append(&word, "%c",
+                    isalnum((unsigned char)*name) ? toupper((unsigned char)*name) : '_');
+    text_append(&word, "=%s", value);
+    template_add_word(environment, word.data);
+}
+
+static char **make_environment(const struct real_cluster *cluster)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct text names = {0}, addresses = {0};
+    char **environment = NULL, number[TEXT_DECIMAL_MAX];
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        text_append(&names, "%s%s", i ? "," : "", section->nodes[i]);
+        text_append(&addresses, "%s%s", i ? "," : "", cluster->places[i].seen);
+        add_variable(&environment, "ADDRESS_", section->nodes[i], cluster->places[i].seen);
+    }
+    for (size_t i = 0; i < section->port_count; i++) {
+        text_format_decimal(section->ports[i].port, number);
+        add_variable(&environment, "PORT_", section->ports[i].name, number);
+    }
+    add_variable(&environment, "NODES", "", text_get(&names));
+    add_variable(&environment, "ADDRESSES", "", text_get(&addresses));
+    cluster_add_client_environment(&environment);
+    text_free(&names);
+    text_free(&addresses);
+    return environment;
+}
+
+/* The command has the variables of the first node, but reaches that node as the others do. */
+static int expand(const struct real_cluster *cluster, char ***arguments, struct error *error)
+{
+    static const char what[] = "workload.command";
+    struct template_place places[EXPERIMENT_NODES_MAX];
+    memcpy(places, cluster->places, cluster->node_count * sizeof(places[0]));
+    memcpy(places[0].own, places[0].seen, sizeof(places[0].own));
+    int code =
+        template_expand_words(&cluster->experiment->cluster, places, 0, cluster->directory,
+                              &cluster->experiment->workload.command, what, arguments, error);
+    if (code < 0)
+        return code;
+    char *program = cluster_find_client_program(cluster, (*arguments)[0], what, error);
+    if (!program)
+        return -ENOENT;
+    free((*arguments)[0]);
+    (*arguments)[0] = program;
+    return cluster_check_visible(cluster, program, error);
+}
+
+int cluster_start_load(struct real_cluster *cluster, struct error *error)
+{
+    char own[PATH_MAX], **arguments = NULL, **environment = make_environment(cluster);
+    struct text log = {0};
+    text_append(&log, "%s/" CLUSTER_LOAD_LOG, cluster->directory);
+    int code = expand(cluster, &arguments, error);
+    struct process_setup setup = {
+        .arguments = arguments,
+        .environment = environment,
+        .directory = cluster->file_directory,
+        .log_path = text_get(&log),
+        .own_log_path = cluster_own_path(cluster, text_get(&log), own),
+        .home = cluster->client_homes ? cluster->client_homes[cluster->client_node_count - 1] : 0,
+        .privileged = cluster->experiment->cluster.privileged};
+    if (code == 0)
+        code = process_start(&setup, &cluster->load, error);
+    template_free_words(arguments);
+    template_free_words(environment);
+    text_free(&log);
+    return code;
+}
+
+bool cluster_poll_load(struct real_cluster *cluster)
+{
+    return process_poll(&cluster->load);
+}
+
+int cluster_end_load(struct real_cluster *cluster)
+{
+    process_kill(&cluster->load);
+    return cluster->load.status;
+}
+
+uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
+{
+    static const char *const counters[] = {"units", "held_bytes", "held_connections", "refused"};
+    char client[RULESET_NAME_MAX], path[2 * RULESET_NAME_MAX];
+    json_t *answer = NULL, *link, *dropped;
+    const char *cause;
+    json_int_t sum = 0;
+    size_t i;
+    snprintf(client, sizeof(client), "client-%zu", cluster_count_named_clients(cluster));
+    snprintf(path, sizeof(path), "/v1/links?node=%s", client);
+    wire_client_request(cluster->client, "GET", path, NULL, &answer, NULL);
+    json_array_foreach(json_object_get(answer, "links"), i, link)
+    {
+        const char *name = json_string_value(json_object_get(link, "link"));
+        if (!name || strncmp(name, client, strlen(client)) != 0 || name[strlen(client)] != '-')
+            continue;
+        for (size_t k = 0; k < sizeof(counters) / sizeof(counters[0]); k++)
+            sum += json_integer_value(json_object_get(link, counters[k]));
+        json_object_foreach(json_object_get(link, "dropped"), cause, dropped) sum +=
+            json_integer_value(dropped);
+    }
+    json_decref(answer);
+    return (uint64_t)sum;
+}

@@ -1,0 +1,22 @@
+/* What a real cluster provides for the loads that are not Sever's own clients: the workload's
+ * command and the probes. Only the thread that created the cluster may call these functions. */
+#ifndef SEVER_CHAOS_CLUSTER_LOAD_H
+#define SEVER_CHAOS_CLUSTER_LOAD_H
+
+#include "chaos/cluster/cluster.h"
+
+#define CLUSTER_LOAD_LOG "command.log"
+
+/* Returns the programs that send the probe with this index. */
+struct programs *cluster_probe_programs(const struct real_cluster *cluster, size_t probe);
+
+/* Starts the workload's command. Its output goes to CLUSTER_LOAD_LOG in the run's directory. */
+int cluster_start_load(struct real_cluster *cluster, struct error *error);
+/* Returns whether the command is still running. */
+bool cluster_poll_load(struct real_cluster *cluster);
+/* Kills what is left of the command, and returns its wait status. */
+int cluster_end_load(struct real_cluster *cluster);
+/* Returns a number that grows when the command sends, or tries to send, anything to a node. */
+uint64_t cluster_count_load_traffic(struct real_cluster *cluster);
+
+#endif

@@ -1,0 +1,108 @@
+/* Reads the `probes` section, which maps names to HTTP requests or shell commands. */
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/experiment/reader.h"
+#include "proxy/base/monotonic.h"
+
+#define DEFAULT_INTERVAL_NS (100 * NS_PER_MS)
+#define HOUR_NS (3600 * NS_PER_S)
+enum { PROBE_NAME_MAX = 40 };
+
+static int read_nodes(const struct reader *reader, const struct document_node *value,
+                      uint64_t *skipped)
+{
+    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    bool list = value->kind == DOCUMENT_LIST;
+    int result = list ? reader_check_list(reader, value, "nodes", 1, EXPERIMENT_NODES_MAX) : 0;
+    *skipped = UINT64_MAX;
+    for (size_t i = 0; !result && i < (list ? value->count : 1); i++) {
+        char name[RULESET_NAME_MAX];
+        result = reader_node_name(reader, list ? value->items[i] : value, "nodes", name);
+        for (size_t node = 0; !result && node < cluster->node_count; node++)
+            if (strcmp(cluster->nodes[node], name) == 0)
+                *skipped &= ~(UINT64_C(1) << node);
+    }
+    return result;
+}
+
+static int read_request(const struct reader *reader, const struct document_node *map,
+                        struct experiment_client *client)
+{
+    static const char *const keys[] = {"shell", "failed", "nodes",  "every", "timeout", "get",
+                                       "put",   "post",   "delete", "patch", "body",    "headers"};
+    enum { KEYS = sizeof(keys) / sizeof(keys[0]), SHELL_KEYS = 5 };
+    const struct document_node *shell = document_get(map, "shell");
+    const struct document_node *failed = document_get(map, "failed");
+    const char *pattern;
+    int result = reader_check_map(reader, map, shell ? "a probe with a shell command" : "a probe",
+                                  keys, shell ? SHELL_KEYS : KEYS, 0);
+    if (!result && shell)
+        result = shell->kind == DOCUMENT_SCALAR
+                     ? 0
+                     : reader_refuse(reader, shell, "shell must be a command in one string");
+    client->answers[EXPERIMENT_REQUEST_READY] = true;
+    if (!result)
+        result = reader_read_request(reader, shell ? shell : map,
+                                     &client->requests[EXPERIMENT_REQUEST_READY]);
+    if (result || !failed)
+        return result;
+    result = reader_line(reader, failed, "failed", READER_ARGUMENT_MAX, &pattern);
+    if (result)
+        return result;
+    client->patterns[EXPERIMENT_PATTERN_FAILED] = memory_copy_text(pattern);
+    return reader_check_regex(reader, failed, pattern);
+}
+
+static int read_probe(const struct reader *reader, const struct document_node *name,
+                      const struct document_node *map, struct experiment_probe *probe)
+{
+    struct experiment_workload *workload = &probe->workload;
+    const struct document_node *node;
+    size_t length = strspn(name->text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+                                       "0123456789_-");
+    if (length == 0 || length > PROBE_NAME_MAX || name->text[length])
+        return reader_refuse(reader, name,
+                             "'%.60s' is not a valid name for a probe: use up to %d letters, "
+                             "digits, '_' and '-'",
+                             name->text, PROBE_NAME_MAX);
+    *workload =
+        (struct experiment_workload){.kind = EXPERIMENT_PROBES,
+                                     .clients = (unsigned)reader->experiment->cluster.node_count,
+                                     .keys = 1,
+                                     .weights = {1},
+                                     .side = reader->experiment->workload.side,
+                                     .interval_ns = DEFAULT_INTERVAL_NS,
+                                     .timeout_ns = NS_PER_S};
+    snprintf(workload->probe, sizeof(workload->probe), "%s", name->text);
+    int result = read_request(reader, map, &probe->client);
+    if (!result && (node = document_get(map, "every")))
+        result = reader_duration(reader, node, "every", NS_PER_MS, HOUR_NS, &workload->interval_ns);
+    if (!result && (node = document_get(map, "timeout")))
+        result =
+            reader_duration(reader, node, "timeout", NS_PER_MS, HOUR_NS, &workload->timeout_ns);
+    if (!result && (node = document_get(map, "nodes")))
+        result = read_nodes(reader, node, &workload->skipped_nodes);
+    return result;
+}
+
+int reader_read_probes(const struct reader *reader, const struct document_node *node)
+{
+    struct experiment *experiment = reader->experiment;
+    if (node->kind != DOCUMENT_MAP || node->count == 0 || node->count / 2 > EXPERIMENT_PROBES_MAX)
+        return reader_refuse(reader, node,
+                             "probes must map 1 to %d names to requests, as in probes: {health: "
+                             "{get: \"http://{address}:8080/health\"}}",
+                             EXPERIMENT_PROBES_MAX);
+    if (experiment->workload.clients < experiment->cluster.node_count)
+        return reader_refuse(reader, node,
+                             "a node's probes are sent from the place of its clients: set the "
+                             "workload's 'clients' to at least %zu",
+                             experiment->cluster.node_count);
+    experiment->probes = memory_allocate_zeroed(node->count / 2, sizeof(*experiment->probes));
+    int result = 0;
+    for (size_t i = 0; i < node->count && !result; i += 2)
+        result = read_probe(reader, node->items[i], node->items[i + 1],
+                            &experiment->probes[experiment->probe_count++]);
+    return result;
+}

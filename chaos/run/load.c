@@ -1,0 +1,205 @@
+/* Each probe runs as a workload of its own (chaos/driver/threads.h), so it has the same schedule
+ * and the same record of missed operations as a client. The probes have their own history, which
+ * keeps them away from the workload's checkers. */
+#include "chaos/run/load.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "chaos/cluster/load.h"
+#include "chaos/cluster/process/process.h"
+#include "chaos/experiment/step.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/units.h"
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+/* A restart of a running node is a fault, too. */
+static bool is_fault(const struct nemesis_record *record)
+{
+    const struct experiment_step *step = record->step;
+    return !record->is_automatic && step->action != EXPERIMENT_RUN &&
+           (!step_ends_fault(step) || step->action == EXPERIMENT_RESTART);
+}
+
+/* Reads the command's traffic whenever the faults begin or end, and when the command has ended. */
+static void watch_traffic(struct load *load)
+{
+    const struct periods *periods = nemesis_periods(load->nemesis);
+    bool faulty = !load->command_ended && periods->items[periods->count - 1].faulty;
+    if (faulty == load->faulty || load->command.had_traffic)
+        return;
+    uint64_t traffic = cluster_count_load_traffic(load->cluster);
+    load->command.had_traffic = load->faulty && traffic > load->traffic;
+    load->traffic = traffic;
+    load->faulty = faulty;
+}
+
+static void poll_command(struct load *load)
+{
+    uint64_t now_ns = monotonic_now_ns();
+    if (!load->started_ns || load->command_ended)
+        return;
+    load->command_ended = !cluster_poll_load(load->cluster);
+    if (!load->command_ended)
+        load->seen_ns = now_ns;
+    watch_traffic(load);
+}
+
+static void count_faults(struct load *load, const struct nemesis *nemesis)
+{
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(nemesis, &count);
+    for (const struct nemesis_record *record = records; record < records + count; record++) {
+        if (!is_fault(record))
+            continue;
+        bool in_time = record->done_ns && record->done_ns <= load->seen_ns;
+        load->command.faults += in_time && record->proof == NEMESIS_PROVED;
+        if (!in_time && !load->experiment->random_faults && !load->command.unplayed_line)
+            load->command.unplayed_line = record->step->line;
+    }
+}
+
+/* A command that was interrupted gets no `ending`, because it has neither succeeded nor failed. */
+static void end_command(struct load *load, bool timed_out)
+{
+    struct check_command *command = &load->command;
+    char text[UNITS_TEXT_MAX + 64];
+    poll_command(load);
+    int status = cluster_end_load(load->cluster);
+    command->succeeded = load->command_ended && status == 0;
+    if (load->command_ended)
+        snprintf(command->ending, sizeof(command->ending), "ended after %.2f s (%.50s)",
+                 (double)(load->seen_ns - load->started_ns) / (double)NS_PER_S,
+                 process_describe_status(status, text, sizeof(text)));
+    else if (timed_out)
+        snprintf(command->ending, sizeof(command->ending),
+                 "did not finish within the duration of %.30s and was killed",
+                 units_format_duration(load->experiment->duration_ns, text));
+    load->started_ns = 0;
+}
+
+/* The steps at time 0 come first, so that even the command's first connection meets them. */
+int load_play(struct load *load, struct nemesis *nemesis, struct error *error)
+{
+    uint64_t next_ns;
+    if (load->experiment->workload.kind != EXPERIMENT_COMMAND)
+        return nemesis_play(nemesis, error);
+    load->nemesis = nemesis;
+    int code = nemesis_advance(nemesis, &next_ns, error);
+    watch_traffic(load);
+    if (code == 0)
+        code = cluster_start_load(load->cluster, error);
+    if (code < 0)
+        return code;
+    load->started_ns = load->seen_ns = monotonic_now_ns();
+    code = nemesis_play(nemesis, error);
+    end_command(load, code == 0);
+    count_faults(load, nemesis);
+    return code;
+}
+
+/* ---- clients and probes ---------------------------------------------------------------------- */
+
+int load_start(struct load *load, const struct workload_setup *setup, uint64_t *start_ns,
+               struct error *error)
+{
+    int code = 0;
+    uint64_t now_ns = monotonic_now_ns();
+    for (size_t i = 0; code == 0 && i < load->experiment->probe_count; i++) {
+        struct workload_setup probe = *setup;
+        probe.workload = &load->experiment->probes[i].workload;
+        probe.programs = cluster_probe_programs(load->cluster, i);
+        code = workload_start(&probe, &load->probes[i], &now_ns, error);
+    }
+    if (code == 0 && workload_has_clients(setup->workload))
+        code = workload_start(setup, &load->clients, &now_ns, error);
+    if (code == 0)
+        *start_ns = now_ns;
+    else
+        load_stop(load, true, &(struct report){0});
+    return code;
+}
+
+void load_tick(struct load *load, struct workload_counts *counts)
+{
+    size_t nodes = load->experiment->cluster.node_count;
+    poll_command(load);
+    for (size_t node = 0; node < nodes; node++)
+        counts[node] = (struct workload_counts){0};
+    if (load->clients)
+        workload_read_counts(load->clients, counts);
+    for (size_t i = 0; !load->clients && i < load->experiment->probe_count; i++) {
+        struct workload_counts more[EXPERIMENT_NODES_MAX];
+        workload_read_counts(load->probes[i], more);
+        for (size_t node = 0; node < nodes; node++) {
+            struct workload_counts sum = more[node].reason[0] ? more[node] : counts[node];
+            sum.ok = counts[node].ok + more[node].ok;
+            sum.refused = counts[node].refused + more[node].refused;
+            sum.timed_out = counts[node].timed_out + more[node].timed_out;
+            sum.unsent = counts[node].unsent + more[node].unsent;
+            counts[node] = sum;
+        }
+    }
+}
+
+/* Each probe and node gets a client number of its own. A probe that never succeeds has probably
+ * been written incorrectly, and its silence would prove nothing. */
+static void collect_probe(struct load *load, size_t index, const struct history *own,
+                          struct report *report)
+{
+    const struct history_operation *failed = NULL;
+    bool succeeded = false;
+    struct error error = {0};
+    for (size_t i = 0; i < own->count; i++) {
+        struct history_operation operation = own->operations[i];
+        if (operation.invoke_ns < report->start_ns)
+            continue;
+        operation.client += (uint32_t)(index * load->experiment->cluster.node_count);
+        operation.process = operation.client;
+        history_add(&load->probe_history, &operation);
+        succeeded |= operation.outcome == HISTORY_OK;
+        failed = failed ? failed : &own->operations[i];
+    }
+    for (size_t i = 0; i < own->missed_count; i++) {
+        struct history_missed missed = own->missed[i];
+        missed.probe = (unsigned)index;
+        history_add_missed(&load->probe_history, &missed);
+    }
+    if (succeeded || !failed)
+        return;
+    error_set(&error, -EINVAL, "the probe %s never succeeded; on %s it failed with '%s'",
+              failed->key, failed->node, failed->reason);
+    report_set_run_error(report, &error);
+}
+
+void load_stop(struct load *load, bool abandon, struct report *report)
+{
+    const struct experiment *experiment = load->experiment;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        if (load->probes[i])
+            workload_end_schedule(load->probes[i]);
+    if (load->clients)
+        workload_stop(load->clients, abandon, &load->history);
+    load->clients = NULL;
+    for (size_t i = 0; i < experiment->probe_count && load->probes[i]; i++) {
+        struct history own = {0};
+        workload_stop(load->probes[i], abandon, &own);
+        load->probes[i] = NULL;
+        collect_probe(load, i, &own,
+                      abandon ? &(struct report){.start_ns = report->start_ns} : report);
+        history_free(&own);
+    }
+    history_sort(&load->probe_history);
+    report->history =
+        workload_has_clients(&experiment->workload) ? &load->history : &load->probe_history;
+    report->probes = experiment->probe_count ? &load->probe_history : NULL;
+    report->command = load->command.ending[0] ? &load->command : NULL;
+}
+
+void load_free(struct load *load)
+{
+    history_free(&load->history);
+    history_free(&load->probe_history);
+}

@@ -1,0 +1,34 @@
+/* The load of a real run consists of Sever's clients or the workload's command, and the probes. */
+#ifndef SEVER_CHAOS_RUN_LOAD_H
+#define SEVER_CHAOS_RUN_LOAD_H
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/driver/threads.h"
+#include "chaos/nemesis/nemesis.h"
+#include "chaos/report/report.h"
+
+struct load {
+    const struct experiment *experiment;
+    struct real_cluster *cluster;
+    struct workload *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
+    struct history history, probe_history;
+    struct check_command command;
+    bool command_ended;           /* by itself; the nemesis then stops */
+    uint64_t started_ns, seen_ns; /* when the command started, and was last seen running */
+    const struct nemesis *nemesis;
+    bool faulty;      /* A fault was active at the last tick. */
+    uint64_t traffic; /* of the command, when that last changed */
+};
+
+/* Starts the probes and Sever's clients, and sets time 0 of the run. */
+int load_start(struct load *load, const struct workload_setup *setup, uint64_t *start_ns,
+               struct error *error);
+/* Plays the timeline, and runs the command meanwhile if there is one. */
+int load_play(struct load *load, struct nemesis *nemesis, struct error *error);
+/* Call this at each tick of the nemesis. It fills in the outcomes so far, one entry per node. */
+void load_tick(struct load *load, struct workload_counts *counts);
+/* Stops the clients and the probes, and gives their histories to the report, which borrows them. */
+void load_stop(struct load *load, bool abandon, struct report *report);
+void load_free(struct load *load);
+
+#endif

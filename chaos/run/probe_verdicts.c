@@ -1,0 +1,104 @@
+/* The probes are checked one at a time, because one that works must not hide one that fails. */
+#include "chaos/run/probe_verdicts.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/nemesis/cluster.h"
+
+/* Copies the operations of one probe. Returns their indexes in `all`, which the caller frees. */
+static size_t *select_probe(const struct history *all, const char *name, size_t probe,
+                            struct history *own)
+{
+    size_t *indexes = memory_allocate_zeroed(all->count + 1, sizeof(*indexes));
+    for (size_t i = 0; i < all->count; i++) {
+        if (strcmp(all->operations[i].key, name) != 0)
+            continue;
+        indexes[own->count] = i;
+        history_copy(own, all, i);
+    }
+    for (size_t i = 0; i < all->missed_count; i++)
+        if (all->missed[i].probe == probe)
+            history_add_missed(own, &all->missed[i]);
+    return indexes;
+}
+
+/* Returns the periods without the nodes that a probe leaves out. An expectation about the minority
+ * keeps them, because it is not tested unless the whole minority is asked. */
+static struct check_period *hide_nodes(const struct experiment_expectation *expectation,
+                                       const struct check_timeline *timeline, uint64_t skipped)
+{
+    struct check_period *periods = memory_allocate_zeroed(timeline->count + 1, sizeof(*periods));
+    bool of_minority = expectation->side == EXPERIMENT_SIDE_MINORITY ||
+                       expectation->kind == EXPECT_MINORITY_STOPS ||
+                       expectation->kind == EXPECT_SHUTS_DOWN;
+    for (size_t i = 0; i < timeline->count; i++) {
+        periods[i] = timeline->periods[i];
+        for (size_t node = 0; !of_minority && node < timeline->node_count; node++) {
+            if (!(skipped >> node & 1))
+                continue;
+            if (expectation->kind == EXPECT_RECOVERS)
+                periods[i].alive[node] = periods[i].restarting[node] = false;
+            else if (periods[i].side[node] == CHECK_SIDE_MINORITY)
+                periods[i].side[node] = CHECK_SIDE_NONE;
+        }
+    }
+    return periods;
+}
+
+static void evaluate_probe(const struct report *report, size_t probe,
+                           const struct experiment_expectation *expectation,
+                           struct check_timeline timeline, const struct check_settings *settings,
+                           struct check_finding *finding)
+{
+    const struct experiment_workload *workload = &report->experiment->probes[probe].workload;
+    struct history own = {0};
+    size_t *indexes = select_probe(report->probes, workload->probe, probe, &own);
+    timeline.periods = hide_nodes(expectation, &timeline, workload->skipped_nodes);
+    check_evaluate(expectation, &(struct check_run){workload, &own, &timeline},
+                   report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings, finding);
+    if (report->probes != report->history)
+        finding->evidence_count = 0;
+    for (size_t i = 0; i < finding->evidence_count; i++)
+        finding->evidence[i] = indexes[finding->evidence[i]];
+    free(timeline.periods);
+    free(indexes);
+    history_free(&own);
+}
+
+/* A probe that leaves out the node that an expectation names has no say in it. */
+static bool applies(const struct experiment *experiment, size_t probe,
+                    const struct experiment_expectation *expectation)
+{
+    size_t node = cluster_find_node(&experiment->cluster, expectation->node);
+    return expectation->side != EXPERIMENT_SIDE_NODE ||
+           !(experiment->probes[probe].workload.skipped_nodes >> node & 1);
+}
+
+void probes_evaluate(const struct report *report, const struct experiment_expectation *expectation,
+                     const struct check_timeline *timeline, const struct check_settings *settings,
+                     struct check_finding *finding)
+{
+    struct text summary = {0};
+    *finding = (struct check_finding){.verdict = CHECK_UNKNOWN};
+    for (size_t i = 0; report->probes && i < report->experiment->probe_count; i++) {
+        struct check_finding next;
+        if (!applies(report->experiment, i, expectation))
+            continue;
+        evaluate_probe(report, i, expectation, *timeline, settings, &next);
+        bool is_worse =
+            !summary.length || check_worse(finding->verdict, next.verdict) != finding->verdict;
+        if (is_worse)
+            text_clear(&summary);
+        if (is_worse || next.verdict == finding->verdict)
+            text_append(&summary, "%s%s (probe %s)", summary.length ? " | " : "",
+                        text_get(&next.summary), report->experiment->probes[i].workload.probe);
+        check_finding_free(is_worse ? finding : &next);
+        if (is_worse)
+            *finding = next;
+    }
+    text_clear(&finding->summary);
+    text_append(&finding->summary, "%s",
+                summary.length ? text_get(&summary) : "not tested: no probe is sent to that node");
+    text_free(&summary);
+}

@@ -1,0 +1,14 @@
+/* Checks an expectation about the probes. */
+#ifndef SEVER_CHAOS_RUN_PROBE_VERDICTS_H
+#define SEVER_CHAOS_RUN_PROBE_VERDICTS_H
+
+#include "chaos/check/finding.h"
+#include "chaos/report/report.h"
+
+/* Works like check_evaluate. Each probe must meet the expectation by itself, and the finding is
+ * that of the worst one. It has evidence only if the probes are the report's history. */
+void probes_evaluate(const struct report *report, const struct experiment_expectation *expectation,
+                     const struct check_timeline *timeline, const struct check_settings *settings,
+                     struct check_finding *finding);
+
+#endif

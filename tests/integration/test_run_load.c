@@ -1,0 +1,130 @@
+/* Tests real runs whose load is a command or probes, and real clients that fail over. */
+#include "tests/integration/sever.h"
+
+/* One raftkv server, about which the experiment says nothing but its port. */
+#define SERVICE(more)                                                                              \
+    "name: load\n"                                                                                 \
+    "cluster:\n"                                                                                   \
+    "  nodes: [db]\n"                                                                              \
+    "  command: raftkv --id db --bind {address} --peers db={address}:16379 --data {dir}\n"         \
+    "  ports: {client: 6379}\n"                                                                    \
+    "  ready: {within: 30s}\n" more
+#define PING "exec 3<>/dev/tcp/{address}/6379 && echo PING >&3 && read -u 3"
+#define COMMAND(script) "workload: {command: [bash, -c, '" script "']}\n"
+#define PROBE "{shell: \"bash -c '" PING "'\", every: 50ms, timeout: 5s}"
+#define DELAY "timeline:\n- {at: 0s, delay: {link: 'db<->*', by: 30ms}}\n"
+
+struct trial {
+    const char *name, *cluster, *rest;
+    int status;
+    const char *output;
+};
+
+/* The runs mostly wait, so they run together. */
+static void run_trials(const struct trial *trials, size_t count)
+{
+    struct child children[8];
+    for (size_t i = 0; i < count; i++) {
+        char file[64];
+        snprintf(file, sizeof(file), "%s.yaml", trials[i].name);
+        write_experiment(file, trials[i].cluster, trials[i].rest);
+        start(&children[i], file, trials[i].name, NULL);
+    }
+    for (size_t i = 0; i < count; i++) {
+        expect_finish(&children[i], trials[i].status, trials[i].output);
+        expect_no_process(trials[i].name);
+    }
+}
+
+static void expect_in_file(const char *run, const char *name, const char *part, bool expected)
+{
+    char *text = read_file(run, name);
+    if ((strstr(text, part) != NULL) != expected)
+        fail_msg("'%s' is %s %s:\n%s", part, expected ? "missing from" : "in", name, text);
+    free(text);
+}
+
+static void a_command_passes_only_if_it_met_a_fault(void **state)
+{
+    (void)state;
+    static const struct trial trials[] = {
+        {"pass", SERVICE(""),
+         COMMAND(PING " && test -f pass.yaml && echo $SEVER_NODES:$SEVER_PORT_CLIENT") DELAY, PASS,
+         "1 fault had an effect"},
+        {"fail", SERVICE(""), COMMAND(PING "; echo it broke; exit 4") DELAY, FAIL,
+         "command.log were:\n    it broke"},
+        {"hang", SERVICE("duration: 500ms\n"), COMMAND("sleep 600") "expect: [no node crashes]\n",
+         FAIL, "did not finish within the duration of 500ms"},
+        {"isolated", SERVICE(""), COMMAND(PING) "timeline: [{at: 0s, isolate: db, for: 2s}]\n",
+         PASS, "1 fault had an effect"},
+        {"calm", SERVICE(""), COMMAND(PING), UNKNOWN, "no fault had an effect"},
+        {"early", SERVICE(""), COMMAND(PING) DELAY "- {at: 5m, kill: db}\n", UNKNOWN,
+         "before the step on line 10 was due"},
+        {"elsewhere", SERVICE(""), COMMAND("sleep 0.5") "timeline: [{at: 0s, kill: db}]\n", UNKNOWN,
+         "sent nothing to a node"},
+        {"missing", SERVICE(""), "workload: {command: no-such-suite}\n", CANNOT_RUN,
+         "no-such-suite"},
+    };
+    run_trials(trials, sizeof(trials) / sizeof(trials[0]));
+    expect_in_file("pass", "command.log", "db:6379", true);
+    expect_in_file("fail", "junit.xml", "it broke", true);
+}
+
+static void each_probe_is_checked_by_itself(void **state)
+{
+    (void)state;
+    static const struct trial trials[] = {
+        {"cut", SERVICE("duration: 5s\n"),
+         "probes: {ping: " PROBE
+         "}\ntimeline: [{at: 2s, kill: db, for: 200ms}]\nexpect: [recovers within 10s]\n",
+         PASS, "(probe ping)"},
+        {"never", SERVICE("duration: 1500ms\n"),
+         "probes: {typo: {get: 'http://{address}:1/', every: 20ms}}\nexpect: [availability at most "
+         "100%]\n",
+         CANNOT_RUN, "the probe typo never succeeded"},
+        {"beside", head,
+         "duration: 1500ms\nprobes:\n  good: {shell: 'true', nodes: n1}\n  bad: {shell: 'echo "
+         "ERR', failed: ERR, nodes: [n2]}\nexpect: [availability of probes at least 1%, no node "
+         "crashes]\n",
+         FAIL, "(probe bad)"},
+    };
+    run_trials(trials, sizeof(trials) / sizeof(trials[0]));
+    expect_in_file("cut", "report.html", "read ping", true);
+    expect_in_file("cut", "replay.yaml", "probes:", true);
+    expect_in_file("beside", "probes.jsonl", "\"key\":\"bad\"", true);
+    expect_in_file("beside", "probes.jsonl", "\"node\":\"n3\"", false);
+    expect_in_file("beside", "history.jsonl", "\"key\":\"bad\"", false);
+    expect_in_file("beside", "probes.html", "read good", true);
+}
+
+/* The only client begins on the first node, so it can reach the second one only by a failover. */
+static void a_real_client_fails_over(void **state)
+{
+    (void)state;
+    struct text output = {0};
+    write_experiment(
+        "failover.yaml",
+        "name: failover\nduration: 1s\n"
+        "cluster:\n"
+        "  nodes: 2\n"
+        "  command: raftkv --id {name} --bind {address} --peers {peers} --data {dir}\n"
+        "  ports: {client: 6379, peer: 16379}\n"
+        "  peers: '{name}={address}:16379'\n"
+        "  ready: {within: 30s}\n",
+        "workload: {kind: register, clients: 1, timeout: 100ms, failover: true, side: majority}\n"
+        "timeline: [{at: 0s, isolate: n1}]\nexpect: [minority stops within 100ms]\n");
+    expect_code(run("failover.yaml", "failover", NULL, &output), UNKNOWN, &output);
+    assert_non_null(strstr(text_get(&output), "could not reach the nodes that were cut off"));
+    expect_in_file("failover", "history.jsonl", "\"node\":\"n2\"", true);
+    text_free(&output);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_command_passes_only_if_it_met_a_fault),
+        cmocka_unit_test(each_probe_is_checked_by_itself),
+        cmocka_unit_test(a_real_client_fails_over),
+    };
+    return cmocka_run_group_tests_name("run_load", tests, sever_set_up_in_memory, sever_tear_down);
+}
