@@ -138,7 +138,7 @@ static void describe_clock(const struct clock_rule *rule, struct text *became)
 {
     char offset[UNITS_TEXT_MAX], drift[UNITS_TEXT_MAX];
     text_append(became, " ");
-    if (rule->strobe_ns || rule->step_ns || rule->slew_ppb)
+    if (rule->strobe_ns || rule->step_ns || rule->slew_ppb || rule->has_date)
         clock_rule_format(rule, became);
     else
         text_append(became, "%s drift %s", units_format_offset(rule->offset_ns, offset),
