@@ -63,9 +63,12 @@ static bool leads(void *context, size_t node, uint64_t *term)
     return result;
 }
 
+/* The nemesis can wait only briefly. The observer is more patient, so it notices a slow node. */
 static bool responds(void *context, size_t node)
 {
-    return cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
+    const struct cluster_node *subject = &cluster_of(context)->nodes[node];
+    return atomic_load(&subject->answered_ns) > atomic_load(&subject->since_ns) ||
+           cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
 }
 
 static bool poll_exit(void *context, struct cluster_exit *exit)

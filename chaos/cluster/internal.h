@@ -62,10 +62,11 @@ struct cluster_node {
     struct address private_address;
     uint32_t *listeners; /* their inodes, at the last cluster_has_closed_port */
     size_t listener_count;
-    struct cluster_site *_Atomic site;    /* NULL: it is not adopted */
-    pid_t home;                           /* in a lab: its first process; else 0 */
-    _Atomic uint64_t since_ns;            /* when something was last done to it */
-    _Atomic uint64_t unanswered_ns;       /* since when the observer has awaited its status, or 0 */
+    struct cluster_site *_Atomic site; /* NULL: it is not adopted */
+    pid_t home;                        /* in a lab: its first process; else 0 */
+    _Atomic uint64_t since_ns;         /* when something was last done to it */
+    _Atomic uint64_t unanswered_ns;    /* since when the observer has awaited its status, or 0 */
+    _Atomic uint64_t answered_ns;      /* when the observer sent the last query that it answered */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* of the last signal */
 };
 

@@ -67,13 +67,18 @@ static void look(struct watched *self, void *client)
     struct observer *observer = self->observer;
     struct text info = {0};
     _Atomic uint64_t *unanswered_ns = &observer->cluster->nodes[self->node].unanswered_ns;
+    uint64_t asked_ns = monotonic_now_ns();
     int code = -ENOTCONN;
     if (!atomic_load(unanswered_ns))
-        atomic_store(unanswered_ns, monotonic_now_ns());
+        atomic_store(unanswered_ns, asked_ns);
     if (cluster_node_state(observer->cluster, self->node) != CLUSTER_DOWN)
-        code = observer->driver->read_status(client, monotonic_now_ns() + SILENCE_NS, &info);
+        code = observer->driver->read_status(client, asked_ns + SILENCE_NS, &info);
     if (code != -ETIMEDOUT)
         atomic_store(unanswered_ns, 0);
+    /* Other systems may give their status before they serve, as Redis does while it loads. */
+    enum experiment_system system = observer->cluster->experiment->cluster.system;
+    if (code == 0 && (system == EXPERIMENT_ETCD || system == EXPERIMENT_RAFTKV))
+        atomic_store(&observer->cluster->nodes[self->node].answered_ns, asked_ns);
     if (code == 0)
         digest(self, &info);
     else if (code !=

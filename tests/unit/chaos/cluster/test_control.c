@@ -1,4 +1,4 @@
-/* Tests the query for the leader on a network that only counts the attempts to enter it. */
+/* Tests the queries to nodes on a network that only counts the attempts to enter it. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -43,10 +43,26 @@ static void a_node_that_is_known_to_be_silent_is_not_asked(void **state)
     cluster_control_free(&control);
 }
 
+static void a_slow_node_responds_once_it_has_answered_the_observer(void **state)
+{
+    (void)state;
+    static struct cluster_control control;
+    static struct experiment experiment;
+    struct network network = {.go_to_node = count_attempt};
+    struct cluster_node node = {.since_ns = 2, .answered_ns = 1};
+    struct real_cluster real = {.experiment = &experiment, .network = &network, .nodes = &node};
+    struct cluster cluster = cluster_control_open(&control, &real);
+    assert_false(cluster.operations->responds(cluster.context, 0));
+    node.answered_ns = 3;
+    assert_true(cluster.operations->responds(cluster.context, 0));
+    cluster_control_free(&control);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_that_is_known_to_be_silent_is_not_asked),
+        cmocka_unit_test(a_slow_node_responds_once_it_has_answered_the_observer),
     };
     return cmocka_run_group_tests_name("control", tests, NULL, NULL);
 }
