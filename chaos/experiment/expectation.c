@@ -556,6 +556,10 @@ static int check_cluster(const struct sentence *sentence, const struct expectati
         return reader_refuse(sentence->reader, sentence->node,
                              "%s does not report election terms: remove this expectation",
                              system_type_of(cluster->system)->name);
+    if (type == &one_leader && cluster->system == EXPERIMENT_ETCD)
+        return reader_refuse(sentence->reader, sentence->node,
+                             "a new leader of etcd reports its old term until it has applied an "
+                             "entry: remove this expectation");
     if (type->needs_order && system_type_of(cluster->system)->unordered_sets)
         return reader_refuse(sentence->reader, sentence->node,
                              "%s returns the elements of a set in no particular order: remove this "
@@ -735,6 +739,13 @@ static int read_pattern(const struct sentence *sentence, struct experiment_expec
                              sentence->node->text);
     expectation->pattern = memory_copy_text(quoted + 1);
     expectation->pattern[length - 2] = '\0';
+    /* regcomp would take Perl's \d for a plain d, and the expectation would pass unnoticed. */
+    for (const char *at = expectation->pattern; (at = strchr(at, '\\')) && at[1]; at += 2)
+        if (isalpha((unsigned char)at[1]) && !strchr("bBsSwW", at[1]))
+            return reader_refuse(sentence->reader, sentence->node,
+                                 "an extended regular expression has no '\\%c': write a class such "
+                                 "as [0-9] or [[:space:]]",
+                                 at[1]);
     int result = reader_check_regex(sentence->reader, sentence->node, expectation->pattern);
     if (!result && sentence->reader->experiment->cluster.network == EXPERIMENT_ADOPT)
         return reader_refuse(sentence->reader, sentence->node,

@@ -128,6 +128,9 @@ static const struct refusal bad[] = {
      "there"},
     {"- no acknowledged write lost", "- logs never match \"a(b\"",
      "23:5: 'a(b' is not a valid extended regular expression: Unmatched ( or \\("},
+    {"- no acknowledged write lost", "- logs never match \"code \\d+\"",
+     "23:5: an extended regular expression has no '\\d': write a class such as [0-9] or "
+     "[[:space:]]"},
     {"- no acknowledged write lost", "- logs never match panic",
      "23:5: 'panic' in 'logs never match panic' is not understood: write 'never match' and a "
      "regular expression in quotes there"},
@@ -171,6 +174,10 @@ static void terms_are_counted(void **state)
     assert_int_equal(experiment.expectations[0].count, 2);
     assert_int_equal(experiment.expectations[0].phase, EXPERIMENT_PHASE_AFTER);
     experiment_free(&experiment);
+    assert_refused(etcd,
+                   &(struct refusal){"terms rise by at most 2 after faults", "one leader per term",
+                                     "10:10: a new leader of etcd reports its old term until it "
+                                     "has applied an entry: remove this expectation"});
 }
 
 static void workloads_have_the_names_of_other_tools_too(void **state)
