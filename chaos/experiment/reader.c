@@ -282,7 +282,7 @@ const char *reader_node_list(const struct reader *reader, char *buffer)
 int reader_node_name(const struct reader *reader, const struct document_node *node, const char *key,
                      char *out)
 {
-    const char *name;
+    const char *name = "";
     char list[READER_LIST_MAX];
     int result = reader_line(reader, node, key, RULESET_NAME_MAX - 1, &name);
     if (!result && !reader_is_node(reader, name))

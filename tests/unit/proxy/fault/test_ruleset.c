@@ -154,7 +154,7 @@ static void an_array_moves_when_its_room_has_doubled(void **state)
             ruleset_free(&copy);
         }
     }
-    assert_in_range(moves, 1, 9);
+    assert_in_range(moves, 1, 11); /* The capacities are 1, 2, 4, ... 1024. */
     ruleset_free(&ruleset);
 }
 
