@@ -9,7 +9,7 @@ import urllib.parse
 import jsonschema
 
 # These fault types need more than the smallest values of their required parameters.
-EXTRA = {'trace': {'table': 'trace'}, 'loss': {'probability': 0.5}}
+EXTRA = {'trace': {'table': 'trace'}, 'loss': {'probability': 0.5}, 'dns': {'rcode': 'servfail'}}
 
 
 def forbid_unknown_fields(value):
