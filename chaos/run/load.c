@@ -51,7 +51,8 @@ static void count_faults(struct load *load, const struct nemesis *nemesis)
 {
     size_t count;
     const struct nemesis_record *records = nemesis_records(nemesis, &count);
-    for (const struct nemesis_record *record = records; record < records + count; record++) {
+    for (size_t i = 0; i < count; i++) {
+        const struct nemesis_record *record = &records[i];
         if (!is_fault(record))
             continue;
         bool in_time = record->done_ns && record->done_ns <= load->seen_ns;
