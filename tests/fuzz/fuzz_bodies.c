@@ -24,6 +24,10 @@ static void add_fault(const char *name, enum ruleset_fault_type type)
     if (type == RULESET_FLAP)
         fault.flap.up_ns = fault.flap.down_ns = 1;
     ruleset_add_fault(&before, &fault);
+    /* A type whose parameters can't all be zero is not patched. try_fault still decodes it. */
+    struct error error = {0};
+    if (ruleset_check(&before, &error) < 0)
+        before.fault_count--;
 }
 
 static void make_before(void)
@@ -42,11 +46,9 @@ static void make_before(void)
     ruleset_add_route(&before, &route);
     ruleset_set_table(&before, &table);
     for (int type = 0; type < RULESET_FAULT_TYPES; type++)
-        if (type != RULESET_TRACE)
-            add_fault(ruleset_fault_type_name((enum ruleset_fault_type)type),
-                      (enum ruleset_fault_type)type);
-    struct error error = {0};
-    require(ruleset_check(&before, &error) == 0);
+        add_fault(ruleset_fault_type_name((enum ruleset_fault_type)type),
+                  (enum ruleset_fault_type)type);
+    require(before.fault_count > RULESET_FAULT_TYPES / 2);
 }
 
 static bool is_valid(const struct ruleset *ruleset)
