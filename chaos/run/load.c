@@ -188,8 +188,8 @@ void load_stop(struct load *load, bool abandon, struct report *report)
         struct history own = {0};
         workload_stop(load->probes[i], abandon, &own);
         load->probes[i] = NULL;
-        collect_probe(load, i, &own,
-                      abandon ? &(struct report){.start_ns = report->start_ns} : report);
+        struct report bare = {.start_ns = report->start_ns};
+        collect_probe(load, i, &own, abandon ? &bare : report);
         history_free(&own);
     }
     history_sort(&load->probe_history);

@@ -11,7 +11,7 @@ ADDRESSES = itertools.cycle(os.environ['SEVER_ADDRESSES'].split(','))
 PORT = int(os.environ['SEVER_PORT_CLIENT'])
 
 
-def call(*words):
+def call(*words: str) -> str:
     """Sends a command to the nodes in turn, and returns the last line of the first good reply."""
     request = f'*{len(words)}\r\n' + ''.join(f'${len(word)}\r\n{word}\r\n' for word in words)
     for _ in range(ATTEMPTS):
@@ -28,7 +28,7 @@ def call(*words):
 
 
 class Store(unittest.TestCase):
-    def test_a_value_is_read_back(self):
+    def test_a_value_is_read_back(self) -> None:
         for number in range(40):
             self.assertEqual(call('SET', f'key{number}', str(number)), '+OK')
             self.assertEqual(call('GET', f'key{number}'), str(number))
