@@ -40,7 +40,10 @@ static void check_fault_kinds(struct report *report)
         total += kind != NEMESIS_KINDS;
     }
     for (enum nemesis_kind kind = 0; kind < NEMESIS_KINDS && !error.code; kind++) {
-        if (injected[kind] && !proved[kind])
+        /* A kind that nobody asked for may be drawn once, too late for another attempt. */
+        bool is_incidental = !nemesis->kinds_are_listed && kind != NEMESIS_PARTITION &&
+                             kind != NEMESIS_KILL && injected[kind] == 1 && total > 1;
+        if (injected[kind] && !proved[kind] && !is_incidental)
             error_set(
                 &error, -EINVAL,
                 "no fault of the kind '%s' had an effect (%zu injected): check that the nodes "
