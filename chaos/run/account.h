@@ -1,4 +1,4 @@
-/* What a run is asked for, and what it tells and leaves, whether it is real or simulated. */
+/* Holds the request and the results of one real or simulated run, and writes its output. */
 #ifndef SEVER_CHAOS_RUN_ACCOUNT_H
 #define SEVER_CHAOS_RUN_ACCOUNT_H
 
