@@ -38,7 +38,10 @@ struct change {
 };
 
 struct shrinker {
-    struct variant original, best;
+    struct variant best;      /* a shallow copy of one of the versions */
+    struct variant *versions; /* the original, and then every accepted candidate */
+    size_t version_count;
+    uint64_t fault_min_ns;
     struct change *changes;
     size_t change_count;
 };
@@ -192,10 +195,21 @@ static bool comes_after(const struct change *a, const struct change *b)
                                 : a->from < b->from;
 }
 
+static bool shortens_too_much(const struct shrinker *shrinker, const struct change *change)
+{
+    for (size_t i = 0; change->kind != ROUND && i < shrinker->best.count; i++) {
+        struct episode before = shrinker->best.episodes[i], after = before;
+        if (change_episode(change, i, UINT64_MAX - 1, &after) && after.for_ns < before.for_ns &&
+            after.for_ns < shrinker->fault_min_ns)
+            return true;
+    }
+    return false;
+}
+
 /* Lists a change, unless the sweep has passed it, or it makes no difference. */
 static void offer(struct shrinker *shrinker, const struct change *passed, struct change change)
 {
-    if (passed && !comes_after(&change, passed))
+    if ((passed && !comes_after(&change, passed)) || shortens_too_much(shrinker, &change))
         return;
     struct variant after = apply(&shrinker->best, &change);
     if (!is_same(&after, &shrinker->best) && after.experiment.duration_ns >= TIME_UNIT_NS)
@@ -249,10 +263,12 @@ static void make_steps(struct variant *variant)
 }
 
 struct shrinker *shrinker_create(const struct experiment *experiment,
-                                 const struct check_role *roles, size_t role_count)
+                                 const struct check_role *roles, size_t role_count,
+                                 uint64_t fault_min_ns)
 {
     struct shrinker *shrinker = memory_allocate_zeroed(1, sizeof(*shrinker));
-    struct variant *original = &shrinker->original;
+    struct variant *original = &shrinker->best;
+    shrinker->fault_min_ns = fault_min_ns;
     original->experiment = *experiment;
     original->episodes = memory_allocate_zeroed(experiment->step_count + 1, sizeof(struct episode));
     for (size_t i = 0; i < experiment->step_count; i++) {
@@ -263,24 +279,24 @@ struct shrinker *shrinker_create(const struct experiment *experiment,
                 step, step->groups, describe_by_role(step, leader, experiment->cluster.node_count),
                 step->at_ns, step->for_ns};
     }
-    shrinker->best = *original;
-    shrinker->best.episodes =
-        memory_copy(original->episodes, original->count + 1, sizeof(struct episode));
-    make_steps(&shrinker->best);
+    make_steps(original);
+    ARRAY_APPEND(shrinker->versions, shrinker->version_count, *original);
     return shrinker;
 }
 
 void shrinker_destroy(struct shrinker *shrinker)
 {
-    for (size_t i = 0; i < shrinker->original.count; i++) {
-        const struct episode *episode = &shrinker->original.episodes[i];
+    for (size_t i = 0; i < shrinker->versions[0].count; i++) {
+        const struct episode *episode = &shrinker->versions[0].episodes[i];
         for (size_t g = 0; episode->by_role && g < episode->step->group_count; g++)
             free(episode->by_role[g].members);
         free(episode->by_role);
     }
-    free(shrinker->original.episodes);
-    free(shrinker->best.episodes);
-    free(shrinker->best.experiment.steps);
+    for (size_t i = 0; i < shrinker->version_count; i++) {
+        free(shrinker->versions[i].episodes);
+        free(shrinker->versions[i].experiment.steps);
+    }
+    free(shrinker->versions);
     free(shrinker->changes);
     free(shrinker);
 }
@@ -317,14 +333,26 @@ bool shrinker_changes_faults(const struct shrinker *shrinker, size_t index)
            change->kind == ROLES;
 }
 
+bool shrinker_names_roles(const struct shrinker *shrinker, size_t index)
+{
+    return shrinker->changes[index].kind == ALL_ROLES;
+}
+
 void shrinker_accept(struct shrinker *shrinker, size_t index, uint64_t seed)
 {
     struct change change = shrinker->changes[index];
-    struct variant better = apply(&shrinker->best, &change);
-    free(shrinker->best.episodes);
-    free(shrinker->best.experiment.steps);
-    shrinker->best = better;
+    shrinker->best = apply(&shrinker->best, &change);
     shrinker->best.experiment.seed = seed;
     make_steps(&shrinker->best);
+    ARRAY_APPEND(shrinker->versions, shrinker->version_count, shrinker->best);
     list_changes(shrinker, &change);
+}
+
+bool shrinker_go_back(struct shrinker *shrinker, size_t changes)
+{
+    if (changes >= shrinker->version_count)
+        return false;
+    shrinker->best = shrinker->versions[shrinker->version_count - 1 - changes];
+    shrinker->change_count = 0;
+    return true;
 }

@@ -12,9 +12,11 @@
 struct shrinker;
 
 /* The experiment must outlive the shrinker. The roles are those of the failing run, in time order
- * and with times from the start of the workload. They tell which node led at each step. */
+ * and with times from the start of the workload. They tell which node led at each step. No
+ * candidate cuts a fault down to less than `fault_min_ns`, although it may remove the fault. */
 struct shrinker *shrinker_create(const struct experiment *experiment,
-                                 const struct check_role *roles, size_t role_count);
+                                 const struct check_role *roles, size_t role_count,
+                                 uint64_t fault_min_ns);
 void shrinker_destroy(struct shrinker *shrinker);
 
 /* Returns the best experiment so far. The pointer is always the same. */
@@ -29,8 +31,13 @@ size_t shrinker_count(const struct shrinker *shrinker);
 /* Returns true if the candidate removes faults or replaces names with roles. The other candidates
  * only have a shorter run, less load or rounder times. */
 bool shrinker_changes_faults(const struct shrinker *shrinker, size_t index);
+/* Returns true if the candidate replaces all names of nodes with roles. */
+bool shrinker_names_roles(const struct shrinker *shrinker, size_t index);
 /* Makes a candidate the best experiment, with the seed that made it fail. The sweep continues with
  * the changes that came after this one, which are numbered from 0 again. */
 void shrinker_accept(struct shrinker *shrinker, size_t index, uint64_t seed);
+/* Ends the sweep, and sets the best experiment to what it was before the last `changes` accepted
+ * candidates. 0 restores the latest one. Returns false if fewer were accepted. */
+bool shrinker_go_back(struct shrinker *shrinker, size_t changes);
 
 #endif

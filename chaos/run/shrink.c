@@ -36,6 +36,8 @@ enum {
     REAL_REPETITIONS = 10,
 };
 #define REAL_TIME_NS (600 * NS_PER_S)
+/* A shorter fault saves little time, and would race with the timeouts of a real system. */
+#define REAL_FAULT_MIN_NS (10 * NS_PER_S)
 #define PROGRESS_NS (2 * NS_PER_S)
 #define REMINDER_NS (30 * NS_PER_S)
 #define BEST SIZE_MAX /* in place of a candidate's index */
@@ -278,7 +280,11 @@ static void plan(struct shrink *shrink, size_t first, bool is_retry)
             break;
         uint64_t seed =
             is_retry && simulated ? shrink->runs + shrink->attempt_count : shrink->best->seed;
-        ARRAY_APPEND(shrink->attempts, shrink->attempt_count, ((struct attempt){i % count, seed}));
+        /* While the steps name nodes, every later candidate depends on who wins the election. */
+        bool insists = !simulated && !is_retry && shrinker_names_roles(shrink->shrinker, i);
+        for (int n = insists ? REAL_ATTEMPTS : 1; n > 0; n--)
+            ARRAY_APPEND(shrink->attempts, shrink->attempt_count,
+                         ((struct attempt){i % count, seed}));
     }
 }
 
@@ -334,6 +340,36 @@ static int minimize(struct shrink *shrink, struct error *error)
     return code;
 }
 
+/* Measures how often the result fails with real processes. A candidate can be accepted by luck, so
+ * earlier results are tried until one fails in most of its runs. It keeps the most reliable. */
+static int confirm(struct shrink *shrink, struct tally *tally, struct error *error)
+{
+    struct tally trial = {.runs = REAL_ATTEMPTS};
+    size_t chosen = 0;
+    int code = 0;
+    for (size_t back = 0;
+         code == 0 && trial.runs == REAL_ATTEMPTS && 2 * trial.failures < trial.runs &&
+         shrinker_go_back(shrink->shrinker, back);
+         back++) {
+        code = repeat(shrink, BEST, 0, REAL_ATTEMPTS, &trial, error);
+        shrink->runs += trial.runs;
+        if (back == 0 || trial.failures > tally->failures) {
+            *tally = trial;
+            chosen = back;
+        }
+    }
+    shrink->runs -= tally->runs;
+    shrinker_go_back(shrink->shrinker, chosen);
+    if (code == 0 && chosen)
+        code = save(shrink, error);
+    if (code < 0)
+        return code;
+    code = repeat(shrink, BEST, 0, REAL_REPETITIONS - REAL_ATTEMPTS, &trial, error);
+    tally->runs += trial.runs;
+    tally->failures += trial.failures;
+    return code;
+}
+
 /* ---- the beginning and the end --------------------------------------------------------------- */
 
 static int prepare(struct shrink *shrink, struct error *error)
@@ -346,7 +382,8 @@ static int prepare(struct shrink *shrink, struct error *error)
         return code;
     struct experiment experiment = run->experiment;
     experiment.expectation_count = 1;
-    shrink->shrinker = shrinker_create(&experiment, run->roles, run->role_count);
+    shrink->shrinker = shrinker_create(&experiment, run->roles, run->role_count,
+                                       run->options.simulated ? 0 : REAL_FAULT_MIN_NS);
     shrink->best = shrinker_best(shrink->shrinker);
     shrink->simulated = run->options.simulated;
     if (experiment.cluster.network == EXPERIMENT_ADOPT)
@@ -405,7 +442,8 @@ static int perform(struct shrink *shrink, json_t **summary, struct error *error)
     shrink->deadline_ns = time_ns ? shrink->began_ns + time_ns : UINT64_MAX;
     /* If no candidate has failed, the result is the original, provided that it fails again. */
     if (code == 0 && (!simulated || !shrink->improved))
-        code = repeat(shrink, BEST, 0, simulated ? 1 : REAL_REPETITIONS, &tally, error);
+        code =
+            simulated ? repeat(shrink, BEST, 0, 1, &tally, error) : confirm(shrink, &tally, error);
     if (code == 0 && !shrink->improved && (shrink->improved = tally.failures > 0))
         code = save(shrink, error);
     if (code == 0 && simulated && shrink->improved)

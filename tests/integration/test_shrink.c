@@ -120,6 +120,40 @@ static void an_interrupted_real_shrink_keeps_its_best_result(void **state)
     expect_script("! ls -d real/try-* && ! grep kill real/shrunk.yaml", PASS, "");
 }
 
+/* The node reports a bug after a restart. It also does so at its third start, which is that of the
+ * first candidate: the one without the restart. */
+static void a_real_candidate_that_failed_by_luck_is_not_the_result(void **state)
+{
+    (void)state;
+    write_experiment("node.sh", "echo >>${0%/*}/starts\n",
+                     "if [ -e $1/old ] || [ $(wc -l <${0%/*}/starts) = 3 ]; then echo BUG; fi\n"
+                     "touch $1/old; exec raftkv --id n1 --bind $2 -p $3 --data $1\n");
+    struct text cluster = {0};
+    text_append(&cluster,
+                "cluster: {nodes: 1, ports: {client: 6379}, ready: {within: 30s},\n"
+                "  command: [sh, %s/node.sh, '{dir}', '{address}', '{port.client}']}\n",
+                folder);
+    write_experiment("luck.yaml", text_get(&cluster),
+                     "name: luck\nduration: 100ms\nprobes: {up: {shell: 'true'}}\n"
+                     "timeline: [{at: 0s, restart: n1}]\nexpect: [logs never match \"BUG\"]\n");
+    text_free(&cluster);
+    expect_script("sever run luck.yaml --out luck", FAIL, "FAIL     logs never match");
+    /* A late step makes the replay longer, which would add candidates. */
+    expect_script("cp luck.yaml luck/replay.yaml; sever shrink luck --jobs 1", PASS,
+                  "failed in 10 of 10 further runs");
+    expect_script("grep restart luck/shrunk.yaml", PASS, "restart");
+}
+
+static void a_search_without_an_election_suggests_longer_faults(void **state)
+{
+    (void)state;
+    write_experiment(
+        "brief.yaml", head,
+        "duration: 400ms\nnemesis: {faults: [partition], interval: 10ms, quiet: 300ms}\n"
+        "expect: [linearizable]\n");
+    expect_script("sever sim brief.yaml --search 2", PASS, "raise the nemesis's 'interval'");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -127,6 +161,8 @@ int main(void)
         cmocka_unit_test(what_cannot_be_shrunk_is_refused),
         cmocka_unit_test(a_failure_that_has_gone_is_reported),
         cmocka_unit_test(an_interrupted_real_shrink_keeps_its_best_result),
+        cmocka_unit_test(a_real_candidate_that_failed_by_luck_is_not_the_result),
+        cmocka_unit_test(a_search_without_an_election_suggests_longer_faults),
     };
     return cmocka_run_group_tests_name("shrink", tests, sever_set_up_in_memory, sever_tear_down);
 }

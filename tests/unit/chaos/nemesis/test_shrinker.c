@@ -1,6 +1,7 @@
 /* These tests shrink experiments against made-up conditions for failing. Nothing is run. */
 #include "tests/lib/test.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,7 +30,7 @@ static struct fixture create(const char *timeline, const struct check_role *role
     text_append(&text, "%s%s", head, timeline);
     if (experiment_parse(text_get(&text), text.length, "test", &fixture.experiment, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
-    fixture.shrinker = shrinker_create(&fixture.experiment, roles, count);
+    fixture.shrinker = shrinker_create(&fixture.experiment, roles, count, 0);
     text_free(&text);
     return fixture;
 }
@@ -174,12 +175,42 @@ static void roles_replace_names(void **state)
                                     roles, 4);
     shrinker_begin_sweep(fixture.shrinker);
     assert_true(shrinker_changes_faults(fixture.shrinker, 0));
+    assert_true(shrinker_names_roles(fixture.shrinker, 0));
+    assert_false(shrinker_names_roles(fixture.shrinker, 1));
     shrinker_accept(fixture.shrinker, 0, 1);
+    assert_false(shrinker_go_back(fixture.shrinker, 2));
+    assert_true(shrinker_go_back(fixture.shrinker, 1));
+    assert_string_equal(shrinker_best(fixture.shrinker)->steps[1].groups->members->name, "n2");
+    assert_true(shrinker_go_back(fixture.shrinker, 0));
     expect_timeline(&fixture, "{at: 1s, split: \"leader,+1 / rest\", name: \"a\"}\n"
                               "{at: 2s, pause: \"follower\"}\n"
                               "{at: 3s, cut: \"+1->leader\", name: \"b\"}\n"
                               "{at: 4s, kill: \"n4,n5\"}\n"
                               "{at: 7s, kill: \"n3\"}\n");
+}
+
+static bool needs_a_fault(const struct experiment *experiment)
+{
+    return experiment->step_count > 0;
+}
+
+static void a_fault_keeps_its_minimum_length(void **state)
+{
+    (void)state;
+    static const unsigned lengths_s[][2] = {{16, 10}, {4, 4}}; /* before, and at least after */
+    for (size_t i = 0; i < 2; i++) {
+        char timeline[64];
+        snprintf(timeline, sizeof(timeline), "- {at: 3s, pause: n1, for: %us}\n", lengths_s[i][0]);
+        struct fixture fixture = create(timeline, NULL, 0);
+        shrinker_destroy(fixture.shrinker);
+        fixture.shrinker = shrinker_create(&fixture.experiment, NULL, 0, 10 * NS_PER_S);
+        minimize(fixture.shrinker, needs_a_fault);
+        const struct experiment *best = shrinker_best(fixture.shrinker);
+        assert_compare(best->steps[0].for_ns, >=, lengths_s[i][1] * NS_PER_S);
+        assert_compare(best->duration_ns, <, (lengths_s[i][1] + 2) * NS_PER_S);
+        shrinker_destroy(fixture.shrinker);
+        experiment_free(&fixture.experiment);
+    }
 }
 
 int main(void)
@@ -189,6 +220,7 @@ int main(void)
         cmocka_unit_test(two_faults_remain_of_a_hundred),
         cmocka_unit_test(a_failure_may_need_no_fault),
         cmocka_unit_test(roles_replace_names),
+        cmocka_unit_test(a_fault_keeps_its_minimum_length),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
