@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""A client of NATS JetStream's key-value store for `sever run`. Usage: client.py ADDRESS
+"""A client of NATS JetStream's key-value store for `sever run`.
+
+Usage: client.py ADDRESS [TIMEOUT]
 
 It speaks the NATS text protocol and needs only Python's standard library. A bucket is a stream that
 keeps one message for each subject. A write publishes a message, and a read asks the stream's leader
-for the last message of a subject.
+for the last message of a subject. With TIMEOUT, it gives up a read or write after that many seconds.
 """
 import base64
 import json
@@ -16,6 +18,7 @@ STREAM = "KV_sever"
 SUBJECT = "$KV.sever"
 NO_MESSAGE_FOUND = 10037  # an error code of the JetStream API
 INDEFINITE, UNAVAILABLE = 0, 11  # Code 11 promises Sever that the operation did not happen.
+TIMEOUT = float(sys.argv[2]) if len(sys.argv) > 2 else None
 
 Message = dict[str, Any]
 
@@ -73,12 +76,12 @@ def handle(nats: Connection, request: Message) -> Message:
     match request["type"]:
         case "read":
             reply = nats.request(f"$JS.API.STREAM.MSG.GET.{STREAM}",
-                                 json.dumps({"last_by_subj": subject}))
+                                 json.dumps({"last_by_subj": subject}), TIMEOUT)
             if reply.get("error", {}).get("err_code") == NO_MESSAGE_FOUND:
                 return {"value": None}
             return {"value": int(base64.b64decode(checked(reply)["message"]["data"]))}
         case "write":
-            checked(nats.request(subject, str(request["value"])))
+            checked(nats.request(subject, str(request["value"]), TIMEOUT))
         case "ready":
             checked(nats.request("$JS.API.INFO", "", timeout=1))
         case "setup":

@@ -5,13 +5,13 @@
 # few faults that make a read stale:
 #
 #     sever run random.yaml --time 5m
-#     sever shrink RUN-DIR --time 20m
+#     sever shrink RUN-DIR
 #
 # The lengths of the faults grow with the interval. An election takes five to ten seconds here.
 #
 # Needs (Debian): nats-server python3
 name: nats, random faults
-seed: 1
+seed: 3
 duration: 35s
 requires: [test -x /usr/bin/python3]
 expected: fail
@@ -19,7 +19,8 @@ cluster:
   network: lab
   system: client
   client:
-    command: [./client.py, "{address}"]
+    # The client gives up after 0.5 s. Otherwise Sever would restart it after every timeout.
+    command: [./client.py, "{address}", "0.5"]
     answers: [ready, setup, role]
   nodes: 3
   command: [nats-server, --name, "{name}", --jetstream, --store_dir, "{dir}", --cluster_name, sever,
@@ -28,15 +29,10 @@ cluster:
   ready: {within: 60s}
 workload:
   kind: register
-  clients: 3
-  readers: 3                # They keep reading while the others wait in their writes.
-  keys: 1
-  rate: 60
-  timeout: 4s
-  mix: {read: 20, write: 80}
+  clients: 6
+  mix: {read: 50, write: 50}
 nemesis:
   faults: [partition]
   interval: 8s
-  quiet: 3s
 expect:
   - linearizable
