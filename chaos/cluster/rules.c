@@ -7,6 +7,9 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/fault/type.h"
 #include "proxy/wire/codec.h"
 
 enum { REPLACE_ATTEMPTS = 5 };
@@ -143,6 +146,58 @@ static int count_affected(struct wire_client *client, const struct cluster_rule 
     return code;
 }
 
+/* A correct program never lets an idle timeout expire, so that fault needs another proof. A
+ * restricted one cannot have it, because it may have spared every connection. */
+static bool may_be_avoided(const struct cluster_rule *rule)
+{
+    const struct ruleset_fault *fault = rule->faults;
+    return rule->fault_count && fault->type == RULESET_IDLE_TIMEOUT && !fault->spared_ppb &&
+           !fault->first_connections && !fault->open_now && !fault->after_ns && !fault->match[0];
+}
+
+static bool is_end(const char *end, const char *name)
+{
+    return strcmp(end, "*") == 0 || strcmp(end, name) == 0;
+}
+
+/* Counts the packets or chunks on the links of a rule's faults, and on the opposite links. */
+static int count_units(struct wire_client *client, const struct cluster_rule *rule,
+                       uint64_t units[2], struct error *error)
+{
+    json_t *answer = NULL, *state;
+    size_t k;
+    int code = get(client, "/v1/links", &answer, error);
+    json_array_foreach(json_object_get(answer, "links"), k, state)
+    {
+        struct ruleset_link link;
+        bool both_ways;
+        if (ruleset_parse_link(json_text_at(state, "link"), &link, &both_ways, NULL) < 0)
+            continue;
+        for (size_t i = 0; i < rule->fault_count; i++) {
+            const struct ruleset_link *own = &rule->faults[i].link;
+            if (is_end(own->from, link.from) && is_end(own->to, link.to))
+                units[0] += number(state, "units");
+            if (is_end(own->from, link.to) && is_end(own->to, link.from))
+                units[1] += number(state, "units");
+        }
+    }
+    json_decref(answer);
+    return code;
+}
+
+/* Returns whether the fault has outlasted its timeout on links that were used in both directions,
+ * or a negative errno. */
+static int was_avoided(struct wire_client *client, const struct cluster_rule *rule,
+                       struct error *error)
+{
+    uint64_t units[2] = {0}, active_ns = monotonic_now_ns() - rule->added_ns;
+    if (!may_be_avoided(rule) ||
+        active_ns <= fault_type_of(rule->faults->type)->quiet_ns(rule->faults))
+        return 0;
+    int code = count_units(client, rule, units, error);
+    return code < 0 ? code : units[0] > rule->units_before[0] && units[1] > rule->units_before[1];
+}
+
 /* A fault that replaces one with the same name may inherit its counter. */
 static bool replaces(const struct cluster_change *change, const struct cluster_rule *rule)
 {
@@ -179,6 +234,9 @@ int rules_change(struct wire_client *client, const struct cluster_change *change
         if (replaces(change, rule))
             code = count_affected(client, rule, &rule->affected_before, &applied, error);
         text_free(&applied);
+        rule->added_ns = monotonic_now_ns();
+        if (code == 0 && may_be_avoided(rule))
+            code = count_units(client, rule, rule->units_before, error);
     }
     json_decref(before);
     json_decref(after);
@@ -197,10 +255,18 @@ static int measure_faults(struct wire_client *client, bool on_routes,
     struct text applied = {0};
     int code = count_affected(client, rule, &affected, &applied, error);
     affected = affected > rule->affected_before ? affected - rule->affected_before : 0;
-    text_append(evidence, "affected %llu %s; the fault applies to %s", (unsigned long long)affected,
-                units[streams][affected == 1], applied.length ? text_get(&applied) : "nothing");
+    if (code == 0 && !affected && applied.length)
+        code = was_avoided(client, rule, error);
+    if (code > 0)
+        text_append(
+            evidence,
+            "the programs avoided it, and used no connection that had been idle for that long");
+    else
+        text_append(evidence, "affected %llu %s; the fault applies to %s",
+                    (unsigned long long)affected, units[streams][affected == 1],
+                    applied.length ? text_get(&applied) : "nothing");
     text_free(&applied);
-    return code < 0 ? code : affected > 0;
+    return code < 0 ? code : code > 0 ? CLUSTER_AVOIDED : affected > 0;
 }
 
 int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rule *rule,

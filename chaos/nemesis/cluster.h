@@ -28,6 +28,10 @@ enum { CLUSTER_EXIT_TEXT_MAX = 512 };
  * runs commands therefore has no more nodes than an experiment. */
 enum { CLUSTER_HOST = EXPERIMENT_NODES_MAX };
 
+/* This result of `measure` means that a fault has had no effect so far because the programs avoid
+ * it. It counts as proof only when the fault or the timeline ends. */
+enum { CLUSTER_AVOIDED = 2 };
+
 enum cluster_node_state { CLUSTER_DOWN, CLUSTER_RUNNING, CLUSTER_PAUSED };
 
 /* What one step adds to the network: either a partition or some faults. The nemesis owns it. */
@@ -43,6 +47,8 @@ struct cluster_rule {
     struct proof_link *links;
     size_t link_count;
     uint64_t affected_before;
+    uint64_t added_ns,
+        units_before[2]; /* For an idle timeout, with the traffic in each direction. */
 };
 
 /* One atomic change of the network. The removals come first, so that a name can be used again. */
@@ -87,7 +93,7 @@ struct cluster_operations {
     /* Applies the change completely or not at all. */
     int (*change_network)(void *context, const struct cluster_change *change, struct error *error);
     /* Describes what an active rule has done to traffic. Returns 1 if it has had an effect, 0 if it
-     * has had none, or a negative errno. It is required together with change_network. */
+     * has had none, CLUSTER_AVOIDED, or a negative errno. It is required with change_network. */
     int (*measure)(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error);
 

@@ -46,7 +46,8 @@ static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last
     uint64_t asked_ns = nemesis_now(nemesis);
     int effect = nemesis->cluster->measure(nemesis->context, &rule->rule, &evidence, error);
     nemesis_note_stall(nemesis, asked_ns);
-    if (effect > 0 || (effect == 0 && last))
+    bool is_stopping = nemesis->setup.stop && *nemesis->setup.stop;
+    if (effect >= 0 && (last || (effect == CLUSTER_AVOIDED ? is_stopping : effect > 0)))
         nemesis_set_proof(nemesis, rule->record, effect ? NEMESIS_PROVED : NEMESIS_UNPROVED,
                           text_get(&evidence));
     text_free(&evidence);

@@ -12,7 +12,6 @@
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/command_support.h"
 #include "proxy/base/array.h"
-#include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/fault/type.h"
 #include "proxy/wire/codec.h"
@@ -28,7 +27,6 @@ struct with_faults {
     uint64_t start_ns;
     char nodes[2 + WITH_SERVICES_MAX][RULESET_NAME_MAX]; /* the command, the services and DNS */
     struct experiment_step steps[WITH_FAULTS_MAX];
-    long long responses_before[WITH_FAULTS_MAX]; /* at the start of each idle timeout */
     struct experiment timeline, round;
     struct nemesis *scripted, *random;
     uint64_t round_count;
@@ -59,8 +57,6 @@ static void move_to_route(struct ruleset_fault *fault)
 {
     bool leaves_app = strcmp(fault->link.from, WITH_APP) == 0;
     const char *service = leaves_app ? fault->link.to : fault->link.from;
-    if (strcmp(service, WITH_DNS) == 0) /* It has no route, so the fault will have no effect. */
-        return;
     memcpy(fault->route, service, sizeof(fault->route));
     fault->direction = fault->both_ways ? RULESET_BOTH
                        : leaves_app     ? RULESET_UPSTREAM
@@ -101,43 +97,6 @@ static void print_random_step(void *context, const struct nemesis_record *record
                            (double)record->step->for_ns / NS_PER_S, record->step->text);
 }
 
-/* Returns the packets or chunks that the services of an option have sent. */
-static long long count_responses(const struct with_faults *faults,
-                                 const struct experiment_step *step)
-{
-    const char *service = faults->plan->faults[step - faults->steps].service;
-    char wanted[RULESET_LINK_TEXT_MAX];
-    json_t *response = NULL;
-    long long count = 0;
-    with_daemon_send(faults->daemon, "GET", "/v1/links", NULL, &response, &(struct error){0});
-    json_t *links = json_object_get(response, "links");
-    for (size_t i = 0; i < json_array_size(links); i++) {
-        json_t *link = json_array_get(links, i);
-        for (size_t k = 0; k < faults->plan->service_count; k++) {
-            const char *name = faults->plan->services[k].name;
-            snprintf(wanted, sizeof(wanted), "%s->" WITH_APP, name);
-            if ((!service[0] || strcmp(service, name) == 0) &&
-                strcmp(json_text_at(link, "link"), wanted) == 0)
-                count += json_integer_value(json_object_get(link, "units"));
-        }
-    }
-    json_decref(response);
-    return count;
-}
-
-static bool is_idle_timeout(const struct experiment_step *step)
-{
-    return step->action == EXPERIMENT_FAULT && step->fault.type == RULESET_IDLE_TIMEOUT;
-}
-
-static void note_scripted_step(void *context, const struct nemesis_record *record)
-{
-    struct with_faults *faults = context;
-    if (is_idle_timeout(record->step))
-        faults->responses_before[record->step - faults->steps] =
-            count_responses(faults, record->step);
-}
-
 static struct nemesis *create_nemesis(struct with_faults *faults, struct experiment *experiment)
 {
     static const struct cluster_operations operations = {.now = now,
@@ -153,8 +112,7 @@ static struct nemesis *create_nemesis(struct with_faults *faults, struct experim
         .cluster = {.operations = &operations, .context = faults},
         .seed = faults->plan->seed + faults->round_count,
         .start_ns = monotonic_now_ns(),
-        .events = {faults, .on_step = experiment->nemesis.is_random ? print_random_step
-                                                                    : note_scripted_step}});
+        .events = {faults, .on_step = experiment->nemesis.is_random ? print_random_step : NULL}});
 }
 
 /* ---- the timeline ---------------------------------------------------------------------------- */
@@ -184,6 +142,17 @@ static int try_fault(struct with_daemon *daemon, const struct with_fault *fault,
     return code < 0 ? code : with_daemon_send(daemon, "DELETE", "/v1/faults", NULL, NULL, error);
 }
 
+static int check_target(const struct with_faults *faults, const char *service,
+                        const struct ruleset_fault *fault, struct error *error)
+{
+    const struct fault_type *type = fault_type_of(fault->type);
+    const char *why = faults->has_lab ? NULL : cluster_fault_useless(EXPERIMENT_ROUTES, fault);
+    if (strcmp(service, WITH_DNS) == 0 && faults->plan->has_dns && !type->on_datagrams &&
+        !type->on_packets)
+        why = "this fault acts on TCP, but DNS queries use UDP; give it a service as its target";
+    return why ? error_set(error, -EOPNOTSUPP, "%s", why) : 0;
+}
+
 static int add_step(struct with_faults *faults, const struct with_fault *fault, struct error *error)
 {
     struct experiment_step *step = &faults->steps[faults->timeline.step_count++];
@@ -199,6 +168,8 @@ static int add_step(struct with_faults *faults, const struct with_fault *fault, 
     int code = fault->body ? try_fault(faults->daemon, fault, error) : 0;
     if (code == 0 && fault->body)
         code = wire_decode_fault(fault->body, NULL, &step->fault, error);
+    if (code == 0 && fault->body)
+        code = check_target(faults, fault->service, &step->fault, error);
     if (code < 0)
         snprintf(error->place, sizeof(error->place), "%s", fault->text);
     return code;
@@ -266,32 +237,10 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
     return code;
 }
 
-/* A correct program never lets an idle timeout expire, so this fault needs another proof: the
- * service was in use, and the fault lasted long enough to expire. */
-static bool was_avoided(const struct with_faults *faults, const struct nemesis_record *record)
-{
-    const struct experiment_step *step = record->step;
-    if (!is_idle_timeout(step))
-        return false;
-    uint64_t active_ns = monotonic_now_ns() - record->began_ns;
-    if (step->for_ns && step->for_ns < active_ns)
-        active_ns = step->for_ns;
-    return active_ns > fault_type_of(step->fault.type)->quiet_ns(&step->fault) &&
-           count_responses(faults, step) > faults->responses_before[step - faults->steps];
-}
-
 /* A fault stays proved if the command has removed it with severctl, together with its counter. */
-static bool print_effect(const struct with_faults *faults, const struct nemesis_record *record,
-                         double seconds)
+static bool print_effect(const struct nemesis_record *record, double seconds)
 {
     const char *option = record->step->text;
-    if (record->began_ns && !record->proved_ns && was_avoided(faults, record)) {
-        command_print_line(
-            stderr,
-            "sever: %s was avoided: no connection was used after it had been idle for that long",
-            option);
-        return true;
-    }
     if (!record->began_ns)
         command_print_line(stderr,
                            "sever: %s had no effect: the command ended after %.1f s, before the "
@@ -317,7 +266,7 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
         return code;
     const struct nemesis_record *records = nemesis_records(faults->scripted, &count);
     for (size_t i = 0; i < count; i++)
-        idle += !records[i].is_automatic && !print_effect(faults, &records[i], seconds);
+        idle += !records[i].is_automatic && !print_effect(&records[i], seconds);
     if (!faults->plan->is_random)
         return idle;
     command_print_line(stderr, "sever: %zu of %zu random faults took effect (--seed %llu)",

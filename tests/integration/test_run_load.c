@@ -23,7 +23,7 @@ struct trial {
 /* The runs mostly wait, so they run together. */
 static void run_trials(const struct trial *trials, size_t count)
 {
-    struct child children[8];
+    struct child children[12];
     for (size_t i = 0; i < count; i++) {
         char file[64];
         snprintf(file, sizeof(file), "%s.yaml", trials[i].name);
@@ -57,6 +57,10 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
          FAIL, "did not finish within the duration of 500ms"},
         {"isolated", SERVICE(""), COMMAND(PING) "timeline: [{at: 0s, isolate: db, for: 2s}]\n",
          PASS, "1 fault had an effect"},
+        {"avoided", SERVICE(""),
+         COMMAND("sleep 1; " PING) "timeline: [{at: 0s, fault: {type: idle_timeout, link: "
+                                   "'db<->*', timeout: 1s}}]\n",
+         PASS, "avoided it"},
         {"calm", SERVICE(""), COMMAND(PING), UNKNOWN, "no fault had an effect"},
         {"early", SERVICE(""), COMMAND(PING) DELAY "- {at: 5m, kill: db}\n", UNKNOWN,
          "before the step on line 10 was due"},

@@ -152,7 +152,13 @@ def an_idle_timeout_catches_a_pooled_connection():
     fresh = start(f'--port {db} --idle-timeout 1s', client(f'time.sleep(1); echo({db})'))
     unused = start(f'--port {db} --idle-timeout 1ms', ['sleep', '0.1'])
     brief = start(f'--port {db} --idle-timeout 1h', client(f'echo({db})'))
-    finish(fresh, 0)
+    busy = f'echo({db}); time.sleep(0.3); echo({db})'
+    spared = start(f'--port {db} --idle-timeout 100ms,open_now', client(busy))
+    removed = start(f'--port {db} --idle-timeout 100ms',
+                    client(f'call_api("DELETE", "faults"); {busy}'))
+    finish(fresh, 0, 'avoided it')
+    finish(spared, 2, 'had no effect')
+    finish(removed, 2, 'had no effect')
     finish(unused, 2, 'had no effect')
     finish(brief, 2, 'had no effect')
 
@@ -244,6 +250,7 @@ def with_other_machines():
         f'assert echo(5432) >= 0.16 and echo({remote}, "192.0.2.1") >= 0.16\n'
         f'subprocess.run("severctl cut app db".split(), check=True); echo({other}, "192.0.2.1")\n'
         'query("192.0.2.1"); subprocess.run("severctl heal".split(), check=True)')), 0)
+    finish(start('--idle-timeout dns,1s', ['false']), 2, 'DNS queries use UDP')
     finish(start('--delay dns,40ms', client('assert query("192.0.2.1") >= 0.08')), 0, 'took effect')
 
 
@@ -261,6 +268,7 @@ def without_namespaces():
     finish(start(f'--port my-db={db} --delay 40ms', command, before), 0, 'there is no lab: ',
            f'port {db} has NO faults', 'took effect')
     finish(start(f'--port {db} --delay 1ms', client(f'echo({db})'), before), 2, 'had no effect')
+    finish(start(f'--port {db} --mtu 1280', ['false'], before), 2, 'acts on packets')
     assert 'ran' not in finish(start(f'--port {db} --network lab', ['echo', 'ran'], before), 2,
                                'user namespace').split()
 
