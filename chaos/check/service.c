@@ -227,7 +227,7 @@ void checker_availability(struct checker *checker)
     static const char *const names[] = {"operations", "reads", "writes"};
     uint64_t counted = 0, answered = 0, missed = count_missed(checker);
     struct silence silence = {0};
-    char never[96] = "", none[48] = "";
+    char never[96] = "", none[64] = "";
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         if (!checker_is_in_share(checker, operation))

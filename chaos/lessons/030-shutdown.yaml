@@ -12,10 +12,10 @@ terminal:
 
 browser:
   title: The minority shuts down
-  seconds: 8
+  seconds: 11
   scenario: >-
     These five servers exit when they can’t reach a majority. At 2 s a network partition separates
-    n4 and n5 from the others. At 5 s it heals, and n4 and n5 are restarted.
+    n4 and n5 from the others. At 7 s it heals, and n4 and n5 are restarted.
   question: Which side shuts itself down?
   outcome: side-that-exits
   choices:

@@ -5,7 +5,7 @@
 # The reads go through a quorum. Without ?quorum=true, each node answers from its own memory. The
 # isolated node then returns a stale value, and the run fails with that read.
 name: HTTP client
-duration: 20s
+duration: 14s
 requires: [command -v curl, "etcd --help 2>&1 | grep -q enable-v2"]
 cluster:
   network: lab
@@ -27,11 +27,11 @@ cluster:
   ports: {client: 2379}
   peers: "{name}=http://{address}:2380"
   ready: {within: 60s}
-workload: {kind: register, clients: 6, keys: 3, rate: 60}
+workload: {kind: register, clients: 6, keys: 3, rate: 30}
 timeline:
-  - {at: 4s, isolate: leader}
-  - {at: 12s, heal: all}
+  - {at: 3s, isolate: leader}
+  - {at: 11s, heal: all}
 expect:
   - linearizable
   - minority stops within 1s
-  - new leader within 5s
+  - new leader within 7s

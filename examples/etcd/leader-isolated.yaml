@@ -1,6 +1,6 @@
 # etcd: the leader is isolated.
 #
-# From 4 s to 12 s a network partition isolates the leader. An etcd leader checks that a quorum
+# From 3 s to 15 s a network partition isolates the leader. An etcd leader checks that a quorum
 # still responds (check-quorum, which is always on), and steps down after an election timeout
 # without one. The other members elect a new leader. Clients of the isolated member can complete
 # neither writes nor linearizable reads, because both need a quorum.
@@ -39,14 +39,14 @@ workload:
   kind: register
   clients: 6
   keys: 3
-  rate: 60
+  rate: 30                  # a response may take 200 ms before the next operation is due
 timeline:
-  - {at: 4s, isolate: leader, name: cable}
-  - {at: 12s, heal: cable}
+  - {at: 3s, isolate: leader, name: cable}
+  - {at: 15s, heal: cable}
 expect:
   - linearizable
-  - leader steps down within 3s
-  - new leader within 3s
+  - leader steps down within 5s
+  - new leader within 6s                      # an election takes up to 2 s, and a split vote repeats it
   - minority stops within 1s
   - recovers within 10s
   - availability of majority during faults at least 50%

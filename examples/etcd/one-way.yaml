@@ -1,6 +1,6 @@
 # etcd: an asymmetric partition drops the traffic from the leader to one follower.
 #
-# From 4 s to 12 s one follower receives nothing from the leader. All other links work, so every
+# From 3 s to 11 s one follower receives nothing from the leader. All other links work, so every
 # member still hears that follower. It times out and starts elections. Without --pre-vote, it raises
 # its term after each failed election. The others ignore it, because they still hear the leader.
 # When the partition heals, its first reply to the leader carries the higher term, and a healthy
@@ -13,7 +13,7 @@
 #     sever run examples/etcd/one-way.yaml -- --pre-vote=false
 name: etcd, one-way cut
 seed: 1
-duration: 24s
+duration: 21s
 cluster:
   network: lab
   system: etcd
@@ -34,10 +34,10 @@ workload:
   kind: register
   clients: 6
   keys: 3
-  rate: 60
+  rate: 30                  # a response may take 200 ms before the next operation is due
 timeline:
-  - {at: 4s, cut: "leader->follower", name: one-way}
-  - {at: 12s, heal: one-way}
+  - {at: 3s, cut: "leader->follower", name: one-way}
+  - {at: 11s, heal: one-way}
 expect:
   - linearizable
   - terms rise by at most 0 during faults

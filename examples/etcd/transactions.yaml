@@ -1,6 +1,6 @@
 # etcd: transactions run while the leader is isolated.
 #
-# Clients read lists and append to them, several in one transaction. From 2 s to 7 s a network
+# Clients read lists and append to them, several in one transaction. From 2 s to 9 s a network
 # partition isolates the leader. The transactions are optimistic and hold no locks. Each reads its
 # keys, computes the new values, and writes them only if no key has changed since (a txn that
 # compares each mod_revision). If a key has changed, the transaction aborts and the client is
@@ -11,7 +11,7 @@
 # examples/postgres/isolation.yaml do not occur here with any setting.
 name: etcd, transactions
 seed: 1
-duration: 10s
+duration: 12s
 cluster:
   network: lab
   system: etcd
@@ -28,10 +28,10 @@ cluster:
   peers: "{name}=http://{address}:{port.peer}"
   leader: "role:leader"
   ready: {within: 30s}
-workload: {kind: list-append, clients: 6, keys: 3, rate: 100}
+workload: {kind: list-append, clients: 6, keys: 3, rate: 60}
 timeline:
   - {at: 2s, isolate: leader, name: cable}
-  - {at: 7s, heal: cable}
+  - {at: 9s, heal: cable}
 expect:
   - transactions fit strict-serializable
-  - new leader within 3s
+  - new leader within 6s    # an election takes up to 2 s, and a split vote repeats it

@@ -37,7 +37,7 @@ cluster:
 workload:
   kind: set
   clients: 12
-  rate: 100
+  rate: 30                      # low, because each operation starts a process
   timeout: 5s                   # longer than the failover takes
 timeline:
   - {at: 4s, isolate: leader, name: machine}

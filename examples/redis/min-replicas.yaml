@@ -22,12 +22,12 @@ cluster:
 workload:
   kind: set
   clients: 6
-  rate: 600
+  rate: 60                  # the isolated master gets 20 writes per second
   sentinel: sentinel
 timeline:
   - {at: 4s, isolate: leader, name: machine}
   - {at: 16s, heal: machine}
 expect:
-  - acknowledged writes lost at most 600
+  - acknowledged writes lost at most 80       # at most those of the first 4 s
   - new leader within 10s
   - minority stops within 4s

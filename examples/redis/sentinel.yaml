@@ -26,12 +26,12 @@ cluster:
 workload:
   kind: set
   clients: 6
-  rate: 600
+  rate: 60                  # the isolated master gets 20 writes per second
   sentinel: sentinel
 timeline:
   - {at: 4s, isolate: leader, name: machine}
   - {at: 16s, heal: machine}
 expect:
-  - acknowledged writes lost at least 500
+  - acknowledged writes lost at least 120     # at least half of those sent during the partition
   - new leader within 10s
   - availability of minority during faults at least 50%

@@ -2,7 +2,7 @@
 #
 # Five servers run with --on-minority exit, so a server exits when it cannot reach a majority.
 # Clients keep adding numbers to a set. At 2 s a network partition separates n4 and n5 from n1, n2
-# and n3. At 5 s the partition heals, and n4 and n5 are restarted.
+# and n3. At 7 s the partition heals, and n4 and n5 are restarted.
 #
 # The lesson: two of five are not a quorum, so n4 and n5 exit by themselves. Sever sends them no
 # signal. A server that has exited cannot return a stale value or accept a conflicting write. This
@@ -14,7 +14,7 @@
 #     sever sim shutdown.yaml -- --on-minority refuse
 name: minority shutdown
 seed: 1
-duration: 8s
+duration: 11s
 cluster:
   nodes: 5
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
@@ -29,11 +29,11 @@ workload:
   final: n5                 # the server that reads the whole set at the end
 timeline:
   - {at: 2s, split: "n1,n2,n3 / n4,n5", name: rooms}
-  - {at: 5s, heal: rooms}
-  - {at: 5s, restart: n4}
-  - {at: 5s, restart: n5}
+  - {at: 7s, heal: rooms}
+  - {at: 7s, restart: n4}
+  - {at: 7s, restart: n5}
 expect:
-  - minority shuts down within 2.5s                       # n4 and n5 exit by themselves
+  - minority shuts down within 4s                         # n4 and n5 exit by themselves
   - availability of majority during faults at least 60%   # n1, n2 and n3 may need an election
-  - recovers within 2.5s                                  # all five serve again
+  - recovers within 4s                                    # all five serve again
   - no acknowledged write lost

@@ -28,9 +28,9 @@ cluster:
   leader: "role:leader"
 workload:
   kind: register
-  clients: 6                # two for each server, so both sides have clients
+  clients: 18               # six for each server, so both sides have clients
   keys: 3
-  rate: 200
+  rate: 200                 # a response may take 90 ms before its client's next operation is due
 timeline:
   - {at: 3s, isolate: leader, name: brain}
   - {at: 8s, heal: brain}

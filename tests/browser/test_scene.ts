@@ -213,7 +213,7 @@ test('the minority is seen to exit and to come back', async () => {
   for (const name of ['n4', 'n5']) await sees(page, card(name), /exited.*shut itself down/);
   await sees(page, '#event-log', 'n4 has no quorum and shuts itself down');
   await sees(page, '#verdicts', 'Holds so far');
-  await goTo(page, 8);
+  await goTo(page, 11);
   for (const name of ['n4', 'n5']) await sees(page, card(name), 'Follows');
   await sees(page, '.pill.pass', 'All expectations passed');
   await follow(page, 'lesson=shutdown&steps=2100:kill:n4&at=4000');

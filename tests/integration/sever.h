@@ -258,6 +258,8 @@ static inline int sever_set_up(void **state)
 {
     (void)state;
     files_find_built("bin/sever", sever, sizeof(sever));
+    /* On a disk that other programs keep busy, a sync of etcd can outlast its election timeout. */
+    setenv("ETCD_UNSAFE_NO_FSYNC", "true", 1);
     if (!files_begin(folder) || chmod(folder, 01777) != 0)
         return -1;
     return access(sever, X_OK);

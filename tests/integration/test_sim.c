@@ -89,7 +89,7 @@ static void a_search_finds_what_then_comes_again(void **state)
     expect_code(child_finish(&child, &output), FAIL, &output);
     assert_non_null(strstr(text_get(&output), "why:"));
     expect_the_same("found", "again", "history.jsonl");
-    expect_the_same("found", "again", "n1/log");
+    expect_the_same("found", "again", "n2/log"); /* n2 is the first leader. */
     char *page = read_file("again", "report.html");
     assert_non_null(strstr(page, "Node logs"));
     free(page);
