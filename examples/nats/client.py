@@ -5,7 +5,7 @@ Usage: client.py ADDRESS [TIMEOUT]
 
 It speaks the NATS text protocol and needs only Python's standard library. A bucket is a stream that
 keeps one message for each subject. A write publishes a message, and a read asks the stream's leader
-for the last message of a subject. With TIMEOUT, it gives up a read or write after that many seconds.
+for the last message of a subject. With TIMEOUT, reads and writes give up after so many seconds.
 """
 import base64
 import json
