@@ -15,7 +15,9 @@ static const struct option_row test_options[] = {
     {"--jobs", "N",
      "do N runs at a time; the default is one for every two cores, or with --sim "
      "one for each core",
-     option_read_integer, AT(jobs), .minimum = 1, .maximum = CHILDREN_MAX},
+     option_read_integer, AT(run.jobs), .minimum = 1, .maximum = CHILDREN_MAX},
+    {"--timeout", "DURATION", "stop a run that takes longer than this (default: as in a search)",
+     option_read_duration, AT(run.timeout_ns), .minimum = 1},
     {"--set", "NAME=VALUE", "give a variable this value in every file that has it; may be repeated",
      option_read_list, AT(run.overrides.assignments),
      .count = offsetof(struct suite_options, run.overrides.assignment_count)},

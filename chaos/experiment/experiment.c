@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/variables.h"
@@ -119,19 +120,30 @@ static int read_sections(const struct reader *reader, const struct document_node
     return result;
 }
 
+/* Reads "pass", "fail", or "fail" and the expectation that must fail. */
+static int read_expected(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const verdicts[] = {"pass", "fail"};
+    static const char prefix[] = "fail ";
+    const char *text;
+    unsigned verdict = 1;
+    int result = reader_line(reader, node, "expected", READER_ARGUMENT_MAX, &text);
+    if (!result && strncmp(text, prefix, strlen(prefix)) == 0)
+        reader->experiment->expected_failure = memory_copy_text(text + strlen(prefix));
+    else if (!result)
+        result = reader_one_of(reader, node, "expected verdict", verdicts, 2, &verdict);
+    reader->experiment->expected_to_fail = verdict == 1;
+    return result;
+}
+
 /* Reads `expected` and `requires`, which only `sever test` acts on. */
 static int read_suite_keys(const struct reader *reader, const struct document_node *root)
 {
-    static const char *const verdicts[] = {"pass", "fail"};
     const struct document_node *expected = document_get(root, "expected");
     const struct document_node *list = document_get(root, "requires");
     struct experiment_words *commands = &reader->experiment->requirements;
     const char *text;
-    unsigned verdict = 0;
-    int result = expected ? reader_line(reader, expected, "expected", NAME_MAX_BYTES, &text) : 0;
-    if (!result && expected)
-        result = reader_one_of(reader, expected, "expected verdict", verdicts, 2, &verdict);
-    reader->experiment->expected_to_fail = verdict == 1;
+    int result = expected ? read_expected(reader, expected) : 0;
     if (!result && list)
         result = reader_check_list(reader, list, "requires", 1, REQUIREMENTS_MAX);
     for (size_t i = 0; list && i < list->count && !result; i++) {
@@ -307,6 +319,7 @@ void experiment_free(struct experiment *experiment)
     free(experiment->probes);
     free_words(&experiment->workload.command);
     free_words(&experiment->requirements);
+    free(experiment->expected_failure);
     free_words(&experiment->assignments);
     free(experiment->steps);
     free(experiment->expectations);

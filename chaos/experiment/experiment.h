@@ -275,6 +275,7 @@ struct experiment {
     struct experiment_expectation *expectations;
     size_t expectation_count;
     bool expected_to_fail;
+    char *expected_failure;               /* the expectation that must fail; NULL accepts any */
     struct experiment_words requirements; /* shell commands, which are not templates */
     size_t combination_count;             /* of the matrix; it is 1 without a matrix */
     struct experiment_words assignments;  /* "NAME=VALUE" for each value from --set or the matrix */

@@ -1,4 +1,4 @@
-/* Every format takes a test's result from suite_test_result and its explanation from
+/* Every format takes a test's result from test_result and its explanation from
  * append_details, so the formats can't disagree. */
 #include "chaos/report/suite.h"
 
@@ -29,31 +29,45 @@ static const struct {
 
 /* ---- verdicts -------------------------------------------------------------------------------- */
 
-static enum suite_result run_result(const struct suite_test *test, const struct suite_run *run)
+static bool is_complete(const struct suite_run *run)
 {
-    if (!run->verdict || run->outcome == REPORT_CANNOT_RUN)
+    return run->result.verdict && !run->result.cancelled;
+}
+
+enum suite_result suite_run_result(const struct suite_test *test, const struct suite_run *run)
+{
+    const struct run_result *result = &run->result;
+    if (!is_complete(run) || result->outcome == REPORT_CANNOT_RUN)
         return SUITE_CANNOT_RUN;
-    if (run->outcome == REPORT_FAIL)
-        return test->expected_to_fail ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
-    return run->outcome == REPORT_PASS ? SUITE_PASS : SUITE_UNKNOWN;
+    if (result->outcome != REPORT_FAIL)
+        return result->outcome == REPORT_PASS ? SUITE_PASS : SUITE_UNKNOWN;
+    bool is_expected =
+        test->expected_to_fail && run_result_find_failure(result->verdict, test->expected_failure);
+    return is_expected ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
+}
+
+static bool is_untested(const struct suite_test *test, const struct suite_run *run)
+{
+    return test->random_faults && is_complete(run) && run_result_is_untested(run->result.verdict);
 }
 
 static size_t count_untested(const struct suite_test *test)
 {
     size_t count = 0;
     for (size_t i = 0; i < test->run_count; i++)
-        count += test->runs[i].is_untested;
+        count += is_untested(test, &test->runs[i]);
     return count;
 }
 
 /* As in a search, the seeds that tested too little count only if there are no others. */
-enum suite_result suite_test_result(const struct suite_test *test)
+static enum suite_result test_result(const struct suite_test *test)
 {
     enum suite_result worst = test->run_count ? SUITE_PASS : test->result;
     bool has_others = count_untested(test) < test->run_count;
     for (size_t i = 0; i < test->run_count; i++)
-        if (!(has_others && test->runs[i].is_untested) && run_result(test, &test->runs[i]) > worst)
-            worst = run_result(test, &test->runs[i]);
+        if (!(has_others && is_untested(test, &test->runs[i])) &&
+            suite_run_result(test, &test->runs[i]) > worst)
+            worst = suite_run_result(test, &test->runs[i]);
     return worst == SUITE_PASS && test->expected_to_fail ? SUITE_UNEXPECTED_PASS : worst;
 }
 
@@ -61,7 +75,7 @@ static size_t count_result(const struct suite *suite, enum suite_result result)
 {
     size_t count = 0;
     for (size_t i = 0; i < suite->count; i++)
-        count += suite_test_result(&suite->tests[i]) == result;
+        count += test_result(&suite->tests[i]) == result;
     return count;
 }
 
@@ -80,8 +94,8 @@ enum report_outcome suite_decide(const struct suite *suite)
 {
     enum suite_result worst = find_obstacle(suite) ? SUITE_CANNOT_RUN : SUITE_PASS;
     for (size_t i = 0; i < suite->count; i++)
-        if (suite_test_result(&suite->tests[i]) > worst)
-            worst = suite_test_result(&suite->tests[i]);
+        if (test_result(&suite->tests[i]) > worst)
+            worst = test_result(&suite->tests[i]);
     return results[worst].outcome;
 }
 
@@ -100,20 +114,18 @@ append_line(struct text *out, const char *format, ...)
     text_free(&line);
 }
 
-static void append_run(const struct suite_run *run, const char *indent, struct text *out)
+static void append_run(const struct run_result *run, const char *indent, struct text *out)
 {
     const json_t *expectation;
     size_t i;
     json_array_foreach(json_object_get(run->verdict, "expectations"), i, expectation)
     {
-        if (strcmp(string_of(expectation, "verdict"), report_outcome_name(run->outcome)) == 0)
+        if (has_verdict(expectation, run->outcome))
             append_line(out, "%s%s: %s", indent, string_of(expectation, "expectation"),
                         string_of(expectation, "summary"));
     }
-    if (*string_of(run->verdict, "obstacle"))
-        append_line(out, "%s%s", indent, string_of(run->verdict, "obstacle"));
-    else if (run->outcome == REPORT_CANNOT_RUN)
-        append_line(out, "%sa fault had no effect", indent);
+    if (*string_of(run->verdict, "obstacle") || run->outcome == REPORT_CANNOT_RUN)
+        append_line(out, "%s%s", indent, run_result_obstacle(run->verdict));
     if (*string_of(run->verdict, "again"))
         append_line(out, "%sagain: %s", indent, string_of(run->verdict, "again"));
 }
@@ -121,16 +133,20 @@ static void append_run(const struct suite_run *run, const char *indent, struct t
 /* Explains a test that did not pass, with the first of the runs that decided its result. */
 static void append_details(const struct suite_test *test, const char *indent, struct text *out)
 {
-    enum suite_result result = suite_test_result(test);
+    enum suite_result result = test_result(test);
     const struct suite_run *first = NULL;
     size_t count = 0;
     for (size_t i = 0; i < test->run_count; i++)
-        if (run_result(test, &test->runs[i]) == result && count++ == 0)
+        if (suite_run_result(test, &test->runs[i]) == result && count++ == 0)
             first = &test->runs[i];
     if (test->reason)
         append_line(out, "%s%s", indent, test->reason);
     if (result == SUITE_UNEXPECTED_PASS)
-        append_line(out, "%sthe file says 'expected: fail', but every run passed", indent);
+        append_line(out, "%sthe file says 'expected: fail', but every run passed%s", indent,
+                    test->random_faults ? ": its faults are random, so try more --seeds" : "");
+    if (result == SUITE_FAIL && test->expected_failure)
+        append_line(out, "%sthe file expects '%s' to fail, but another expectation failed instead",
+                    indent, test->expected_failure);
     if (result == SUITE_PASS && count_untested(test))
         append_line(out, "%s%zu of %zu seeds did not exercise every expectation", indent,
                     count_untested(test), test->run_count);
@@ -138,8 +154,8 @@ static void append_details(const struct suite_test *test, const char *indent, st
         return;
     if (test->run_count > 1)
         append_line(out, "%s%zu of %zu seeds had this result", indent, count, test->run_count);
-    if (first->verdict)
-        append_run(first, indent, out);
+    if (is_complete(first))
+        append_run(&first->result, indent, out);
     else
         append_line(out, "%sthe suite was interrupted", indent);
 }
@@ -148,7 +164,7 @@ static double seconds_of(const struct suite_test *test)
 {
     uint64_t sum_ns = 0;
     for (size_t i = 0; i < test->run_count; i++)
-        sum_ns += test->runs[i].took_ns;
+        sum_ns += test->runs[i].result.took_ns;
     return (double)sum_ns / (double)NS_PER_S;
 }
 
@@ -170,13 +186,12 @@ void suite_append_table(const struct suite *suite, struct text *out)
     append_line(out, "%-15s %5s %8s  experiment", "result", "seeds", "time");
     for (size_t i = 0; i < suite->count; i++) {
         const struct suite_test *test = &suite->tests[i];
-        enum suite_result result = suite_test_result(test);
+        enum suite_result result = test_result(test);
         for (const char *at = results[result].name; *at; at++)
             text_append(out, "%c", toupper((unsigned char)*at));
         append_line(out, "%*zu %7.1fs  %s", 21 - (int)strlen(results[result].name), test->run_count,
                     seconds_of(test), test->label);
-        if (result != SUITE_EXPECTED_FAIL)
-            append_details(test, "    ", out);
+        append_details(test, "    ", out);
     }
     text_append(out, "\n");
     append_summary(suite, out);
@@ -202,13 +217,12 @@ void suite_append_json(const struct suite *suite, struct text *out)
         const struct suite_test *test = &suite->tests[i];
         json_t *runs = json_array();
         for (size_t k = 0; k < test->run_count; k++)
-            if (test->runs[k].verdict)
-                json_array_append(runs, test->runs[k].verdict);
-        json_array_append_new(tests,
-                              json_pack("{s:o, s:o, s:s, s:o, s:o}", "test",
-                                        encode_text(test->label), "file", encode_text(test->file),
-                                        "result", results[suite_test_result(test)].name, "reason",
-                                        encode_text(test->reason), "runs", runs));
+            if (is_complete(&test->runs[k]))
+                json_array_append(runs, test->runs[k].result.verdict);
+        json_array_append_new(
+            tests, json_pack("{s:o, s:o, s:s, s:o, s:o}", "test", encode_text(test->label), "file",
+                             encode_text(test->file), "result", results[test_result(test)].name,
+                             "reason", encode_text(test->reason), "runs", runs));
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", report_outcome_name(suite_decide(suite)),
@@ -249,9 +263,8 @@ void suite_append_junit(const struct suite *suite, struct text *out)
         const struct suite_test *test = &suite->tests[i];
         struct text details = {0};
         append_details(test, "", &details);
-        if (suite_test_result(test) != SUITE_IGNORED)
-            append_case(test->label, seconds_of(test), suite_test_result(test), text_get(&details),
-                        out);
+        if (test_result(test) != SUITE_IGNORED)
+            append_case(test->label, seconds_of(test), test_result(test), text_get(&details), out);
         text_free(&details);
     }
     if (obstacle)
@@ -261,7 +274,7 @@ void suite_append_junit(const struct suite *suite, struct text *out)
 
 static void append_row(const struct suite_test *test, struct text *out)
 {
-    enum suite_result result = suite_test_result(test);
+    enum suite_result result = test_result(test);
     const char *mark = result < SUITE_PASS ? "span" : "strong";
     struct text details = {0};
     append_details(test, "", &details);
@@ -275,7 +288,7 @@ static void append_row(const struct suite_test *test, struct text *out)
     for (size_t i = 0; i < test->run_count; i++)
         if (test->runs[i].report) /* The name has only characters that need no escaping. */
             text_append(out, "<a href=\"%s\">seed %" PRIu64 ": %s</a><br>\n", test->runs[i].report,
-                        test->first_seed + i, report_outcome_name(test->runs[i].outcome));
+                        test->first_seed + i, report_outcome_name(test->runs[i].result.outcome));
     text_append(out, "</td></tr>\n");
     text_free(&details);
 }
@@ -312,13 +325,14 @@ void suite_free(struct suite *suite)
     for (size_t i = 0; i < suite->count; i++) {
         struct suite_test *test = &suite->tests[i];
         for (size_t k = 0; k < test->run_count; k++) {
-            json_decref(test->runs[k].verdict);
+            run_result_free(&test->runs[k].result);
             free(test->runs[k].report);
         }
         free(test->runs);
         free(test->file);
         free(test->label);
         free(test->reason);
+        free(test->expected_failure);
     }
     free(suite->tests);
 }

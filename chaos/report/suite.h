@@ -3,7 +3,7 @@
 #ifndef SEVER_CHAOS_REPORT_SUITE_H
 #define SEVER_CHAOS_REPORT_SUITE_H
 
-#include "chaos/report/report.h"
+#include "chaos/report/run_result.h"
 
 /* Of two results, the later one in this list is the worse one. */
 enum suite_result {
@@ -19,10 +19,7 @@ enum suite_result {
 };
 
 struct suite_run {
-    json_t *verdict; /* what `sever run --json` prints; NULL if the run has not been completed */
-    enum report_outcome outcome;
-    bool is_untested; /* It is unknown only because random faults left an expectation untested. */
-    uint64_t took_ns;
+    struct run_result result; /* Its verdict is NULL if the run has not been started. */
     char *report; /* the path of report.html below the suite's directory; NULL if there is none */
 };
 
@@ -31,8 +28,9 @@ struct suite_test {
     char *file;
     char *label; /* the file, followed by the values of its variables */
     struct experiment_overrides overrides;
-    uint64_t first_seed;
+    uint64_t first_seed, timeout_ns;
     bool expected_to_fail, random_faults;
+    char *expected_failure; /* the expectation that must fail; NULL accepts any */
     bool exclusive;         /* It adopts a running cluster, which other tests might use too. */
     struct suite_run *runs; /* one for each seed */
     size_t run_count;       /* If this is 0, the next two members say why. */
@@ -50,7 +48,7 @@ struct suite {
 };
 void suite_free(struct suite *suite);
 
-enum suite_result suite_test_result(const struct suite_test *test);
+enum suite_result suite_run_result(const struct suite_test *test, const struct suite_run *run);
 enum report_outcome suite_decide(const struct suite *suite);
 
 void suite_append_table(const struct suite *suite, struct text *out);

@@ -4,7 +4,6 @@
  * SIGTERM, and SIGKILL if it has not cleaned up within the grace period. */
 #include "chaos/run/children.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -16,13 +15,33 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/report/json_fields.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/workers.h"
+#include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
 enum { POLL_MS = 100, READ_BYTES = 16384 };
 #define GRACE_NS (40 * NS_PER_S)
+
+struct child {
+    pid_t pid; /* It is negative errno if the child could not be started. */
+    int output_fd, errors_fd;
+    struct text output;
+    uint64_t number, began_ns, timeout_ns, stopped_ns;
+    bool cancelled;
+};
+
+struct pool {
+    const struct planner *planner;
+    struct child children[CHILDREN_MAX];
+    struct run_result *waiting; /* These results wait for those of earlier runs. */
+    size_t running, waiting_count;
+    uint64_t started, taken;
+    bool cancelled;
+};
 
 /* Real runs leave half of the cores free, because their results depend on timing. */
 unsigned children_default_jobs(bool simulated)
@@ -30,13 +49,21 @@ unsigned children_default_jobs(bool simulated)
     return simulated ? workers_count() : (workers_count() + 1) / 2;
 }
 
-uint64_t children_default_timeout_ns(const struct experiment *experiment, bool simulated)
+uint64_t children_timeout_ns(const struct experiment *experiment, const struct run_options *options)
 {
+    if (options->timeout_ns)
+        return options->timeout_ns;
     return 60 * NS_PER_S + 10 * experiment->duration_ns +
-           (simulated ? 0 : 4 * experiment->cluster.ready_within_ns);
+           (options->simulated ? 0 : 4 * experiment->cluster.ready_within_ns);
 }
 
-static _Noreturn void run_child(const struct child_job *job, pid_t parent, int output, int errors,
+_Noreturn void children_become_run(struct run_options *options)
+{
+    options->json = true;
+    exit((int)(options->simulated ? run_simulation(options) : run_experiment(options)));
+}
+
+static _Noreturn void run_child(const struct pool *pool, pid_t parent, int output, int errors,
                                 const sigset_t *mask)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() != parent)
@@ -48,18 +75,14 @@ static _Noreturn void run_child(const struct child_job *job, pid_t parent, int o
     pthread_sigmask(SIG_SETMASK, mask, NULL);
     dup2(output, STDOUT_FILENO);
     dup2(errors, STDERR_FILENO);
-    if (!job->options) {
-        json_dumpf(job->work(job->context, job->tag), stdout, JSON_COMPACT);
-        _exit(fflush(stdout) == 0 ? 0 : REPORT_CANNOT_RUN);
-    }
-    struct run_options options = *job->options;
-    options.json = true;
-    exit((int)(options.simulated ? run_simulation(&options) : run_experiment(&options)));
+    const struct planner *planner = pool->planner;
+    json_dumpf(planner->work(planner->context, pool->started), stdout, JSON_COMPACT);
+    _exit(fflush(stdout) == 0 ? 0 : REPORT_CANNOT_RUN);
 }
 
-void children_start(struct children *children, const struct child_job *job)
+/* An error becomes the child's result. */
+static void start(struct pool *pool, uint64_t timeout_ns)
 {
-    assert(children->count < CHILDREN_MAX);
     int ends[2] = {-1, -1};
     pid_t parent = getpid();
     sigset_t all, mask;
@@ -70,33 +93,16 @@ void children_start(struct children *children, const struct child_job *job)
     int errors = memfd_create("errors", MFD_CLOEXEC);
     pid_t pid = errors < 0 || pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
     if (pid == 0)
-        run_child(job, parent, ends[1], errors, &mask);
+        run_child(pool, parent, ends[1], errors, &mask);
     pid = pid < 0 ? -errno : pid;
     pthread_sigmask(SIG_SETMASK, &mask, NULL);
-    if (ends[1] >= 0)
-        close(ends[1]);
-    children->items[children->count++] = (struct child_process){.pid = pid,
-                                                                .output_fd = ends[0],
-                                                                .errors_fd = errors,
-                                                                .tag = job->tag,
-                                                                .began_ns = monotonic_now_ns(),
-                                                                .timeout_ns = job->timeout_ns};
-}
-
-static void stop(struct child_process *child, bool cancelled)
-{
-    if (child->stopped_ns || child->pid < 0)
-        return;
-    child->stopped_ns = monotonic_now_ns();
-    child->cancelled = cancelled;
-    kill(child->pid, SIGTERM);
-}
-
-void children_cancel(struct children *children, uint64_t lowest_tag)
-{
-    for (size_t i = 0; i < children->count; i++)
-        if (children->items[i].tag >= lowest_tag)
-            stop(&children->items[i], true);
+    kernel_close(&ends[1]);
+    pool->children[pool->running++] = (struct child){.pid = pid,
+                                                     .output_fd = ends[0],
+                                                     .errors_fd = errors,
+                                                     .number = pool->started++,
+                                                     .began_ns = monotonic_now_ns(),
+                                                     .timeout_ns = timeout_ns};
 }
 
 /* Returns false at the end of the file. */
@@ -110,7 +116,7 @@ static bool read_more(int fd, struct text *out)
 }
 
 /* Makes the verdict of a child that has not given one. */
-static json_t *describe_loss(const struct child_process *child, int status)
+static json_t *describe_loss(const struct child *child, int status)
 {
     char limit[UNITS_TEXT_MAX];
     json_t *why = NULL;
@@ -129,87 +135,114 @@ static json_t *describe_loss(const struct child_process *child, int status)
                      "expectations", "obstacle", why);
 }
 
-static void collect(struct child_process *child, struct child_result *result)
+static struct run_result collect(struct child *child)
 {
     int status = 0;
     while (child->pid > 0 && waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
         continue;
-    *result = (struct child_result){.tag = child->tag,
-                                    .outcome = REPORT_CANNOT_RUN,
-                                    .cancelled = child->cancelled,
-                                    .took_ns = monotonic_now_ns() - child->began_ns};
+    struct run_result result = {.number = child->number,
+                                .outcome = REPORT_CANNOT_RUN,
+                                .cancelled = child->cancelled,
+                                .took_ns = monotonic_now_ns() - child->began_ns};
     if (!child->stopped_ns || child->cancelled)
-        result->verdict = json_loads(text_get(&child->output), 0, NULL);
-    if (!result->verdict)
-        result->verdict = describe_loss(child, status);
-    const char *name = json_string_value(json_object_get(result->verdict, "verdict"));
-    for (enum report_outcome outcome = REPORT_PASS; name && outcome <= REPORT_UNKNOWN; outcome++)
-        if (strcmp(name, report_outcome_name(outcome)) == 0)
-            result->outcome = outcome;
-    if (child->errors_fd >= 0) {
-        lseek(child->errors_fd, 0, SEEK_SET);
-        while (read_more(child->errors_fd, &result->errors))
+        result.verdict = json_loads(text_get(&child->output), 0, NULL);
+    if (!result.verdict)
+        result.verdict = describe_loss(child, status);
+    for (enum report_outcome outcome = REPORT_PASS; outcome <= REPORT_UNKNOWN; outcome++)
+        if (has_verdict(result.verdict, outcome))
+            result.outcome = outcome;
+    if (child->errors_fd >= 0 && lseek(child->errors_fd, 0, SEEK_SET) == 0)
+        while (read_more(child->errors_fd, &result.errors))
             continue;
-        close(child->errors_fd);
-    }
-    if (child->output_fd >= 0)
-        close(child->output_fd);
+    kernel_close(&child->errors_fd);
+    kernel_close(&child->output_fd);
     text_free(&child->output);
+    return result;
 }
 
-static void enforce_limits(struct child_process *child, uint64_t now_ns)
+static bool has_passed(uint64_t time_ns)
 {
-    if (child->stopped_ns && now_ns > child->stopped_ns + GRACE_NS)
-        kill(child->pid, SIGKILL);
-    if (signals_count() || (child->timeout_ns && now_ns - child->began_ns > child->timeout_ns))
-        stop(child, signals_count() > 0);
+    return time_ns && monotonic_now_ns() >= time_ns;
 }
 
-bool children_wait(struct children *children, uint64_t deadline_ns, struct child_result *result)
+/* Reads the child's output and enforces its limits. Returns true if it can be collected. */
+static bool has_ended(const struct pool *pool, struct child *child, bool is_readable)
 {
-    for (uint64_t now_ns; children->count && (now_ns = monotonic_now_ns()) < deadline_ns;) {
-        struct pollfd fds[CHILDREN_MAX];
-        for (size_t i = 0; i < children->count; i++)
-            fds[i] = (struct pollfd){.fd = children->items[i].output_fd, .events = POLLIN};
-        uint64_t left_ms = (deadline_ns - now_ns) / NS_PER_MS + 1;
-        poll(fds, children->count, left_ms < POLL_MS ? (int)left_ms : POLL_MS);
-        for (size_t i = 0; i < children->count; i++) {
-            struct child_process *child = &children->items[i];
-            if (child->pid > 0 && !fds[i].revents) /* One that has ended in time is not late. */
-                enforce_limits(child, now_ns);
-            if (child->pid > 0 && (!fds[i].revents || read_more(child->output_fd, &child->output)))
-                continue;
-            collect(child, result);
-            *child = children->items[--children->count];
-            return true;
+    if (child->pid < 0)
+        return true;
+    if (is_readable) /* A child that has ended in time is not late. */
+        return !read_more(child->output_fd, &child->output);
+    if (!child->stopped_ns) {
+        child->cancelled = pool->cancelled;
+        if (child->cancelled || monotonic_now_ns() - child->began_ns > child->timeout_ns) {
+            child->stopped_ns = monotonic_now_ns();
+            kill(child->pid, SIGTERM);
         }
+        return false;
     }
-    return false;
+    if (!has_passed(child->stopped_ns + GRACE_NS) && !has_passed(pool->planner->kill_ns))
+        return false;
+    kill(child->pid, SIGKILL);
+    return true; /* The pipe is not awaited, because a descendant might keep it open. */
 }
 
-enum check_verdict children_parse_verdict(const json_t *expectation)
+/* Gives the planner every result whose turn has come. */
+static void deliver(struct pool *pool)
 {
-    const char *name = json_string_value(json_object_get(expectation, "verdict"));
-    if (name && strcmp(name, check_verdict_name(CHECK_FAIL)) == 0)
-        return CHECK_FAIL;
-    return name && strcmp(name, check_verdict_name(CHECK_PASS)) == 0 ? CHECK_PASS : CHECK_UNKNOWN;
-}
-
-enum check_verdict child_result_expectation(const struct child_result *result, const char *text)
-{
-    const json_t *list = json_object_get(result->verdict, "expectations");
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *item = json_array_get(list, i);
-        const char *name = json_string_value(json_object_get(item, "expectation"));
-        if (name && strcmp(name, text) == 0)
-            return children_parse_verdict(item);
+    const struct planner *planner = pool->planner;
+    for (size_t i = 0; i < pool->waiting_count;) {
+        struct run_result result = pool->waiting[i];
+        if (!planner->takes_any_order && result.number != pool->taken) {
+            i++;
+            continue;
+        }
+        pool->waiting[i] = pool->waiting[--pool->waiting_count];
+        pool->taken++;
+        pool->cancelled |= !planner->take(planner->context, &result);
+        run_result_free(&result);
+        i = 0;
     }
-    return CHECK_UNKNOWN;
 }
 
-void child_result_free(struct child_result *result)
+/* Waits briefly for output, and collects the children that have ended. */
+static void watch(struct pool *pool)
 {
-    json_decref(result->verdict);
-    text_free(&result->errors);
-    *result = (struct child_result){0};
+    struct pollfd fds[CHILDREN_MAX];
+    int wait_ms = POLL_MS;
+    for (size_t i = 0; i < pool->running; i++) {
+        fds[i] = (struct pollfd){.fd = pool->children[i].output_fd, .events = POLLIN};
+        if (pool->cancelled && !pool->children[i].stopped_ns)
+            wait_ms = 0;
+    }
+    poll(fds, pool->running, wait_ms);
+    for (size_t i = pool->running; i-- > 0;) {
+        struct child *child = &pool->children[i];
+        if (!has_ended(pool, child, fds[i].revents != 0))
+            continue;
+        struct run_result result = collect(child);
+        ARRAY_APPEND(pool->waiting, pool->waiting_count, result);
+        *child = pool->children[--pool->running];
+    }
+}
+
+void children_run(const struct planner *planner)
+{
+    struct pool pool = {.planner = planner};
+    for (;;) {
+        uint64_t timeout_ns = 0;
+        pool.cancelled |= signals_count() || has_passed(planner->cancel_ns);
+        if (!pool.cancelled && pool.running < planner->jobs)
+            timeout_ns = planner->next(planner->context, pool.started, pool.running);
+        if (timeout_ns) {
+            start(&pool, timeout_ns);
+            continue;
+        }
+        if (!pool.running)
+            break;
+        if (planner->show_progress)
+            planner->show_progress(planner->context);
+        watch(&pool);
+        deliver(&pool);
+    }
+    free(pool.waiting);
 }

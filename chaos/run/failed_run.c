@@ -9,6 +9,7 @@
 
 #include "chaos/nemesis/verdict.h"
 #include "chaos/report/json_fields.h"
+#include "chaos/report/run_result.h"
 #include "proxy/base/array.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
@@ -42,19 +43,6 @@ static int read_journal(const char *path, struct failed_run *run, json_t **journ
     return *journal
                ? 0
                : error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
-}
-
-/* Returns the expectation if it has failed, or the first one that has if `wanted` is NULL. */
-static const char *find_failure(const json_t *verdict, const char *wanted)
-{
-    const json_t *results = json_object_get(verdict, "expectations");
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        const json_t *result = json_array_get(results, i);
-        if (strcmp(string_of(result, "verdict"), check_verdict_name(CHECK_FAIL)) == 0 &&
-            (!wanted || strcmp(wanted, string_of(result, "expectation")) == 0))
-            return string_of(result, "expectation");
-    }
-    return NULL;
 }
 
 static int read_replay(const char *path, const char *failed, struct failed_run *run,
@@ -110,7 +98,7 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
         return code;
     const json_t *verdict = json_object_get(journal, "verdict");
     const json_t *words = json_object_get(json_object_get(journal, "experiment"), "arguments");
-    const char *failed = find_failure(verdict, expectation);
+    const char *failed = run_result_find_failure(verdict, expectation);
     if (failed)
         code = read_replay(directory, failed, run, error);
     else if (expectation)

@@ -1,6 +1,6 @@
 /* Seeds are started in ascending order, and are counted in that order too: a result waits until all
- * lower seeds have ended. A failure cancels the higher seeds, but lets the lower ones finish. So a
- * simulated search reports the same seed and the same summary for any number of jobs. */
+ * lower seeds have ended. So a simulated search reports the same seed and the same summary for any
+ * number of jobs. */
 #include "chaos/run/search.h"
 
 #include <errno.h>
@@ -10,12 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/report/json_fields.h"
 #include "chaos/run/children.h"
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/totals.h"
-#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/units.h"
@@ -25,15 +25,13 @@ enum { HOPELESS_SEEDS = 5 };
 struct search {
     struct account *account;
     const struct run_options *options;
-    struct child_job job;
-    unsigned jobs;
-    uint64_t next, end; /* Seeds from `next` to just below `end` remain to be started. */
-    uint64_t began_ns;
-    struct children children;
-    struct child_result *waiting; /* the results that are not counted yet, in ascending order */
-    size_t waiting_count;
+    search_simulate_fn *simulate; /* It is NULL for real runs. */
+    void *context;
+    uint64_t first_seed, limit; /* At most `limit` seeds are tried. */
+    uint64_t awaited_seed;      /* the lowest seed whose result has not been taken */
+    uint64_t began_ns, progress_ns;
     struct totals totals;
-    bool gave_up;
+    bool has_ended, gave_up;
 };
 
 int search_check(const struct account *account, struct error *error)
@@ -61,21 +59,31 @@ static unsigned choose_jobs(const struct account *account)
     return adopts ? 1 : children_default_jobs(account->options.simulated);
 }
 
-static void start_seed(struct search *search)
+/* Seeds that are running when the time is up may finish, and the first seed always runs. */
+static uint64_t next_seed(void *context, uint64_t number, size_t running)
 {
+    const struct search *search = context;
+    uint64_t time_ns = search->options->time_ns;
+    bool is_late = number > 0 && time_ns && monotonic_now_ns() - search->began_ns >= time_ns;
+    (void)running;
+    if (is_late || number == search->limit)
+        return 0;
+    return children_timeout_ns(&search->account->experiment, search->options);
+}
+
+static json_t *run_seed(void *context, uint64_t number)
+{
+    const struct search *search = context;
     struct run_options options = *search->options;
-    struct child_job job = search->job;
     struct text out = {0};
-    job.tag = options.seed = search->next++;
-    if (!job.work) {
-        text_append(&out, "%s/seed-%" PRIu64, search->account->directory, job.tag);
-        options.out = text_get(&out);
-        options.has_seed = options.is_seed_of_search = true;
-        options.search = options.time_ns = 0;
-        job.options = &options;
-    }
-    children_start(&search->children, &job);
-    text_free(&out);
+    options.seed = search->first_seed + number;
+    if (search->simulate)
+        return search->simulate(search->context, options.seed);
+    text_append(&out, "%s/seed-%" PRIu64, search->account->directory, options.seed);
+    options.out = text_get(&out);
+    options.has_seed = options.is_seed_of_search = true;
+    options.search = options.time_ns = 0;
+    children_become_run(&options);
 }
 
 static void discard_files(const struct account *account, uint64_t seed)
@@ -90,65 +98,41 @@ static void discard_files(const struct account *account, uint64_t seed)
     unlinkat(account->folder, name, AT_REMOVEDIR);
 }
 
-static void end_at(struct search *search, uint64_t end)
+/* A broken setup must not use up the time. A simulation of N seeds is cheap, and goes on. */
+static bool is_hopeless(const struct search *search)
 {
-    search->end = end < search->end ? end : search->end;
-    children_cancel(&search->children, end);
+    const struct totals *totals = &search->totals;
+    return (!search->simulate || search->options->time_ns) && search->limit > HOPELESS_SEEDS &&
+           totals->seeds == HOPELESS_SEEDS && totals->counts[REPORT_CANNOT_RUN] == totals->seeds &&
+           totals->operations == 0;
 }
 
-/* A run that was cut short counts only if it has failed nevertheless. */
-static void count_result(struct search *search, struct child_result *result)
+/* A real run that was cut short, or was no longer needed, counts if it has failed nevertheless. */
+static bool take_seed(void *context, struct run_result *result)
 {
-    struct totals *totals = &search->totals;
-    bool real = !search->options->simulated;
-    bool counts = (result->tag < search->end && !result->cancelled) ||
-                  (real && result->outcome == REPORT_FAIL);
-    bool keep = counts && totals_add(totals, result->tag, result->outcome, result->verdict);
+    struct search *search = context;
+    uint64_t seed = search->awaited_seed++;
+    bool real = !search->simulate, failed = result->outcome == REPORT_FAIL;
+    bool counts = (!search->has_ended && !result->cancelled) || (real && failed);
+    bool keep = counts && totals_add(&search->totals, seed, result->outcome, result->verdict);
     if (keep)
         fputs(text_get(&result->errors), stderr);
     if (real && !keep) {
-        discard_files(search->account, result->tag);
+        discard_files(search->account, seed);
         json_object_set_new(result->verdict, "directory", json_null());
     }
-    /* A broken setup must not use up the time. A simulation of N seeds is cheap, and goes on. */
-    if ((real || search->options->time_ns) && totals->seeds == HOPELESS_SEEDS &&
-        totals->counts[REPORT_CANNOT_RUN] == totals->seeds && totals->operations == 0 && counts &&
-        result->tag + 1 < search->end) {
-        search->gave_up = true;
-        end_at(search, result->tag + 1);
-    }
-    child_result_free(result);
+    search->gave_up |= is_hopeless(search);
+    search->has_ended |= search->gave_up || (failed && !search->options->keep_going);
+    return !search->has_ended;
 }
 
-static uint64_t lowest_running(const struct children *children)
+static void show_progress(void *context)
 {
-    uint64_t lowest = UINT64_MAX;
-    for (size_t i = 0; i < children->count; i++)
-        lowest = children->items[i].tag < lowest ? children->items[i].tag : lowest;
-    return lowest;
-}
-
-static void take_result(struct search *search, const struct child_result *result)
-{
-    if (result->outcome == REPORT_FAIL && !search->options->keep_going)
-        end_at(search, result->tag + 1);
-    ARRAY_APPEND(search->waiting, search->waiting_count, *result);
-    struct child_result *waiting = search->waiting;
-    size_t at = search->waiting_count - 1, counted = 0;
-    for (; at > 0 && waiting[at - 1].tag > result->tag; at--)
-        waiting[at] = waiting[at - 1];
-    waiting[at] = *result;
-    uint64_t lowest = lowest_running(&search->children);
-    while (counted < search->waiting_count && waiting[counted].tag < lowest)
-        count_result(search, &waiting[counted++]);
-    search->waiting_count -= counted;
-    memmove(waiting, waiting + counted, search->waiting_count * sizeof(*waiting));
-}
-
-/* Returns the time of the next progress line. */
-static uint64_t print_progress(const struct search *search, uint64_t now_ns)
-{
+    struct search *search = context;
     const struct run_options *options = search->options;
+    uint64_t now_ns = monotonic_now_ns();
+    if (now_ns < search->progress_ns)
+        return;
     char limit[UNITS_TEXT_MAX];
     struct text line = {0};
     text_append(&line, "tried %" PRIu64, search->totals.seeds);
@@ -159,32 +143,10 @@ static uint64_t print_progress(const struct search *search, uint64_t now_ns)
         text_append(&line, " of %s", units_format_duration(options->time_ns, limit));
     text_append(&line, ": ");
     totals_append_counts(&search->totals, &line);
-    text_append(&line, "; seed %" PRIu64 " is running", lowest_running(&search->children));
-    uint64_t pause_ns =
-        account_show_progress(search->account, text_get(&line), now_ns - search->began_ns);
+    text_append(&line, "; seed %" PRIu64 " is running", search->awaited_seed);
+    search->progress_ns =
+        now_ns + account_show_progress(search->account, text_get(&line), now_ns - search->began_ns);
     text_free(&line);
-    return now_ns + pause_ns;
-}
-
-static void run_seeds(struct search *search)
-{
-    uint64_t time_ns = search->options->time_ns, first = search->next;
-    uint64_t progress_ns = search->began_ns + ACCOUNT_PROGRESS_NS;
-    for (;;) {
-        struct child_result result;
-        uint64_t now_ns = monotonic_now_ns();
-        bool is_late = time_ns && now_ns - search->began_ns >= time_ns && search->next > first;
-        while (!is_late && !signals_count() && search->next < search->end &&
-               search->children.count < search->jobs)
-            start_seed(search);
-        if (search->children.count == 0)
-            break;
-        if (now_ns >= progress_ns)
-            progress_ns = print_progress(search, now_ns);
-        if (children_wait(&search->children, progress_ns, &result))
-            take_result(search, &result);
-    }
-    account_show_progress(search->account, NULL, 0);
 }
 
 /* ---- the result ------------------------------------------------------------------------------ */
@@ -222,13 +184,10 @@ static void restore_report(struct report *report, const json_t *verdict,
                            enum report_outcome outcome)
 {
     const json_t *list = json_object_get(verdict, "expectations");
-    const char *obstacle = json_string_value(json_object_get(verdict, "obstacle"));
-    const char *explanation =
-        json_string_value(json_object_get(json_object_get(verdict, "details"), "explanation"));
-    text_append(&report->explanation, "%s", explanation ? explanation : "");
-    if (obstacle || outcome == REPORT_CANNOT_RUN)
-        snprintf(report->run_error, sizeof(report->run_error), "%s",
-                 obstacle ? obstacle : "a fault had no effect");
+    text_append(&report->explanation, "%s",
+                string_of(json_object_get(verdict, "details"), "explanation"));
+    if (*string_of(verdict, "obstacle") || outcome == REPORT_CANNOT_RUN)
+        snprintf(report->run_error, sizeof(report->run_error), "%s", run_result_obstacle(verdict));
     size_t count = report->experiment->expectation_count;
     if (json_array_size(list) != count ||
         json_is_null(json_object_get(json_array_get(list, 0), "verdict")))
@@ -238,12 +197,12 @@ static void restore_report(struct report *report, const json_t *verdict,
     for (size_t i = 0; i < count; i++) {
         const json_t *item = json_array_get(list, i);
         struct report_result *result = &report->results[i];
-        const char *log = json_string_value(json_object_get(item, "log"));
-        text_append(&result->log, "%s", log ? log : "");
-        result->verdict = children_parse_verdict(item);
+        text_append(&result->log, "%s", string_of(item, "log"));
+        result->verdict = has_verdict(item, REPORT_FAIL)   ? CHECK_FAIL
+                          : has_verdict(item, REPORT_PASS) ? CHECK_PASS
+                                                           : CHECK_UNKNOWN;
         result->explained = json_is_true(json_object_get(item, "explained"));
-        snprintf(result->summary, sizeof(result->summary), "%s",
-                 json_string_value(json_object_get(item, "summary")));
+        snprintf(result->summary, sizeof(result->summary), "%s", string_of(item, "summary"));
     }
 }
 
@@ -312,29 +271,35 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
 {
     const struct experiment *experiment = &account->experiment;
     const struct run_options *options = &account->options;
-    uint64_t usual_ns = children_default_timeout_ns(experiment, options->simulated);
     struct search search = {
         .account = account,
         .options = options,
-        .job = {.work = simulate,
-                .context = context,
-                .timeout_ns = options->timeout_ns ? options->timeout_ns : usual_ns},
-        .jobs = choose_jobs(account),
-        .next = experiment->seed,
-        .end = options->search ? experiment->seed + options->search : (uint64_t)INT64_MAX + 1,
+        .simulate = simulate,
+        .context = context,
+        .first_seed = experiment->seed,
+        .awaited_seed = experiment->seed,
+        .limit = options->search ? options->search : (uint64_t)INT64_MAX + 1 - experiment->seed,
         .began_ns = monotonic_now_ns(),
+        .progress_ns = monotonic_now_ns() + ACCOUNT_PROGRESS_NS,
         .totals = {.random_faults = experiment->random_faults},
     };
+    struct planner planner = {.context = &search,
+                              .next = next_seed,
+                              .work = run_seed,
+                              .take = take_seed,
+                              .show_progress = show_progress,
+                              .jobs = choose_jobs(account)};
     if (!simulate)
         event_log_say(&account->event_log, 0, EVENT_LOG_PLAIN,
                       "%s: searching from seed %" PRIu64 ", %u at a time, files in %s",
-                      experiment->name, search.next, search.jobs, account->directory);
-    run_seeds(&search);
+                      experiment->name, experiment->seed, planner.jobs, account->directory);
+    children_run(&planner);
+    account_show_progress(account, NULL, 0);
     enum report_outcome outcome;
     json_t *verdict = totals_choose(&search.totals, &outcome);
     account->report.first_seed = experiment->seed;
     if (verdict)
-        account->report.seed = (uint64_t)json_integer_value(json_object_get(verdict, "seed"));
+        account->report.seed = number_of(verdict, "seed");
     summarize(&search, outcome);
     /* A verdict without details is that of a crash or a hang, which would happen again. */
     bool replays = simulate && !signals_count() && json_object_get(verdict, "details");
@@ -344,6 +309,5 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
         prepare_shrinking(account);
     int result = replays ? SEARCH_REPLAY : (int)conclude(&search, verdict, outcome);
     totals_free(&search.totals);
-    free(search.waiting);
     return result;
 }

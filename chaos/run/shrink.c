@@ -38,6 +38,7 @@ enum {
 #define REAL_TIME_NS (600 * NS_PER_S)
 /* A shorter fault saves little time, and would race with the timeouts of a real system. */
 #define REAL_FAULT_MIN_NS (10 * NS_PER_S)
+#define CLEANUP_MAX_NS (30 * NS_PER_S)
 #define PROGRESS_NS (2 * NS_PER_S)
 #define REMINDER_NS (30 * NS_PER_S)
 #define BEST SIZE_MAX /* in place of a candidate's index */
@@ -47,14 +48,25 @@ struct attempt {
     uint64_t seed;
 };
 
+struct tally {
+    size_t runs, failures;
+};
+
+struct batch {
+    struct attempt *attempts; /* The number of a run is an index into this list. */
+    size_t count;
+    bool runs_all; /* Otherwise, the first attempt that fails ends the batch. */
+    struct tally tally;
+    size_t first_failure; /* It is `count` if no attempt has failed. */
+};
+
 struct shrink {
     struct shrink_setup setup;
     struct failed_run run;
     struct shrinker *shrinker;
     const struct experiment *best; /* It belongs to the shrinker. */
-    struct attempt *attempts;      /* the current batch; a child's tag is an index into it */
-    size_t attempt_count;
-    uint64_t began_ns, deadline_ns, printed_ns, budget_ns, runs;
+    struct batch batch;
+    uint64_t began_ns, cancel_ns, kill_ns, printed_ns, budget_ns, runs;
     bool simulated, improved, is_news, cut_short;
     char obstacle[ERROR_MESSAGE_MAX]; /* why the last candidate that could not run did not */
     char *scratch, *scratch_absolute; /* the directory for real runs */
@@ -88,53 +100,52 @@ static int write_candidate(const struct shrink *shrink, size_t index, struct tex
     return code;
 }
 
-/* Runs in the child, which ends without freeing anything. */
-static json_t *simulate(void *context, uint64_t tag)
+/* Returns the verdict, or NULL with an error. */
+static json_t *simulate(const struct shrink *shrink, const struct text *text, uint64_t seed,
+                        struct error *error)
 {
-    const struct shrink *shrink = context;
-    struct text text = {0};
-    struct error error = {0};
     struct experiment experiment;
     struct sim_result result = {0};
     struct report report = {.file = "shrunk.yaml"};
     struct sim_setup setup = {.experiment = &experiment,
-                              .seed = shrink->attempts[tag].seed,
+                              .seed = seed,
                               .arguments = shrink->run.options.extra,
                               .argument_count = shrink->run.options.extra_count};
-    if (write_candidate(shrink, shrink->attempts[tag].candidate, &text, &error) < 0 ||
-        experiment_parse(text_get(&text), text.length, report.file, &experiment, &error) < 0 ||
-        sim_check(&setup, &error) < 0)
-        return json_pack("{s:s?}", "obstacle", error.message);
+    if (experiment_parse(text_get(text), text->length, report.file, &experiment, error) < 0 ||
+        sim_check(&setup, error) < 0)
+        return NULL;
     sim_report_check(&setup, &result, &report);
     return report_verdict_json(&report);
 }
 
-static int start(struct shrink *shrink, struct children *children, size_t tag, struct error *error)
+/* Returns only if the candidate's file can't be written. */
+static void run_for_real(const struct shrink *shrink, const struct text *text, uint64_t number,
+                         struct error *error)
 {
-    /* Real runs end with the time limit. A simulation may have none, and could hang. */
-    uint64_t timeout_ns = shrink->simulated ? children_default_timeout_ns(shrink->best, true) : 0;
-    struct child_job job = {
-        .work = simulate, .context = shrink, .tag = tag, .timeout_ns = timeout_ns};
     struct run_options options = shrink->run.options;
     struct report scratch = {.directory = shrink->scratch, .directory_fd = shrink->scratch_fd};
-    struct text text = {0}, file = {0}, out = {0};
-    int code = 0;
-    if (!options.simulated) {
-        text_append(&out, "%s/%zu", shrink->scratch, tag);
-        text_append(&file, "%s.yaml", text_get(&out));
-        options.file = text_get(&file);
-        options.out = text_get(&out);
-        job.options = &options;
-        code = write_candidate(shrink, shrink->attempts[tag].candidate, &text, error);
-        if (code == 0)
-            code = report_write_file(&scratch, strrchr(options.file, '/') + 1, &text, error);
-    }
-    if (code == 0)
-        children_start(children, &job);
-    text_free(&text);
-    text_free(&file);
-    text_free(&out);
-    return code;
+    struct text file = {0}, out = {0};
+    text_append(&out, "%s/%" PRIu64, shrink->scratch, number);
+    text_append(&file, "%s.yaml", text_get(&out));
+    options.file = text_get(&file);
+    options.out = text_get(&out);
+    if (report_write_file(&scratch, strrchr(options.file, '/') + 1, text, error) == 0)
+        children_become_run(&options);
+}
+
+static json_t *run_attempt(void *context, uint64_t number)
+{
+    const struct shrink *shrink = context;
+    const struct attempt *attempt = &shrink->batch.attempts[number];
+    struct text text = {0};
+    struct error error = {0};
+    json_t *verdict = NULL;
+    int code = write_candidate(shrink, attempt->candidate, &text, &error);
+    if (code == 0 && shrink->simulated)
+        verdict = simulate(shrink, &text, attempt->seed, &error);
+    else if (code == 0)
+        run_for_real(shrink, &text, number, &error);
+    return verdict ? verdict : json_pack("{s:s?}", "obstacle", error.message);
 }
 
 /* ---- a batch of attempts --------------------------------------------------------------------- */
@@ -158,8 +169,9 @@ static void print_size(const char *before, const json_t *size)
                        number_of(size, "clients"), number_of(size, "rate"));
 }
 
-static void print_progress(struct shrink *shrink)
+static void show_progress(void *context)
 {
+    struct shrink *shrink = context;
     uint64_t now_ns = monotonic_now_ns();
     char before[80];
     if (shrink->setup.quiet ||
@@ -175,68 +187,63 @@ static void print_progress(struct shrink *shrink)
     shrink->is_news = false;
 }
 
-struct tally {
-    size_t runs, failures;
-    size_t first; /* the lowest attempt that failed, or else the number of attempts */
-};
-
-static void count_result(struct shrink *shrink, const struct child_result *result,
-                         struct tally *tally)
+static uint64_t next_attempt(void *context, uint64_t number, size_t running)
 {
-    if (result->cancelled)
-        return;
-    tally->runs++;
-    if (child_result_expectation(result, shrink->best->expectations->text) == CHECK_FAIL) {
-        tally->failures++;
-        tally->first = result->tag < tally->first ? (size_t)result->tag : tally->first;
-    } else if (*string_of(result->verdict, "obstacle")) {
-        snprintf(shrink->obstacle, sizeof(shrink->obstacle), "%s",
-                 string_of(result->verdict, "obstacle"));
-    }
+    const struct shrink *shrink = context;
+    /* A real repetition is not begun if the time limit would certainly cut it off. */
+    bool fits = !shrink->batch.runs_all || shrink->simulated ||
+                monotonic_now_ns() + shrink->best->duration_ns < shrink->cancel_ns;
+    (void)running;
+    if (number == shrink->batch.count || !fits)
+        return 0;
+    return children_timeout_ns(shrink->best, &shrink->run.options);
 }
 
-/* Runs the attempts: all of them, or only up to the first one that fails. */
-static int run_batch(struct shrink *shrink, bool all, struct tally *tally, struct error *error)
+static bool take_attempt(void *context, struct run_result *result)
 {
-    struct children children = {0};
-    struct child_result result;
-    size_t next = 0;
-    int code = 0;
-    *tally = (struct tally){.first = shrink->attempt_count};
-    for (;;) {
-        size_t end = all ? shrink->attempt_count : tally->first;
-        if (code < 0 || signals_count() || monotonic_now_ns() >= shrink->deadline_ns) {
-            shrink->cut_short = true;
-            end = 0;
-        }
-        children_cancel(&children, end);
-        /* A real repetition is not begun if the time limit would certainly cut it off. */
-        bool fits = !all || shrink->simulated ||
-                    monotonic_now_ns() + shrink->best->duration_ns < shrink->deadline_ns;
-        if (next < end && fits && children.count < shrink->setup.jobs) {
-            code = start(shrink, &children, next++, error);
-        } else if (!children.count) {
-            break;
-        } else if (children_wait(&children, monotonic_now_ns() + NS_PER_S / 10, &result)) {
-            count_result(shrink, &result, tally);
-            child_result_free(&result);
-        }
-        print_progress(shrink);
+    struct shrink *shrink = context;
+    struct batch *batch = &shrink->batch;
+    const char *obstacle = string_of(result->verdict, "obstacle");
+    if (result->cancelled)
+        return false;
+    batch->tally.runs++;
+    if (run_result_find_failure(result->verdict, shrink->best->expectations->text)) {
+        if (batch->tally.failures++ == 0)
+            batch->first_failure = result->number;
+    } else if (*obstacle) {
+        snprintf(shrink->obstacle, sizeof(shrink->obstacle), "%s", obstacle);
     }
+    return batch->runs_all || !batch->tally.failures;
+}
+
+static void run_batch(struct shrink *shrink, bool runs_all)
+{
+    struct batch *batch = &shrink->batch;
+    batch->runs_all = runs_all;
+    batch->tally = (struct tally){0};
+    batch->first_failure = batch->count;
+    children_run(&(struct planner){.context = shrink,
+                                   .next = next_attempt,
+                                   .work = run_attempt,
+                                   .take = take_attempt,
+                                   .show_progress = show_progress,
+                                   .jobs = shrink->setup.jobs,
+                                   .cancel_ns = shrink->cancel_ns,
+                                   .kill_ns = shrink->kill_ns});
+    shrink->cut_short |= signals_count() || monotonic_now_ns() >= shrink->cancel_ns;
     if (shrink->scratch)
         directory_discard(shrink->scratch_fd, shrink->scratch_absolute, true);
-    return code;
 }
 
 /* Runs one candidate several times. In the simulator, the seeds count up from its own plus skip. */
-static int repeat(struct shrink *shrink, size_t candidate, unsigned skip, unsigned count,
-                  struct tally *tally, struct error *error)
+static struct tally repeat(struct shrink *shrink, size_t candidate, unsigned skip, unsigned count)
 {
-    shrink->attempt_count = 0;
+    shrink->batch.count = 0;
     for (unsigned i = 0; i < count; i++)
-        ARRAY_APPEND(shrink->attempts, shrink->attempt_count,
+        ARRAY_APPEND(shrink->batch.attempts, shrink->batch.count,
                      ((struct attempt){candidate, (shrink->best->seed + skip + i) & INT64_MAX}));
-    return run_batch(shrink, true, tally, error);
+    run_batch(shrink, true);
+    return shrink->batch.tally;
 }
 
 /* ---- the strategy ---------------------------------------------------------------------------- */
@@ -272,18 +279,18 @@ static void plan(struct shrink *shrink, size_t first, bool is_retry)
     bool simulated = shrink->simulated;
     unsigned rounds = !is_retry ? 1 : simulated ? SIMULATED_ATTEMPTS - 1 : REAL_ATTEMPTS - 1;
     size_t count = shrinker_count(shrink->shrinker);
-    shrink->attempt_count = 0;
+    shrink->batch.count = 0;
     for (size_t i = first; i < count * rounds; i++) {
         if (is_retry && !shrinker_changes_faults(shrink->shrinker, i % count))
             continue;
-        if (simulated && shrink->attempt_count >= shrink->budget_ns / shrink->best->duration_ns)
+        if (simulated && shrink->batch.count >= shrink->budget_ns / shrink->best->duration_ns)
             break;
         uint64_t seed =
-            is_retry && simulated ? shrink->runs + shrink->attempt_count : shrink->best->seed;
+            is_retry && simulated ? shrink->runs + shrink->batch.count : shrink->best->seed;
         /* While the steps name nodes, every later candidate depends on who wins the election. */
         bool insists = !simulated && !is_retry && shrinker_names_roles(shrink->shrinker, i);
         for (int n = insists ? REAL_ATTEMPTS : 1; n > 0; n--)
-            ARRAY_APPEND(shrink->attempts, shrink->attempt_count,
+            ARRAY_APPEND(shrink->batch.attempts, shrink->batch.count,
                          ((struct attempt){i % count, seed}));
     }
 }
@@ -300,27 +307,24 @@ static bool needs_confirmation(const struct shrink *shrink, size_t index)
 /* Accepts the first candidate of the sweep that fails. Returns 1, or 0 if none does. */
 static int advance(struct shrink *shrink, bool is_retry, struct error *error)
 {
-    struct tally tally;
+    const struct batch *batch = &shrink->batch;
     for (size_t first = 0;;) {
         plan(shrink, first, is_retry);
-        int code = run_batch(shrink, false, &tally, error);
-        size_t used = tally.first + (tally.first < shrink->attempt_count);
-        shrink->runs += shrink->simulated && !shrink->cut_short ? used : tally.runs;
+        run_batch(shrink, false);
+        size_t used = batch->first_failure + (batch->tally.failures > 0);
+        shrink->runs += shrink->simulated && !shrink->cut_short ? used : batch->tally.runs;
         shrink->budget_ns -= shrink->simulated ? used * shrink->best->duration_ns : 0;
         shrink->cut_short |= shrink->budget_ns < shrink->best->duration_ns;
-        if (code < 0 || !tally.failures)
-            return code;
-        struct attempt found = shrink->attempts[tally.first];
-        if (needs_confirmation(shrink, found.candidate)) {
-            code = repeat(shrink, found.candidate, 0, 1, &tally, error);
-            shrink->runs += tally.runs;
-        }
-        if (code < 0)
-            return code;
-        if (tally.failures) {
+        if (!batch->tally.failures)
+            return 0;
+        struct attempt found = batch->attempts[batch->first_failure];
+        if (needs_confirmation(shrink, found.candidate))
+            shrink->runs += repeat(shrink, found.candidate, 0, 1).runs;
+        if (batch->tally.failures) {
             shrinker_accept(shrink->shrinker, found.candidate, found.seed);
             shrink->improved = shrink->is_news = true;
-            return (code = save(shrink, error)) < 0 ? code : 1;
+            int code = save(shrink, error);
+            return code < 0 ? code : 1;
         }
         first = found.candidate + 1;
     }
@@ -346,12 +350,10 @@ static int confirm(struct shrink *shrink, struct tally *tally, struct error *err
 {
     struct tally trial = {.runs = REAL_ATTEMPTS};
     size_t chosen = 0;
-    int code = 0;
-    for (size_t back = 0;
-         code == 0 && trial.runs == REAL_ATTEMPTS && 2 * trial.failures < trial.runs &&
-         shrinker_go_back(shrink->shrinker, back);
+    for (size_t back = 0; trial.runs == REAL_ATTEMPTS && 2 * trial.failures < trial.runs &&
+                          shrinker_go_back(shrink->shrinker, back);
          back++) {
-        code = repeat(shrink, BEST, 0, REAL_ATTEMPTS, &trial, error);
+        trial = repeat(shrink, BEST, 0, REAL_ATTEMPTS);
         shrink->runs += trial.runs;
         if (back == 0 || trial.failures > tally->failures) {
             *tally = trial;
@@ -360,14 +362,13 @@ static int confirm(struct shrink *shrink, struct tally *tally, struct error *err
     }
     shrink->runs -= tally->runs;
     shrinker_go_back(shrink->shrinker, chosen);
-    if (code == 0 && chosen)
-        code = save(shrink, error);
+    int code = chosen ? save(shrink, error) : 0;
     if (code < 0)
         return code;
-    code = repeat(shrink, BEST, 0, REAL_REPETITIONS - REAL_ATTEMPTS, &trial, error);
+    trial = repeat(shrink, BEST, 0, REAL_REPETITIONS - REAL_ATTEMPTS);
     tally->runs += trial.runs;
     tally->failures += trial.failures;
-    return code;
+    return 0;
 }
 
 /* ---- the beginning and the end --------------------------------------------------------------- */
@@ -428,26 +429,38 @@ static void summarize(const struct shrink *shrink, const struct tally *tally, js
     text_free(&step);
 }
 
+/* Lets the runs go on for this many quarters of the time limit. The end of the limit is reserved
+ * for cleaning up, and a run that takes too long for that is killed. An adopted cluster outlives
+ * its run, which must therefore be allowed to undo its faults. */
+static void allow_time(struct shrink *shrink, unsigned quarters)
+{
+    uint64_t time_ns = shrink->setup.time_ns;
+    uint64_t cleanup_ns = time_ns / 10 < CLEANUP_MAX_NS ? time_ns / 10 : CLEANUP_MAX_NS;
+    uint64_t share_ns = quarters < 4 ? time_ns / 4 * quarters : time_ns - cleanup_ns;
+    shrink->cancel_ns = time_ns ? shrink->began_ns + share_ns : UINT64_MAX;
+    if (time_ns && shrink->best->cluster.network != EXPERIMENT_ADOPT)
+        shrink->kill_ns = shrink->began_ns + time_ns - cleanup_ns / 2;
+}
+
 /* The last quarter of a time limit is left for measuring how often the result fails. */
 static int perform(struct shrink *shrink, json_t **summary, struct error *error)
 {
-    uint64_t time_ns = shrink->setup.time_ns;
     bool simulated = shrink->simulated;
     struct tally tally = {0};
     *summary = json_pack("{s:o}", "before", describe(shrink->best));
-    shrink->began_ns = shrink->printed_ns = monotonic_now_ns();
-    shrink->deadline_ns = time_ns ? shrink->began_ns + time_ns / 4 * 3 : UINT64_MAX;
+    allow_time(shrink, 3);
     int code = minimize(shrink, error);
     json_object_set_new(*summary, "complete", json_boolean(!shrink->cut_short));
-    shrink->deadline_ns = time_ns ? shrink->began_ns + time_ns : UINT64_MAX;
+    allow_time(shrink, 4);
     /* If no candidate has failed, the result is the original, provided that it fails again. */
-    if (code == 0 && (!simulated || !shrink->improved))
-        code =
-            simulated ? repeat(shrink, BEST, 0, 1, &tally, error) : confirm(shrink, &tally, error);
+    if (code == 0 && !simulated)
+        code = confirm(shrink, &tally, error);
+    else if (code == 0 && !shrink->improved)
+        tally = repeat(shrink, BEST, 0, 1);
     if (code == 0 && !shrink->improved && (shrink->improved = tally.failures > 0))
         code = save(shrink, error);
     if (code == 0 && simulated && shrink->improved)
-        code = repeat(shrink, BEST, 1, SIMULATED_REPETITIONS, &tally, error);
+        tally = repeat(shrink, BEST, 1, SIMULATED_REPETITIONS);
     summarize(shrink, &tally, *summary);
     return code;
 }
@@ -457,6 +470,7 @@ json_t *shrink_run(const struct shrink_setup *setup)
     struct error error = {0};
     struct shrink shrink = {.setup = *setup, .scratch_fd = -1};
     json_t *summary = NULL;
+    shrink.began_ns = shrink.printed_ns = monotonic_now_ns();
     int code = prepare(&shrink, &error);
     signals_catch(true);
     if (code == 0)
@@ -469,7 +483,7 @@ json_t *shrink_run(const struct shrink_setup *setup)
     if (shrink.shrinker)
         shrinker_destroy(shrink.shrinker);
     failed_run_free(&shrink.run);
-    free(shrink.attempts);
+    free(shrink.batch.attempts);
     free(shrink.scratch);
     free(shrink.scratch_absolute);
     if (code == 0)

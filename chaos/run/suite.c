@@ -13,92 +13,102 @@
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
-#include "chaos/run/totals.h"
+#include "proxy/base/array.h"
 
 enum { STEM_MAX = 40 };
+
+struct planned_run {
+    struct suite_test *test;
+    struct suite_run *run;
+    uint64_t seed;
+};
 
 struct runner {
     const struct suite_options *options;
     struct suite *suite;
-    struct children children;
-    size_t done, total;
+    struct planned_run *runs; /* The number of a run is an index into this list. */
+    size_t count, done;
 };
 
 /* The name has the test's number, because two files may have the same name. */
-static void append_run_directory(const struct runner *runner, uint64_t tag, struct text *out)
+static void append_run_directory(const struct runner *runner, uint64_t number, struct text *out)
 {
-    size_t number = tag / runner->options->seeds;
-    const struct suite_test *test = &runner->suite->tests[number];
+    const struct suite_test *test = runner->runs[number].test;
     const char *slash = strrchr(test->file, '/'), *name = slash ? slash + 1 : test->file;
     char stem[STEM_MAX];
     snprintf(stem, sizeof(stem), "%.*s", (int)strcspn(name, "."), name);
-    text_append(out, "%zu-", number + 1);
+    text_append(out, "%td-", test - runner->suite->tests + 1);
     directory_append_slug(stem, out);
-    text_append(out, "-%" PRIu64, test->first_seed + tag % runner->options->seeds);
+    text_append(out, "-%" PRIu64, runner->runs[number].seed);
 }
 
-static void start(struct runner *runner, const struct suite_test *test, uint64_t tag)
+static uint64_t next_run(void *context, uint64_t number, size_t running)
 {
+    const struct runner *runner = context;
+    if (number == runner->count || (running && runner->runs[number].test->exclusive))
+        return 0;
+    return runner->runs[number].test->timeout_ns;
+}
+
+static json_t *do_run(void *context, uint64_t number)
+{
+    const struct runner *runner = context;
+    const struct planned_run *planned = &runner->runs[number];
     struct run_options options = runner->options->run;
     struct text out = {0};
     text_append(&out, "%s/", runner->suite->directory);
-    append_run_directory(runner, tag, &out);
-    options.file = test->file;
+    append_run_directory(runner, number, &out);
+    options.file = planned->test->file;
     options.out = text_get(&out);
-    options.overrides = test->overrides;
+    options.overrides = planned->test->overrides;
     options.has_seed = true;
-    options.seed = test->first_seed + tag % runner->options->seeds;
-    children_start(&runner->children, &(struct child_job){.options = &options, .tag = tag});
-    text_free(&out);
+    options.seed = planned->seed;
+    children_become_run(&options);
 }
 
-/* Waits for one run, and records its result. */
-static void collect(struct runner *runner)
+static bool take_run(void *context, struct run_result *result)
 {
-    const struct suite_options *options = runner->options;
-    struct child_result result = {0};
+    struct runner *runner = context;
+    const struct run_options *options = &runner->options->run;
+    const struct planned_run *planned = &runner->runs[result->number];
+    struct suite_run *run = planned->run;
     struct text report = {0};
-    children_wait(&runner->children, UINT64_MAX, &result);
-    struct suite_test *test = &runner->suite->tests[result.tag / options->seeds];
-    struct suite_run *run = &test->runs[result.tag % options->seeds];
-    append_run_directory(runner, result.tag, &report);
+    append_run_directory(runner, result->number, &report);
     text_append(&report, "/report.html");
     if (faccessat(runner->suite->directory_fd, text_get(&report), F_OK, 0) == 0)
         run->report = memory_copy_text(text_get(&report));
-    run->verdict = result.cancelled ? NULL : json_incref(result.verdict);
-    run->outcome = result.outcome;
-    run->is_untested = test->random_faults && totals_is_untested(result.verdict);
-    run->took_ns = result.took_ns;
-    if (!options->run.quiet && !options->run.json && !result.cancelled)
-        command_print_line(
-            stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", ++runner->done, runner->total,
-            test->label, test->first_seed + result.tag % options->seeds,
-            report_outcome_name(run->outcome),
-            run->outcome == REPORT_FAIL && test->expected_to_fail ? ", as expected" : "");
     text_free(&report);
-    child_result_free(&result);
+    run->result = *result;
+    *result = (struct run_result){0};
+    if (!options->quiet && !options->json && !run->result.cancelled)
+        command_print_line(
+            stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", ++runner->done, runner->count,
+            planned->test->label, planned->seed, report_outcome_name(run->result.outcome),
+            suite_run_result(planned->test, run) == SUITE_EXPECTED_FAIL ? ", as expected" : "");
+    return true;
 }
 
 static void run_tests(const struct suite_options *options, struct suite *suite)
 {
     struct runner runner = {.options = options, .suite = suite};
-    size_t jobs = options->jobs ? options->jobs : children_default_jobs(options->run.simulated);
-    for (size_t i = 0; i < suite->count; i++)
-        runner.total += suite->tests[i].run_count;
-    if (!options->run.quiet && !options->run.json)
-        command_print_line(stderr, "%zu run%s, at most %zu at a time, with files in %s",
-                           runner.total, runner.total == 1 ? "" : "s", jobs, suite->directory);
+    unsigned jobs =
+        options->run.jobs ? options->run.jobs : children_default_jobs(options->run.simulated);
     for (size_t i = 0; i < suite->count; i++) {
-        const struct suite_test *test = &suite->tests[i];
-        for (size_t k = 0; k < test->run_count; k++) {
-            while (runner.children.count >= (test->exclusive ? 1 : jobs))
-                collect(&runner);
-            if (!signals_count())
-                start(&runner, test, i * options->seeds + k);
-        }
+        struct suite_test *test = &suite->tests[i];
+        for (size_t k = 0; k < test->run_count; k++)
+            ARRAY_APPEND(runner.runs, runner.count,
+                         ((struct planned_run){test, &test->runs[k], test->first_seed + k}));
     }
-    while (runner.children.count)
-        collect(&runner);
+    if (!options->run.quiet && !options->run.json)
+        command_print_line(stderr, "%zu run%s, at most %u at a time, with files in %s",
+                           runner.count, runner.count == 1 ? "" : "s", jobs, suite->directory);
+    children_run(&(struct planner){.context = &runner,
+                                   .next = next_run,
+                                   .work = do_run,
+                                   .take = take_run,
+                                   .jobs = jobs,
+                                   .takes_any_order = true});
+    free(runner.runs);
 }
 
 static int write_files(const struct suite *suite, struct error *error)

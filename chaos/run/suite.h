@@ -12,7 +12,6 @@ struct suite_options {      /* The strings are borrowed. */
     char **paths;
     size_t path_count;
     uint64_t seeds;
-    uint64_t jobs; /* 0 selects a number that suits the cores. */
     bool forbids_skips;
 };
 

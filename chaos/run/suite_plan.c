@@ -11,6 +11,7 @@
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/variables.h"
 #include "chaos/run/account.h"
+#include "chaos/run/children.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/suite.h"
@@ -46,6 +47,14 @@ static void add_path_result(struct plan *plan, const char *path, enum suite_resu
     add_unrun(plan, test, result, why);
 }
 
+static bool has_expectation(const struct experiment *experiment, const char *text)
+{
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (strcmp(experiment->expectations[i].text, text) == 0)
+            return true;
+    return false;
+}
+
 /* Returns SUITE_PASS if the experiment can be run here, and otherwise the result that it gets. */
 static enum suite_result check(const struct plan *plan, struct account *account,
                                struct error *error)
@@ -56,6 +65,12 @@ static enum suite_result check(const struct plan *plan, struct account *account,
         return SUITE_CANNOT_RUN;
     if (experiment->seed > INT64_MAX - (plan->options->seeds - 1)) {
         error_set(error, -EINVAL, "the seeds exceed the largest seed: use a lower --seed");
+        return SUITE_CANNOT_RUN;
+    }
+    const char *failure = experiment->expected_failure;
+    if (failure && !has_expectation(experiment, failure)) {
+        error_set_at(error, -EINVAL, "expected",
+                     "'%.200s' is not in the list 'expect': copy the expectation exactly", failure);
         return SUITE_CANNOT_RUN;
     }
     int code = options->simulated ? sim_check(&(struct sim_setup){.experiment = experiment}, error)
@@ -86,6 +101,7 @@ static void add_test(struct plan *plan, struct account *account, size_t first_of
                               .label = label.data,
                               .overrides = account->options.overrides,
                               .first_seed = experiment->seed,
+                              .timeout_ns = children_timeout_ns(experiment, &account->options),
                               .expected_to_fail = experiment->expected_to_fail,
                               .random_faults = experiment->random_faults,
                               .exclusive = experiment->cluster.network == EXPERIMENT_ADOPT};
@@ -94,6 +110,8 @@ static void add_test(struct plan *plan, struct account *account, size_t first_of
         add_unrun(plan, test, result, &error);
         return;
     }
+    if (experiment->expected_failure)
+        test.expected_failure = memory_copy_text(experiment->expected_failure);
     test.run_count = plan->options->seeds;
     test.runs = memory_allocate_zeroed(test.run_count, sizeof(*test.runs));
     ARRAY_APPEND(suite->tests, suite->count, test);

@@ -10,6 +10,7 @@
 
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/process.h"
+#include "chaos/report/json_fields.h"
 #include "chaos/run/children.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/suite.h"
@@ -20,6 +21,8 @@
 struct needs {
     const struct experiment *experiment;
     char *directory;
+    struct error *error;
+    int code;
 };
 
 /* A relative path names one of the project's own files. If that is missing, the run reports it. */
@@ -74,12 +77,12 @@ static void end_group(int signal)
     kill(-getpid(), SIGKILL);
 }
 
-static json_t *check_in_child(void *context, uint64_t tag)
+static json_t *check_in_child(void *context, uint64_t number)
 {
     const struct needs *needs = context;
     const struct experiment_words *requirements = &needs->experiment->requirements;
     struct error error = {0};
-    (void)tag;
+    (void)number;
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = end_group}, NULL);
     bool met = has_programs(&needs->experiment->cluster, &error);
     for (size_t i = 0; met && i < requirements->count; i++)
@@ -87,25 +90,35 @@ static json_t *check_in_child(void *context, uint64_t tag)
     return json_pack("{s:s, s:s}", "verdict", met ? "pass" : "fail", "obstacle", error.message);
 }
 
+static uint64_t check_once(void *context, uint64_t number, size_t running)
+{
+    (void)context;
+    (void)running;
+    return number == 0 ? TIMEOUT_NS : 0;
+}
+
+static bool take_answer(void *context, struct run_result *result)
+{
+    struct needs *needs = context;
+    const char *why = string_of(result->verdict, "obstacle");
+    if (result->outcome == REPORT_FAIL)
+        needs->code = error_set(needs->error, -ENOENT, "%s", why);
+    else if (result->outcome != REPORT_PASS)
+        needs->code = error_set_at(needs->error, -EIO, "requires", "%s", why);
+    return true;
+}
+
 int suite_check_requirements(const struct experiment *experiment, const char *file,
                              struct error *error)
 {
-    struct needs needs = {.experiment = experiment};
-    struct children children = {0};
-    struct child_result result = {0};
-    int code = directory_of_file(file, &needs.directory, error);
-    if (code < 0)
+    struct needs needs = {.experiment = experiment, .error = error};
+    if (directory_of_file(file, &needs.directory, error) < 0)
         return -EIO;
-    children_start(
-        &children,
-        &(struct child_job){.work = check_in_child, .context = &needs, .timeout_ns = TIMEOUT_NS});
-    children_wait(&children, UINT64_MAX, &result);
-    const char *why = json_string_value(json_object_get(result.verdict, "obstacle"));
-    if (result.outcome == REPORT_FAIL)
-        code = error_set(error, -ENOENT, "%s", why);
-    else if (result.outcome != REPORT_PASS)
-        code = error_set_at(error, -EIO, "requires", "%s", why);
-    child_result_free(&result);
+    children_run(&(struct planner){.context = &needs,
+                                   .next = check_once,
+                                   .work = check_in_child,
+                                   .take = take_answer,
+                                   .jobs = 1});
     free(needs.directory);
-    return code;
+    return needs.code;
 }

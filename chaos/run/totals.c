@@ -11,9 +11,8 @@
 #include "chaos/experiment/step.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/report/json_fields.h"
+#include "chaos/report/run_result.h"
 #include "proxy/base/plain.h"
-
-#define UNTESTED "not tested" /* The summary of an expectation that was not exercised begins so. */
 
 static void increase(json_t *object, const char *key, uint64_t amount)
 {
@@ -62,19 +61,6 @@ json_t *totals_describe_run(const struct report *report)
     return verdict;
 }
 
-bool totals_is_untested(const json_t *verdict)
-{
-    const char *unknown = report_outcome_name(REPORT_UNKNOWN);
-    const json_t *expectations = json_object_get(verdict, "expectations");
-    for (size_t i = 0; i < json_array_size(expectations); i++) {
-        const json_t *item = json_array_get(expectations, i);
-        if (strcmp(string_of(item, "verdict"), unknown) == 0 &&
-            strncmp(string_of(item, "summary"), UNTESTED, strlen(UNTESTED)) != 0)
-            return false;
-    }
-    return strcmp(string_of(verdict, "verdict"), unknown) == 0;
-}
-
 /* ---- adding ---------------------------------------------------------------------------------- */
 
 static bool differ_only_in_numbers(const char *a, const char *b)
@@ -95,7 +81,7 @@ static json_t *find_cause(const struct totals *totals, enum report_outcome outco
     for (size_t i = 0; i < json_array_size(totals->causes); i++) {
         json_t *cause = json_array_get(totals->causes, i);
         const char *known = string_of(cause, "cause");
-        if (strcmp(string_of(cause, "verdict"), report_outcome_name(outcome)) == 0 &&
+        if (has_verdict(cause, outcome) &&
             (outcome == REPORT_CANNOT_RUN ? differ_only_in_numbers(known, name)
                                           : strcmp(known, name) == 0))
             return cause;
@@ -120,10 +106,10 @@ static bool add_cause(struct totals *totals, const json_t *verdict, enum report_
 
 static bool add_obstacle(struct totals *totals, const json_t *verdict)
 {
-    const char *obstacle = string_of(verdict, "obstacle");
+    const char *obstacle = run_result_obstacle(verdict);
     const char *log = strstr(obstacle, " (its log: ");
     char *name = memory_must(strndup(obstacle, log ? (size_t)(log - obstacle) : strlen(obstacle)));
-    const char *cause = *name ? name : "a fault had no effect";
+    const char *cause = name;
     if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX &&
         !find_cause(totals, REPORT_CANNOT_RUN, cause))
         cause = "other reasons";
@@ -136,14 +122,13 @@ static bool add_expectations(struct totals *totals, json_t *verdict, enum report
 {
     const json_t *expectations = json_object_get(verdict, "expectations");
     bool is_example = false;
-    if (outcome == REPORT_UNKNOWN && !totals->undecided && !totals_is_untested(verdict))
+    if (outcome == REPORT_UNKNOWN && !totals->undecided && !run_result_is_untested(verdict))
         totals->undecided = json_incref(verdict);
     for (size_t i = 0; i < json_array_size(expectations); i++) {
         const json_t *item = json_array_get(expectations, i);
-        const char *summary = string_of(item, "summary");
-        if (strcmp(string_of(item, "verdict"), report_outcome_name(outcome)) != 0)
-            continue;
-        is_example |= add_cause(totals, verdict, outcome, string_of(item, "expectation"), summary);
+        if (has_verdict(item, outcome))
+            is_example |= add_cause(totals, verdict, outcome, string_of(item, "expectation"),
+                                    string_of(item, "summary"));
     }
     return is_example;
 }
@@ -244,8 +229,7 @@ void totals_append_summary(const struct totals *totals, struct text *out)
     text_append(out, "\n");
     for (enum report_outcome outcome = REPORT_FAIL; outcome <= REPORT_UNKNOWN; outcome++)
         for (size_t i = 0; i < json_array_size(totals->causes); i++)
-            if (strcmp(string_of(json_array_get(totals->causes, i), "verdict"),
-                       report_outcome_name(outcome)) == 0)
+            if (has_verdict(json_array_get(totals->causes, i), outcome))
                 append_cause(json_array_get(totals->causes, i), out);
 }
 

@@ -41,7 +41,5 @@ void totals_append_counts(const struct totals *totals, struct text *out);
 void totals_append_summary(const struct totals *totals, struct text *out);
 /* Returns the same as a new JSON object. */
 json_t *totals_json(const struct totals *totals);
-/* Returns whether a run is unknown only because it did not exercise some expectations. */
-bool totals_is_untested(const json_t *verdict);
 
 #endif

@@ -14,7 +14,7 @@ name: nats, random faults
 seed: 3
 duration: 35s
 requires: [test -x /usr/bin/python3]
-expected: fail
+expected: fail linearizable
 cluster:
   network: lab
   system: client

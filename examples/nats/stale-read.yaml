@@ -14,7 +14,7 @@ name: nats, stale read
 seed: 1
 duration: 25s
 requires: [test -x /usr/bin/python3]
-expected: fail
+expected: fail minority stops within 2s
 cluster:
   network: lab
   system: client

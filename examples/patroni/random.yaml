@@ -13,7 +13,7 @@
 name: patroni, random faults
 seed: 1
 duration: 80s
-expected: fail
+expected: fail no acknowledged write lost
 cluster:
   network: lab
   system: postgres

@@ -13,7 +13,7 @@
 name: redis, random faults
 seed: 3
 duration: 30s
-expected: fail
+expected: fail no acknowledged write lost
 cluster:
   network: lab
   system: redis

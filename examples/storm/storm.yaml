@@ -16,7 +16,7 @@
 name: the storm
 seed: 1
 duration: 16s
-expected: fail
+expected: fail recovers within 5s
 cluster:
   nodes: [db]
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}", --data, "{dir}",

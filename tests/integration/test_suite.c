@@ -86,6 +86,42 @@ static void only_a_real_failure_is_an_expected_one(void **state)
                   UNKNOWN, "UNKNOWN\nrecovers within 1s: \nverdict: unknown");
 }
 
+static void only_the_named_failure_is_an_expected_one(void **state)
+{
+    (void)state;
+    expect_script("experiment a.yaml 'expected: fail linearizable'\n"
+                  "sed -i 's/^expect: ./&linearizable, /' a.yaml; sever test a.yaml --sim",
+                  PASS, "fail, as expected\nEXPECTED FAIL\n    linearizable: \nverdict: pass");
+    expect_script("experiment a.yaml 'expected: fail availability at least 10%'\n"
+                  "sed -i 's/^expect: ./&linearizable, /' a.yaml; sever test a.yaml --sim",
+                  FAIL, "FAIL\nanother expectation failed\n    linearizable: \n(1 fail)");
+    expect_script("experiment a.yaml 'expected: fail linearizable'; sever test a.yaml --sim",
+                  CANNOT_RUN, "'linearizable' is not in the list 'expect'");
+}
+
+/* With so few operations, only some seeds have a stale read. */
+static void one_failing_seed_shows_a_defect(void **state)
+{
+    (void)state;
+    expect_script("experiment a.yaml 'expected: fail linearizable'\n"
+                  "sed -i 's/^timeline.*/nemesis: {faults: [partition], quiet: 500ms}/\n"
+                  "    s/availability at least 10%/linearizable/; s/rate: 40/rate: 2/' a.yaml\n"
+                  "sever test a.yaml --sim --seeds 12 2>progress >table; cat table\n"
+                  "seed=$(sed -n 's/.*seed \\(.*\\): pass/\\1/p' progress | head -n 1)\n"
+                  "sever test a.yaml --sim --seed $seed",
+                  FAIL,
+                  "EXPECTED FAIL\nof 12 seeds had this result\nverdict: pass\n"
+                  "UNEXPECTED PASS\ntry more --seeds");
+}
+
+static void a_run_that_takes_too_long_cannot_run(void **state)
+{
+    (void)state;
+    expect_script("experiment a.yaml 'expected: fail'\n"
+                  "sever test a.yaml --sim --duration 24h --timeout 10ms",
+                  CANNOT_RUN, "CANNOT RUN\nthe run did not end within 10ms, and was stopped");
+}
+
 /* Not every seed leaves the cluster alone for long enough to test the deadline. */
 static void random_faults_need_not_test_everything_in_every_seed(void **state)
 {
@@ -168,6 +204,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_directory_gets_one_table_and_one_set_of_files),
         cmocka_unit_test(only_a_real_failure_is_an_expected_one),
+        cmocka_unit_test(only_the_named_failure_is_an_expected_one),
+        cmocka_unit_test(one_failing_seed_shows_a_defect),
+        cmocka_unit_test(a_run_that_takes_too_long_cannot_run),
         cmocka_unit_test(random_faults_need_not_test_everything_in_every_seed),
         cmocka_unit_test(the_again_line_repeats_the_values),
         cmocka_unit_test(a_mistake_is_never_skipped),

@@ -1,0 +1,27 @@
+/* The result of one of the many runs that a search, a suite or shrinking makes. */
+#ifndef SEVER_CHAOS_REPORT_RUN_RESULT_H
+#define SEVER_CHAOS_REPORT_RUN_RESULT_H
+
+#include "chaos/report/report.h"
+
+struct run_result {
+    uint64_t number; /* Runs are numbered from 0, in the order in which they were started. */
+    enum report_outcome outcome;
+    /* The object that --json prints. If the run crashed, hung or could not be started, the outcome
+     * is REPORT_CANNOT_RUN, and the field "obstacle" says what happened. */
+    json_t *verdict;
+    bool cancelled;     /* The run was cut short on purpose. */
+    struct text errors; /* what the run wrote to standard error */
+    uint64_t took_ns;
+};
+void run_result_free(struct run_result *result);
+
+/* Returns the text of the expectation `wanted` if it has failed, and otherwise NULL. If `wanted` is
+ * NULL, it returns the first expectation that has failed. */
+const char *run_result_find_failure(const json_t *verdict, const char *wanted);
+/* Returns whether a run is unknown only because it did not exercise some expectations. */
+bool run_result_is_untested(const json_t *verdict);
+/* Returns the reason for the verdict "cannot run". */
+const char *run_result_obstacle(const json_t *verdict);
+
+#endif

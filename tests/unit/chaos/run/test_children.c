@@ -1,0 +1,62 @@
+/* Tests the time limits of the driver. test_search.c covers the order of results, and crashes. */
+#include "tests/lib/test.h"
+
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/run/children.h"
+#include "proxy/base/monotonic.h"
+
+static uint64_t next_forever(void *context, uint64_t number, size_t running)
+{
+    (void)context;
+    (void)number;
+    (void)running;
+    return 3600 * NS_PER_S;
+}
+
+static json_t *never_clean_up(void *context, uint64_t number)
+{
+    (void)context;
+    (void)number;
+    sigaction(SIGTERM, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
+    for (;;)
+        pause();
+    return NULL;
+}
+
+static bool count_cancelled(void *context, struct run_result *result)
+{
+    unsigned *count = context;
+    assert_true(result->cancelled);
+    assert_int_equal(result->outcome, REPORT_CANNOT_RUN);
+    ++*count;
+    return true;
+}
+
+/* `sever shrink --time` relies on this. The usual grace period is 40 seconds. */
+static void a_slow_cleanup_ends_with_the_time_limit(void **state)
+{
+    (void)state;
+    unsigned count = 0;
+    uint64_t began_ns = monotonic_now_ns();
+    children_run(&(struct planner){.context = &count,
+                                   .next = next_forever,
+                                   .work = never_clean_up,
+                                   .take = count_cancelled,
+                                   .jobs = 2,
+                                   .cancel_ns = began_ns + 200 * NS_PER_MS,
+                                   .kill_ns = began_ns + 300 * NS_PER_MS});
+    assert_compare(count, <=, 2);
+    assert_compare(monotonic_now_ns() - began_ns, <, 30 * NS_PER_S);
+    assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* No child is left. */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_slow_cleanup_ends_with_the_time_limit),
+    };
+    return cmocka_run_group_tests_name("children", tests, NULL, NULL);
+}
