@@ -118,6 +118,15 @@ static int read_ready(const struct reader *reader, const struct document_node *n
                                     3600 * NS_PER_S, &reader->experiment->cluster.ready_within_ns);
 }
 
+static int read_simulate_startup(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const flags[] = {"false", "true"};
+    unsigned flag = 0;
+    int result = reader_one_of(reader, node, "simulate_startup", flags, 2, &flag);
+    reader->experiment->cluster.simulates_startup = flag;
+    return result;
+}
+
 static const char *const networks[] = {
     [EXPERIMENT_ROUTES] = "routes", [EXPERIMENT_LAB] = "lab", [EXPERIMENT_ADOPT] = "adopt"};
 
@@ -270,6 +279,7 @@ static int read_optional(const struct reader *reader, const struct document_node
         int (*read)(const struct reader *reader, const struct document_node *node);
     } parts[] = {{"environment", read_environment},
                  {"ready", read_ready},
+                 {"simulate_startup", read_simulate_startup},
                  {"system", read_system},
                  {"first", read_first},
                  {"start", read_start},
@@ -304,10 +314,11 @@ static int check_start(const struct reader *reader, const struct document_node *
 int reader_read_cluster(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {
-        "nodes",  "command", "ports",   "peers",         "environment", "leader",
-        "ready",  "system",  "files",   "init",          "also",        "overrides",
-        "first",  "user",    "network", "minority_exit", "private",     "privileged",
-        "subnet", "start",   "once",    "client",        "adopt",       "dns"};
+        "nodes",         "command",   "ports",      "peers",  "environment",
+        "leader",        "ready",     "system",     "files",  "init",
+        "also",          "overrides", "first",      "user",   "network",
+        "minority_exit", "private",   "privileged", "subnet", "start",
+        "once",          "client",    "adopt",      "dns",    "simulate_startup"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;

@@ -142,6 +142,7 @@ struct experiment_cluster {
     char *leader_line;                        /* NULL: `leader` is refused in the timeline */
     bool minority_exits[EXPERIMENT_STATUSES]; /* by exit status: as the file names them, no more */
     uint64_t ready_within_ns;
+    bool simulates_startup; /* A simulated run does not wait until the cluster is ready. */
 };
 
 /* When what was refused, or not answered, is asked again. */

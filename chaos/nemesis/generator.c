@@ -18,8 +18,6 @@
 #include "proxy/base/monotonic.h"
 
 enum { PROOF_ATTEMPTS = 12 }; /* A kind that has had no effect is preferred this many times. */
-/* Every run has these kinds if they are allowed, because many expectations need them. */
-enum { USUAL_KINDS = 1 << NEMESIS_PARTITION | 1 << NEMESIS_KILL };
 
 /* ---- random choices -------------------------------------------------------------------------- */
 
@@ -165,28 +163,16 @@ void generator_end(struct generator *generator, const struct experiment_step *st
 
 /* ---- faults at random times ------------------------------------------------------------------ */
 
-struct tally { /* Each set has one bit for each kind. */
-    unsigned proved;
-    unsigned owed; /* The run needs a fault of these kinds that has an effect. */
-};
-
-static struct tally count_kinds(const struct generator *generator)
+/* Returns the required kinds that have had no effect, and are worth another attempt. */
+static unsigned find_owed_kinds(const struct generator *generator)
 {
     const struct nemesis *nemesis = generator->nemesis;
-    unsigned attempts[NEMESIS_KINDS + 1] = {0};
-    struct tally tally = {0};
-    for (size_t i = 0; i < nemesis->record_count; i++) {
-        const struct nemesis_record *record = &nemesis->records[i];
-        enum nemesis_kind kind = nemesis_kind_of(record->step);
-        attempts[kind] += record->owned_step != NULL;
-        tally.proved |= record->owned_step && record->proof == NEMESIS_PROVED ? 1U << kind : 0;
-    }
+    struct nemesis_tally tally =
+        nemesis_count_kinds(generator->options, nemesis->records, nemesis->record_count);
     for (unsigned kind = 0; kind < NEMESIS_KINDS; kind++)
-        if (attempts[kind] < PROOF_ATTEMPTS &&
-            (attempts[kind] || USUAL_KINDS >> kind & 1 || generator->options->kinds_are_listed))
-            tally.owed |= 1U << kind;
-    tally.owed &= generator->options->kinds & ~tally.proved;
-    return tally;
+        if (tally.injected[kind] >= PROOF_ATTEMPTS)
+            tally.missing &= ~(1U << kind);
+    return tally.missing;
 }
 
 /* Draws one of the timer's patterns for these kinds. `extra` is added to every weight. */
@@ -218,30 +204,26 @@ static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
     return (1 + generator_below(generator, 2 * mean_ns / NS_PER_MS + 1)) * NS_PER_MS;
 }
 
-/* A kind may not have its first fault in the last third, where there is no time to repeat it. */
 static void inject_on_timer(struct generator *generator)
 {
-    struct tally tally = count_kinds(generator);
-    if (!tally.owed && tally.proved && lull_play(generator))
+    unsigned owed = find_owed_kinds(generator);
+    if (!owed && lull_play(generator))
         return;
     uint64_t left_ns = generator->end_ns - generator->now_ns;
-    bool is_late = left_ns < generator->end_ns / 3 && tally.proved;
-    unsigned kinds = is_late ? tally.proved : generator->options->kinds;
-    /* A kind that keeps failing must leave some turns to the others. */
-    bool insists = tally.owed && (is_late || generator_chance(generator, 80));
-    unsigned wanted = insists ? tally.owed : tally.proved ? 0 : kinds;
+    /* A kind that keeps failing leaves some turns to the others, except in the last third. */
+    bool insists = owed && (left_ns < generator->end_ns / 3 || generator_chance(generator, 80));
     int leader = nemesis_find_leader(generator->nemesis);
-    const struct pattern *pattern = draw_pattern(generator, wanted ? wanted : kinds, wanted != 0);
+    const struct pattern *pattern =
+        draw_pattern(generator, insists ? owed : generator->options->kinds, insists);
     generator->needs_proof = insists;
-    generator->next_fault_ns =
-        generator->now_ns + draw_gap_ns(generator, tally.owed ? tally.owed : wanted != 0);
+    generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, owed);
     /* A long fault must not keep the kinds that are still owed from having an effect. */
     uint64_t limit_ns = generator->limit_ns;
-    uint64_t share_ns = generator->now_ns + left_ns / (2 * select_size(tally.owed) + 1);
+    uint64_t share_ns = generator->now_ns + left_ns / (2 * select_size(owed) + 1);
     generator->limit_ns = share_ns < limit_ns ? share_ns : limit_ns;
-    bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !wanted &&
+    bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !insists &&
                  generator_chance(generator, 90);
-    bool aims = leader != SELECT_NO_LEADER && (wanted || generator_chance(generator, 50));
+    bool aims = leader != SELECT_NO_LEADER && (insists || generator_chance(generator, 50));
     if (pattern && !waits)
         pattern->inject(generator,
                         aims ? (size_t)leader : generator_below(generator, generator->node_count));
@@ -258,7 +240,7 @@ static void react(struct generator *generator, enum pattern_trigger trigger, siz
     uint64_t interval_ns = generator->options->interval_ns;
     uint64_t budget = EXPERIMENT_STEPS_MAX / 2 * generator->now_ns / generator->end_ns;
     if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
-        count_kinds(generator).owed || generator->now_ns < generator->lull.until_ns)
+        find_owed_kinds(generator) || generator->now_ns < generator->lull.until_ns)
         return;
     size_t offset = generator_below(generator, pattern_count);
     for (size_t k = 0; k < pattern_count; k++) {
@@ -350,6 +332,12 @@ struct generator *generator_create(struct nemesis *nemesis)
             generator->weights[i] = weight;
     }
     generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
+    /* A cluster that is disturbed from its start may never serve. Most seeds therefore let it
+     * start in peace, and the others wait for a leader after their first faults. */
+    if (experiment->cluster.simulates_startup && generator_chance(generator, 80))
+        generator->next_fault_ns += 2 * interval_ns;
+    else if (experiment->cluster.simulates_startup && experiment->cluster.leader_line)
+        generator->is_patient = true;
     lull_plan(generator);
     return generator;
 }

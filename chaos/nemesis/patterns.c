@@ -45,7 +45,7 @@ static const struct experiment_step *add_link(struct generator *generator,
 /* A split takes the nodes' clients along. A cut leaves them their links to every node. */
 static struct experiment_step draw_partition(struct generator *generator)
 {
-    bool splits = generator_chance(generator, 50);
+    bool splits = !generator->needs_proof && generator_chance(generator, 50);
     return (struct experiment_step){.action = splits ? EXPERIMENT_SPLIT : EXPERIMENT_CUT,
                                     .for_ns = draw_length_ns(generator)};
 }

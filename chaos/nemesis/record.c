@@ -17,6 +17,27 @@ const char *nemesis_proof_word(const struct nemesis_record *record)
     return action == EXPERIMENT_RUN || action == EXPERIMENT_STOP ? "FAILED" : "NO EFFECT";
 }
 
+/* The listed kinds are required. Without a list, partitions and kills show that faults reach the
+ * network and the processes. A split shows nothing, because it may have stopped only clients. */
+struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *options,
+                                         const struct nemesis_record *records, size_t count)
+{
+    unsigned usual = options->kinds & (1U << NEMESIS_PARTITION | 1U << NEMESIS_KILL);
+    struct nemesis_tally tally = {.missing = options->kinds};
+    if (usual && !options->kinds_are_listed)
+        tally.missing = usual;
+    for (size_t i = 0; i < count; i++) {
+        const struct experiment_step *step = records[i].owned_step;
+        enum nemesis_kind kind = step ? nemesis_kind_of(step) : NEMESIS_KINDS;
+        if (kind == NEMESIS_KINDS || records[i].is_automatic)
+            continue;
+        tally.injected[kind]++;
+        if (records[i].proof == NEMESIS_PROVED && step->action != EXPERIMENT_SPLIT)
+            tally.missing &= ~(1U << kind);
+    }
+    return tally;
+}
+
 bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_status)
 {
     if (exit_status < 0)

@@ -42,6 +42,14 @@ struct nemesis_record {
 /* Returns how reports call the proof of a step, such as "took effect" or "FAILED". */
 const char *nemesis_proof_word(const struct nemesis_record *record);
 
+/* What the random nemesis has achieved. It repeats a missing kind, and a run can't end with one. */
+struct nemesis_tally {
+    size_t injected[NEMESIS_KINDS];
+    unsigned missing; /* Bit k is set if the kind k is required, but has had no effect. */
+};
+struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *options,
+                                         const struct nemesis_record *records, size_t count);
+
 /* A node, or a process of one that went on, that ended without being asked to. */
 struct nemesis_exit {
     uint64_t at_ns;

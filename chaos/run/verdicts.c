@@ -22,43 +22,29 @@ void check_clients(struct report *report)
         report_set_run_error(report, &error);
 }
 
-/* A single random fault may have no effect. But if a whole kind has none, the faults probably can't
- * reach this cluster, and the run has not tested what it was asked to. */
+/* A single random fault may have no effect. But if a required kind has none, the faults probably
+ * can't reach this cluster, and the run has not tested what it was asked to. */
 static void check_fault_kinds(struct report *report)
 {
-    const struct experiment_nemesis *nemesis = &report->experiment->nemesis;
-    size_t injected[NEMESIS_KINDS + 1] = {0}, proved[NEMESIS_KINDS + 1] = {0}, total = 0;
+    struct nemesis_tally tally =
+        nemesis_count_kinds(&report->experiment->nemesis, report->records, report->record_count);
     struct error error = {0};
-    if (!nemesis->is_random || !report->periods)
+    if (!tally.missing || !report->periods)
         return;
-    for (size_t i = 0; i < report->record_count; i++) {
-        const struct nemesis_record *record = &report->records[i];
-        enum nemesis_kind kind =
-            record->is_automatic ? NEMESIS_KINDS : nemesis_kind_of(record->step);
-        injected[kind]++;
-        proved[kind] += record->proof == NEMESIS_PROVED;
-        total += kind != NEMESIS_KINDS;
-    }
-    for (enum nemesis_kind kind = 0; kind < NEMESIS_KINDS && !error.code; kind++) {
-        /* A kind that nobody asked for may be drawn once, too late for another attempt. */
-        bool is_incidental = !nemesis->kinds_are_listed && kind != NEMESIS_PARTITION &&
-                             kind != NEMESIS_KILL && injected[kind] == 1 && total > 1;
-        if (injected[kind] && !proved[kind] && !is_incidental)
-            error_set(
-                &error, -EINVAL,
-                "no fault of the kind '%s' had an effect (%zu injected): check that the nodes "
-                "use the links that Sever controls, or leave the kind out of 'faults'",
-                nemesis_kind_name(kind), injected[kind]);
-        else if (!injected[kind] && nemesis->kinds_are_listed && nemesis->kinds & 1U << kind)
-            error_set(&error, -EINVAL,
-                      "no fault of the kind '%s' was injected: make the 'duration' longer, or the "
-                      "'interval' shorter",
-                      nemesis_kind_name(kind));
-    }
-    if (total == 0 && !error.code)
-        error_set(&error, -EINVAL, "no fault was injected: make the 'duration' longer");
-    if (error.code)
-        report_set_run_error(report, &error);
+    enum nemesis_kind kind = 0;
+    while (!(tally.missing >> kind & 1))
+        kind++;
+    if (tally.injected[kind])
+        error_set(&error, -EINVAL,
+                  "no fault of the kind '%s' had an effect on the nodes (%zu injected): check that "
+                  "they use the links that Sever controls, or list other kinds in 'faults'",
+                  nemesis_kind_name(kind), tally.injected[kind]);
+    else
+        error_set(&error, -EINVAL,
+                  "no fault of the kind '%s' was injected: make the 'duration' longer, or the "
+                  "'interval' shorter",
+                  nemesis_kind_name(kind));
+    report_set_run_error(report, &error);
 }
 
 /* A client that has read a value back works in principle, so a stale read is the system's. */

@@ -33,6 +33,7 @@ struct tree {
     struct branch *branches;
     struct commit *commits; /* commits[i] has the index i + 1. */
     size_t branch_count, commit_count;
+    uint64_t promised_ns[RULESET_NODES_MAX]; /* when each node last granted a lease, or 0 */
 };
 
 #define VIOLATE(monitor, property, ...)                                                            \
@@ -188,6 +189,28 @@ static void check_consent(struct raft_monitor *monitor, const struct raft_status
                 response->index, peer);
 }
 
+/* A node that grants a lease promises to support no candidate for an election timeout, even if it
+ * restarts. That time is measured on its wall clock, which may have been set back. */
+static void check_promise(struct raft_monitor *monitor)
+{
+    const struct node *node = monitor->node;
+    struct tree *tree = monitor->invariants->shared;
+    uint64_t *promised_ns = &tree->promised_ns[self_of(monitor)], wall_ns = node->raft->wall_ns;
+    if (wall_ns && wall_ns < *promised_ns)
+        *promised_ns = wall_ns;
+    for (size_t i = monitor->messages; i < node->actions.message_count; i++) {
+        const struct raft_message *message = &node->actions.messages[i];
+        bool is_vote = message->type == RAFT_MESSAGE_VOTE_REPLY ||
+                       message->type == RAFT_MESSAGE_PRE_VOTE_REPLY;
+        if (message->type == RAFT_MESSAGE_APPEND_REPLY && message->request)
+            *promised_ns = wall_ns;
+        else if (is_vote && message->success && *promised_ns &&
+                 wall_ns - *promised_ns < node->options->election_timeout_ns)
+            VIOLATE(monitor, "lease promise", "supports %s while a lease that it granted is valid",
+                    name_of(monitor, message->to));
+    }
+}
+
 /* Checks that a message describes the sender's log truthfully. */
 static void check_claim(struct raft_monitor *monitor, const struct raft_status *now,
                         const struct raft_message *request, const struct raft_message *message)
@@ -329,6 +352,7 @@ static void check_step(struct raft_monitor *monitor, const struct raft_message *
     check_term(monitor, &now, received);
     check_role(monitor, &now);
     check_commits(monitor, &now);
+    check_promise(monitor);
     if (now.term != monitor->before.term)
         monitor->leader_heard_ns = 0;
     if (received && received->type == RAFT_MESSAGE_APPEND && received->term == now.term)

@@ -160,6 +160,8 @@ static int bring_up(struct sim_world *world, struct error *error)
         code = start_some(world, false, deadline_ns, error);
     if (code == 0)
         sim_observer_start(world);
+    if (world->experiment->cluster.simulates_startup)
+        return code;
     for (size_t i = 0; i < world->node_count && code == 0; i++)
         code = await(world, i, "ready:1", deadline_ns, error);
     if (code == 0)

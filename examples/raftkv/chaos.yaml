@@ -18,6 +18,7 @@ cluster:
   ports: {client: 6379, peer: 16379}
   peers: "{name}={address}:{port.peer}"
   leader: "role:leader"
+  simulate_startup: true    # simulated faults can also hit the first election
 workload:
   kind: register
   clients: 10

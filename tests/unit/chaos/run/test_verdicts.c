@@ -180,25 +180,45 @@ static void a_replay_tolerates_faults_without_effect_but_no_crash(void **state)
            .change = crash_a_node);
 }
 
-static void void_the_losses(struct report *report)
+static unsigned voided_actions;
+
+static void void_effects(struct report *report)
 {
     static struct nemesis_record records[512];
+    size_t voided = 0;
     assert_in_range(report->record_count, 1, 512);
     for (size_t i = 0; i < report->record_count; i++) {
         records[i] = report->records[i];
-        if (nemesis_kind_of(records[i].step) == NEMESIS_LOSS)
+        if (voided_actions >> records[i].step->action & 1) {
             records[i].proof = NEMESIS_UNPROVED;
+            voided++;
+        }
     }
+    assert_compare(voided, >, 0u);
     report->records = records;
 }
 
-static void each_kind_of_random_fault_needs_an_effect(void **state)
+static void forget_the_steps(struct report *report)
+{
+    report->record_count = 0;
+}
+
+static void each_required_kind_of_random_fault_needs_an_effect(void **state)
 {
     (void)state;
-#define RANDOM FIXED "nemesis: {faults: [kill, loss], quiet: 2s}\nexpect: [linearizable]"
-    EXPECT(REPORT_PASS, "PASS     no node crashes", RANDOM);
-    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'loss' had an effect", RANDOM,
-           .change = void_the_losses);
+#define LISTED FIXED "nemesis: {faults: [kill, loss], quiet: 2s}\nexpect: [linearizable]"
+#define UNLISTED FIXED "nemesis: {interval: 200ms, quiet: 2s}\nexpect: [linearizable]"
+    EXPECT(REPORT_PASS, "PASS     no node crashes", LISTED);
+    voided_actions = 1U << EXPERIMENT_FAULT;
+    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'loss' had an effect", LISTED,
+           .change = void_effects);
+    EXPECT(REPORT_PASS, "steps had no effect", UNLISTED, .change = void_effects);
+    /* If the nodes bypass Sever's links, splits still stop their clients. */
+    voided_actions |= 1U << EXPERIMENT_CUT;
+    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'partition' had an effect", UNLISTED,
+           .change = void_effects);
+    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'partition' was injected", UNLISTED,
+           .change = forget_the_steps);
 }
 
 /* ---- liveness -------------------------------------------------------------------------------- */
@@ -373,7 +393,7 @@ int main(void)
         cmocka_unit_test(logs_are_searched_line_by_line),
         cmocka_unit_test(a_missing_or_shortened_log_is_noticed),
         cmocka_unit_test(a_replay_tolerates_faults_without_effect_but_no_crash),
-        cmocka_unit_test(each_kind_of_random_fault_needs_an_effect),
+        cmocka_unit_test(each_required_kind_of_random_fault_needs_an_effect),
         cmocka_unit_test(liveness_is_checked_only_while_it_is_owed),
         cmocka_unit_test(defects_are_found_while_liveness_is_owed),
         cmocka_unit_test(the_cluster_must_recover_after_every_heal),

@@ -13,6 +13,7 @@
     "  ports: {client: 6379, peer: 16379}\n"                                                       \
     "  peers: '{name}={address}:{port.peer}'\n"
 #define LIGHT "duration: 5s\nworkload: {kind: register, clients: 3, rate: 40, timeout: 300ms}\n"
+#define STARTING "  simulate_startup: true\n"
 #define ALL_KINDS "faults: [partition, kill, pause, delay, loss, clock]"
 
 /* Plays the replay of a run, and asserts that it has the same history. It returns the file. */
@@ -40,7 +41,7 @@ static void a_replay_has_the_same_history(void **state)
     (void)state;
     static const char *const files[] = {
         CLUSTER("3") LIGHT "nemesis: {quiet: 1s}\n",
-        CLUSTER("5") LIGHT "nemesis: {quiet: 0s, interval: 300ms}\n",
+        CLUSTER("5") STARTING LIGHT "nemesis: {quiet: 0s, interval: 300ms}\n",
         CLUSTER("3") LIGHT "nemesis: {quiet: 1s}\ntimeline:\n"
                            "  - {at: 1s, kill: leader}\n  - {at: 1.1s, isolate: leader}\n"
                            "  - {at: 1.5s, restart: all}\n  - {at: 3s, heal: all}\n"
@@ -136,6 +137,20 @@ static void a_node_that_shuts_down_without_a_majority_is_restarted(void **state)
     assert_compare(exits, >, 0u);
 }
 
+static void faults_can_precede_the_first_election(void **state)
+{
+    (void)state;
+    struct played played;
+    play(CLUSTER("3") STARTING LIGHT "nemesis: {quiet: 4s, interval: 100ms}\n", 1, &played);
+    const struct sim_result *result = &played.result;
+    size_t first = 0;
+    while (first < result->role_count && strcmp(result->roles[first].role, "leader") != 0)
+        first++;
+    assert_compare(first, <, result->role_count);
+    assert_compare(result->records[0].done_ns, <, result->roles[first].at_ns);
+    forget(&played);
+}
+
 static void a_cluster_and_a_nemesis_are_a_whole_experiment(void **state)
 {
     (void)state;
@@ -202,6 +217,7 @@ int main(void)
         cmocka_unit_test(every_listed_kind_has_an_effect_before_the_quiet_time),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
         cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),
+        cmocka_unit_test(faults_can_precede_the_first_election),
         cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
         cmocka_unit_test(an_unsupported_kind_is_refused_only_if_it_is_listed),
         cmocka_unit_test(mistakes_are_refused),
