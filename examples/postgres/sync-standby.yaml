@@ -29,7 +29,7 @@ cluster:
 workload:
   kind: set
   clients: 12                     # four for each node; standbys refuse writes
-  rate: 120
+  rate: 30                        # a commit may take 400 ms before the next one is due
   timeout: 15s                    # longer than the partition, so blocked commits complete
   final: n2                       # the final read goes to the synchronous standby
 timeline:

@@ -28,7 +28,8 @@ cluster:
     refused: CLUSTERDOWN|Could not connect
   nodes: 6
   command: [redis-server, --dir, "{dir}", --protected-mode, "no", --save, "",
-            --cluster-enabled, "yes", --cluster-node-timeout, "3000"]
+            --cluster-enabled, "yes", --cluster-node-timeout, "3000",
+            --repl-diskless-sync-delay, "0"]
   once: [redis-cli, --cluster, create, --cluster-replicas, "1", --cluster-yes,
          "{address.n1}:6379", "{address.n2}:6379", "{address.n3}:6379",
          "{address.n4}:6379", "{address.n5}:6379", "{address.n6}:6379"]

@@ -27,23 +27,35 @@ static inline const char *example(const char *name, char *path, size_t size)
     return path;
 }
 
-/* Runs an example to its end. more: arguments for every node's command, or NULL. */
-static inline void run_example(const char *name, const char *out, const char *const more[],
-                               int expected)
+/* `more` holds further arguments, or is NULL. */
+static inline void start_example(struct child *child, const char *name, const char *out,
+                                 const char *const more[])
 {
-    char file[512], directory[256], line[1024];
-    struct child child;
-    struct text event_log = {0};
+    char file[512], directory[256];
     const char *argv[16] = {sever, "run", example(name, file, sizeof(file)), "--out",
                             path_of(directory, sizeof(directory), out, "")};
     for (size_t i = 5; more && more[i - 5]; i++)
         argv[i] = more[i - 5];
-    start_program(&child, argv);
-    while (child_read_line(&child, line, sizeof(line)))
+    start_program(child, argv);
+}
+
+static inline void finish_example(struct child *child, const char *out, int expected)
+{
+    char line[1024];
+    struct text event_log = {0};
+    while (child_read_line(child, line, sizeof(line)))
         text_append(&event_log, "%s\n", line);
-    expect_code(child_finish(&child, &event_log), expected, &event_log);
+    expect_code(child_finish(child, &event_log), expected, &event_log);
     expect_no_process(out);
     text_free(&event_log);
+}
+
+static inline void run_example(const char *name, const char *out, const char *const more[],
+                               int expected)
+{
+    struct child child;
+    start_example(&child, name, out, more);
+    finish_example(&child, out, expected);
 }
 
 /* The verdict on an expectation whose sentence begins like this. */

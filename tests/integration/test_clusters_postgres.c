@@ -13,31 +13,33 @@ static size_t count_shared_memory(void)
     return count;
 }
 
-static void commits_of_postgres_wait_for_the_standby(void **state)
+/* One run is an ordinary user's. The other may be root's, which needs the example's `user` key. */
+static void commits_wait_only_for_a_synchronous_standby(void **state)
 {
-    (void)state;
+    static const char *const without[] = {"--", "-c", "synchronous_standby_names=", NULL};
+    struct child synchronous, asynchronous;
     become_ordinary();
     size_t before = count_shared_memory();
-    run_example("postgres/sync-standby.yaml", "sync", NULL, PASS);
+    start_example(&synchronous, "postgres/sync-standby.yaml", "sync", NULL);
+    become_as_asked(state);
+    start_example(&asynchronous, "postgres/sync-standby.yaml", "async", without);
+    finish_example(&synchronous, "sync", PASS);
+    finish_example(&asynchronous, "async", FAIL);
+    expect_verdict("async", "writes wait", "fail");
     assert_int_equal(count_shared_memory(), before);
 }
 
-/* As root, whose postgres would not start but for `user`. */
-static void commits_of_postgres_wait_for_nobody_if_so_asked(void **state)
+/* Where mounting is permitted, a private /dev/shm hides the machine's other PostgreSQL servers. */
+static int set_up(void **state)
 {
-    (void)state;
-    static const char *const without[] = {"--", "-c", "synchronous_standby_names=", NULL};
-    void *as_we_are = NULL;
-    become_as_asked(&as_we_are);
-    run_example("postgres/sync-standby.yaml", "async", without, FAIL);
-    expect_verdict("async", "writes wait", "fail");
+    int code = sever_set_up_in_memory(state);
+    return code == 0 && memory_directory[0] ? mount("tmpfs", "/dev/shm", "tmpfs", 0, NULL) : code;
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commits_of_postgres_wait_for_the_standby),
-        cmocka_unit_test(commits_of_postgres_wait_for_nobody_if_so_asked),
+        cmocka_unit_test(commits_wait_only_for_a_synchronous_standby),
     };
-    return cmocka_run_group_tests_name("clusters_postgres", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("clusters_postgres", tests, set_up, sever_tear_down);
 }

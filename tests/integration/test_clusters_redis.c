@@ -1,22 +1,17 @@
 /* Real clusters of Redis, as test_clusters.c has others. */
 #include "tests/integration/examples.h"
 
-static void redis_loses_what_it_acknowledged(void **state)
+static void redis_loses_writes_and_min_replicas_limits_the_loss(void **state)
 {
     (void)state;
+    struct child unlimited, limited;
     if (SHORT)
         skip();
     become_ordinary();
-    run_example("redis/sentinel.yaml", "sentinel", NULL, PASS);
-}
-
-static void redis_that_wants_to_be_followed_loses_less(void **state)
-{
-    (void)state;
-    if (SHORT)
-        skip();
-    become_ordinary();
-    run_example("redis/min-replicas.yaml", "min-replicas", NULL, PASS);
+    start_example(&unlimited, "redis/sentinel.yaml", "unlimited", NULL);
+    start_example(&limited, "redis/min-replicas.yaml", "min-replicas", NULL);
+    finish_example(&unlimited, "unlimited", PASS);
+    finish_example(&limited, "min-replicas", PASS);
 }
 
 /* Short enough for sanitizers. The dead node's sentinel names nobody, the others name n2 or n3 as
@@ -66,10 +61,10 @@ static void a_cluster_of_redis_loses_what_its_master_took_alone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(redis_loses_what_it_acknowledged),
-        cmocka_unit_test(redis_that_wants_to_be_followed_loses_less),
+        cmocka_unit_test(redis_loses_writes_and_min_replicas_limits_the_loss),
         cmocka_unit_test(redis_is_read_though_its_master_stays_dead),
         cmocka_unit_test(a_cluster_of_redis_loses_what_its_master_took_alone),
     };
-    return cmocka_run_group_tests_name("clusters of redis", tests, sever_set_up, sever_tear_down);
+    return cmocka_run_group_tests_name("clusters of redis", tests, sever_set_up_in_memory,
+                                       sever_tear_down);
 }
