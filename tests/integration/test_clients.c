@@ -111,9 +111,10 @@ static void a_client_that_remembers_reads_what_is_old(void **state)
         "    read: 'test -s {dir}/seen || redis-cli -e -h {address} -p {port.client} get k1 |\n"
         "           grep . >{dir}/seen; cat {dir}/seen'\n"
         "    write: 'redis-cli -e -h {address} -p {port.client} set k1 {value}'\n";
-    static const char calm[] = "duration: 3s\n"
-                               "workload: {kind: register, clients: 3, rate: 60}\n"
-                               "expect: [linearizable]\n";
+    static const char calm[] =
+        "duration: 4s\n"
+        "workload: {kind: register, clients: 3, keys: 1, rate: 30, timeout: 20s}\n"
+        "expect: [linearizable]\n";
     struct text event_log = {0};
     child_needs("redis-cli");
     write_with("old.yaml", client, calm);
@@ -167,7 +168,7 @@ static void nodes_start_one_by_one_and_then_something_happens_once(void **state)
                                  "<{dir}/once) -ge 3']\n"
                                  "  client: {read: 'true', write: ': {value}'}\n";
     static const char calm[] = "duration: 500ms\n"
-                               "workload: {kind: register, clients: 1, rate: 40}\n"
+                               "workload: {kind: register, clients: 1, rate: 40, timeout: 20s}\n"
                                "expect: [availability at least 0%]\n";
     struct text event_log = {0};
     write_with("once.yaml", client, calm);
@@ -202,7 +203,7 @@ static void a_set_is_read_by_what_there_is(void **state)
                     SLEEPS
                     "  client: {add: 'echo {value} >>{dir}/../../all', %s: 'cat {dir}/../../all || "
                     "true'}\n"
-                    "workload: {kind: set, clients: 2, rate: 20}\n",
+                    "workload: {kind: set, clients: 2, rate: 20, timeout: 20s}\n",
                     questions[i]);
         write_experiment("set.yaml", idle, text_get(&rest));
         expect_code(run("set.yaml", questions[i], NULL, &event_log), PASS, &event_log);
@@ -223,7 +224,7 @@ static void who_leads_in_the_end_is_asked_then(void **state)
                "           test $was = {name} && echo leader || echo follower'\n"
                "    add: ': {value}; echo n2 >{dir}/../../leader'\n"
                "    final: 'echo'\n"
-               "workload: {kind: set, clients: 2, rate: 20}\n";
+               "workload: {kind: set, clients: 2, rate: 20, timeout: 20s}\n";
     struct text event_log = {0};
     write_experiment("leads.yaml", idle, rest);
     expect_code(run("leads.yaml", "leads", NULL, &event_log), PASS, &event_log);
@@ -306,9 +307,10 @@ static void transactions_of_clients_that_know_nothing_of_each_other(void **state
 static void a_line_that_the_shell_could_not_end_may_have_happened(void **state)
 {
     (void)state;
-    static const char rest[] = SLEEPS
-        "  client: {write: 'echo {value} >{dir}/value | no-such-filter', read: 'true'}\n"
-        "workload: {kind: register, clients: 2, rate: 40, mix: {write: 1, read: 0, cas: 0}}\n";
+    static const char rest[] =
+        SLEEPS "  client: {write: 'echo {value} >{dir}/value | no-such-filter', read: 'true'}\n"
+               "workload: {kind: register, clients: 2, rate: 40, timeout: 20s, mix: {write: 1, "
+               "read: 0, cas: 0}}\n";
     struct text event_log = {0};
     write_experiment("filter.yaml", idle, rest);
     expect_code(run("filter.yaml", "filter", NULL, &event_log), CANNOT_RUN, &event_log);

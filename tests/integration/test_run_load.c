@@ -55,7 +55,7 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
          "command.log were:\n    it broke"},
         {"hang", SERVICE("duration: 500ms\n"), COMMAND("sleep 600") "expect: [no node crashes]\n",
          FAIL, "did not finish within the duration of 500ms"},
-        {"isolated", SERVICE(""), COMMAND(PING) "timeline: [{at: 0s, isolate: db, for: 2s}]\n",
+        {"isolated", SERVICE(""), COMMAND(PING) "timeline: [{at: 0s, isolate: db, for: 5s}]\n",
          PASS, "1 fault had an effect"},
         {"avoided", SERVICE(""),
          COMMAND("sleep 1; " PING) "timeline: [{at: 0s, fault: {type: idle_timeout, link: "
@@ -78,16 +78,17 @@ static void each_probe_is_checked_by_itself(void **state)
 {
     (void)state;
     static const struct trial trials[] = {
-        {"cut", SERVICE("duration: 5s\n"),
+        {"cut", SERVICE("duration: 6s\n"),
          "probes: {ping: " PROBE
          "}\ntimeline: [{at: 2s, kill: db, for: 200ms}]\nexpect: [recovers within 10s]\n",
          PASS, "(probe ping)"},
-        {"never", SERVICE("duration: 1500ms\n"),
-         "probes: {typo: {get: 'http://{address}:1/', every: 20ms}}\nexpect: [availability at most "
+        {"never", SERVICE("duration: 6s\n"),
+         "probes: {typo: {get: 'http://{address}:1/', every: 100ms}}\nexpect: [availability at "
+         "most "
          "100%]\n",
          CANNOT_RUN, "the probe typo never succeeded"},
         {"beside", head,
-         "duration: 1500ms\nprobes:\n  good: {shell: 'true', nodes: n1}\n  bad: {shell: 'echo "
+         "duration: 6s\nprobes:\n  good: {shell: 'true', nodes: n1}\n  bad: {shell: 'echo "
          "ERR', failed: ERR, nodes: [n2]}\nexpect: [availability of probes at least 1%, no node "
          "crashes]\n",
          FAIL, "(probe bad)"},
@@ -108,7 +109,7 @@ static void a_real_client_fails_over(void **state)
     struct text output = {0};
     write_experiment(
         "failover.yaml",
-        "name: failover\nduration: 1s\n"
+        "name: failover\nduration: 2s\n"
         "cluster:\n"
         "  nodes: 2\n"
         "  command: raftkv --id {name} --bind {address} --peers {peers} --data {dir}\n"

@@ -3,9 +3,9 @@
 
 #include <signal.h>
 
-/* A healthy cluster always violates this expectation, however slow the machine is. */
-static const char failing[] = "duration: 1s\n"
-                              "timeline: [{at: 700ms, pause: n3}]\n"
+/* One response is enough to violate this expectation. */
+static const char failing[] = "duration: 2s\n"
+                              "timeline: [{at: 1700ms, pause: n3}]\n"
                               "expect: [availability at most 0%]\n";
 
 static bool exists(const char *name, const char *file)

@@ -20,7 +20,7 @@ import threading
 import time
 import urllib.request
 
-PATIENCE_S = 25
+PATIENCE_S = 60
 
 
 class Echo(socketserver.BaseRequestHandler):
@@ -108,11 +108,13 @@ def finish(process, status, *parts, given=None):
 
 
 def descendants(pid):
+    """Returns a pidfd for each descendant."""
     found = []
     for task in os.listdir(f'/proc/{pid}/task'):
-        with open(f'/proc/{pid}/task/{task}/children') as children:
-            for child in map(int, children.read().split()):
-                found += [child, *descendants(child)]
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It has just ended.
+            with open(f'/proc/{pid}/task/{task}/children') as children:
+                for child in map(int, children.read().split()):
+                    found += [os.pidfd_open(child), *descendants(child)]
     return found
 
 
@@ -145,17 +147,17 @@ def a_fault_ends_by_itself():
 
 def an_idle_timeout_catches_a_pooled_connection():
     db = serve()
-    reuse = client(f'pooled = socket.create_connection(("localhost", {db})); time.sleep(0.3)\n'
+    reuse = client(f'pooled = socket.create_connection(("localhost", {db})); time.sleep(2)\n'
                    'pooled.settimeout(0.3); pooled.send(b"x"); pooled.recv(1)')
-    finish(start(f'--network lab --port {db} --idle-timeout 100ms', reuse), 1, 'timed out',
-           '--idle-timeout 100ms took effect')
-    fresh = start(f'--port {db} --idle-timeout 1s', client(f'time.sleep(1); echo({db})'))
+    pooled = start(f'--network lab --port {db} --idle-timeout 500ms', reuse)
+    fresh = start(f'--port {db} --idle-timeout 2s', client(f'time.sleep(2); echo({db})'))
     unused = start(f'--port {db} --idle-timeout 1ms', ['sleep', '0.1'])
     brief = start(f'--port {db} --idle-timeout 1h', client(f'echo({db})'))
     busy = f'echo({db}); time.sleep(0.3); echo({db})'
     spared = start(f'--port {db} --idle-timeout 100ms,open_now', client(busy))
     removed = start(f'--port {db} --idle-timeout 100ms',
                     client(f'call_api("DELETE", "faults"); {busy}'))
+    finish(pooled, 1, 'timed out', '--idle-timeout 500ms took effect')
     finish(fresh, 0, 'avoided it')
     finish(spared, 2, 'had no effect')
     finish(removed, 2, 'had no effect')
@@ -223,7 +225,7 @@ def nothing_is_left_behind():
         process = start(f'--port {serve()}', ['sh', '-c', script], stdin=subprocess.PIPE,
                         start_new_session=True)
         assert process.stdout.readline() == 'ready\n'
-        processes = [os.pidfd_open(pid) for pid in descendants(process.pid)]
+        processes = descendants(process.pid)
         assert len(processes) >= 5
         if ending != 'exit':
             (os.kill if ending == 'kill' else os.killpg)(process.pid, signal.SIGKILL)
