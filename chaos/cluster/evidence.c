@@ -59,12 +59,15 @@ bool cluster_has_closed_port(struct real_cluster *cluster, size_t index)
     return closed;
 }
 
-bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+/* Tries the node's ports in order, until one is open (`any`) or one is closed. */
+static bool try_ports(struct real_cluster *cluster, size_t node, bool any, uint64_t timeout_ns)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
-    bool open = cluster_go_to_node(cluster, node, NULL) == 0;
-    for (size_t i = 0; open && i < section->port_count; i++) {
+    bool open = !any;
+    if (cluster_go_to_node(cluster, node, NULL) < 0)
+        return false;
+    for (size_t i = 0; open != any && i < section->port_count; i++) {
         struct address target = *cluster_private_address(cluster, node);
         struct resp_connection connection;
         resp_init(&connection);
@@ -73,6 +76,16 @@ bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t 
         resp_close(&connection);
     }
     return open;
+}
+
+bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    return try_ports(cluster, node, false, timeout_ns);
+}
+
+bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    return try_ports(cluster, node, true, timeout_ns);
 }
 
 bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence)

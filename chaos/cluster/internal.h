@@ -126,6 +126,7 @@ void cluster_append_log_tail(const struct real_cluster *cluster, const char *pat
 int cluster_check_alive(struct real_cluster *cluster, struct error *error);
 /* Whether all ports of a node take connections, asked there. */
 bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* Whether the sockets that listened on the workload's port there at the last call are all closed,
  * also if others listen now. No connection is made. */
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
@@ -133,6 +134,8 @@ bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* Returns the number of clients that severd knows as "client-1" and so on. */
 size_t cluster_count_named_clients(const struct real_cluster *cluster);
+/* Returns whether the workload's command reaches the nodes by routes of its own (load.c). */
+bool cluster_load_has_routes(const struct real_cluster *cluster);
 /* The port number that the workload uses. */
 uint16_t cluster_workload_port(const struct experiment *experiment);
 

@@ -1,5 +1,10 @@
 /* Runs the workload's command. It takes the place of the last client, so its traffic crosses
- * severd. Like a client program, it runs as sever's user in the experiment's directory. */
+ * severd. Like a client program, it runs as sever's user in the experiment's directory.
+ *
+ * The counters of that client's links prove that the command met a fault, so nothing else may use
+ * these links. In a lab, the client is a network namespace. On routes, every program that chooses
+ * no source address connects from 127.0.0.1. If Sever runs other such programs, the command gets
+ * routes of its own, whose addresses only it is told. */
 #include "chaos/cluster/load.h"
 
 #include <ctype.h>
@@ -10,6 +15,25 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+
+bool cluster_load_has_routes(const struct real_cluster *cluster)
+{
+    const struct experiment *experiment = cluster->experiment;
+    bool has_others = experiment->probe_count || experiment->cluster.system == EXPERIMENT_CLIENT;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        has_others |= experiment->steps[i].action == EXPERIMENT_RUN;
+    return has_others && experiment->workload.kind == EXPERIMENT_COMMAND &&
+           experiment->cluster.network == EXPERIMENT_ROUTES;
+}
+
+/* The command has the variables of the first node, but reaches that node as it does the others. */
+static void find_places(const struct real_cluster *cluster, struct template_place *places)
+{
+    memcpy(places, cluster->places, cluster->node_count * sizeof(places[0]));
+    for (size_t i = 0; cluster_load_has_routes(cluster) && i < cluster->node_count; i++)
+        subnet_for_command(&cluster->subnet, i, places[i].seen);
+    memcpy(places[0].own, places[0].seen, sizeof(places[0].own));
+}
 
 /* Adds a variable such as SEVER_ADDRESS_DB_1, for the name "db-1". */
 static void add_variable(char ***environment, const char *prefix, const char *name,
@@ -24,15 +48,16 @@ static void add_variable(char ***environment, const char *prefix, const char *na
     template_add_word(environment, word.data);
 }
 
-static char **make_environment(const struct real_cluster *cluster)
+static char **make_environment(const struct real_cluster *cluster,
+                               const struct template_place *places)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     struct text names = {0}, addresses = {0};
     char **environment = NULL, number[TEXT_DECIMAL_MAX];
     for (size_t i = 0; i < cluster->node_count; i++) {
         text_append(&names, "%s%s", i ? "," : "", section->nodes[i]);
-        text_append(&addresses, "%s%s", i ? "," : "", cluster->places[i].seen);
-        add_variable(&environment, "ADDRESS_", section->nodes[i], cluster->places[i].seen);
+        text_append(&addresses, "%s%s", i ? "," : "", places[i].seen);
+        add_variable(&environment, "ADDRESS_", section->nodes[i], places[i].seen);
     }
     for (size_t i = 0; i < section->port_count; i++) {
         text_format_decimal(section->ports[i].port, number);
@@ -46,13 +71,10 @@ static char **make_environment(const struct real_cluster *cluster)
     return environment;
 }
 
-/* The command has the variables of the first node, but reaches that node as the others do. */
-static int expand(const struct real_cluster *cluster, char ***arguments, struct error *error)
+static int expand(const struct real_cluster *cluster, const struct template_place *places,
+                  char ***arguments, struct error *error)
 {
     static const char what[] = "workload.command";
-    struct template_place places[EXPERIMENT_NODES_MAX];
-    memcpy(places, cluster->places, cluster->node_count * sizeof(places[0]));
-    memcpy(places[0].own, places[0].seen, sizeof(places[0].own));
     int code =
         template_expand_words(&cluster->experiment->cluster, places, 0, cluster->directory,
                               &cluster->experiment->workload.command, what, arguments, error);
@@ -68,10 +90,12 @@ static int expand(const struct real_cluster *cluster, char ***arguments, struct 
 
 int cluster_start_load(struct real_cluster *cluster, struct error *error)
 {
-    char own[PATH_MAX], **arguments = NULL, **environment = make_environment(cluster);
+    struct template_place places[EXPERIMENT_NODES_MAX];
+    find_places(cluster, places);
+    char own[PATH_MAX], **arguments = NULL, **environment = make_environment(cluster, places);
     struct text log = {0};
     text_append(&log, "%s/" CLUSTER_LOAD_LOG, cluster->directory);
-    int code = expand(cluster, &arguments, error);
+    int code = expand(cluster, places, &arguments, error);
     struct process_setup setup = {
         .arguments = arguments,
         .environment = environment,

@@ -40,9 +40,11 @@ static void describe(const struct real_cluster *cluster, struct text *out)
 /* Client k is client node k modulo their number, and talks to member k modulo theirs. */
 static size_t count_client_nodes(const struct real_cluster *cluster)
 {
+    size_t clients = cluster->experiment->workload.clients;
     size_t most = CLIENT_NODES_MAX - CLIENT_NODES_MAX % cluster->node_count;
-    return cluster->experiment->workload.clients < most ? cluster->experiment->workload.clients
-                                                        : most;
+    /* The command is the last client. It must not share its node with a probe. */
+    return clients < most || cluster->experiment->workload.kind == EXPERIMENT_COMMAND ? clients
+                                                                                      : most;
 }
 
 static void format_client(size_t client, char name[RULESET_NAME_MAX])

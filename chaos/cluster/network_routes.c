@@ -70,6 +70,15 @@ static int add_routes(const struct real_cluster *cluster, size_t node, struct ru
                  port->port);
         snprintf(route.to, sizeof(route.to), "%s", section->nodes[node]);
         ruleset_add_route(ruleset, &route);
+        if (!cluster_load_has_routes(cluster))
+            continue;
+        char host[SUBNET_ADDRESS_MAX];
+        snprintf(route.name, sizeof(route.name), "command.%zu.%u", node + 1, port->port);
+        snprintf(route.listen, sizeof(route.listen), "%s:%u",
+                 subnet_for_command(&cluster->subnet, node, host), port->port);
+        snprintf(route.from, sizeof(route.from), "client-%zu",
+                 cluster_count_named_clients(cluster));
+        ruleset_add_route(ruleset, &route);
     }
     return 0;
 }
@@ -88,10 +97,11 @@ static int fill_ruleset(const struct real_cluster *cluster, struct ruleset *rule
         ruleset_add_node(ruleset, &node);
     }
     size_t clients = cluster_count_named_clients(cluster);
+    /* A program that chooses no source address has 127.0.0.1, and counts as this client. */
+    size_t unbound = cluster_load_has_routes(cluster) ? 0 : clients - 1;
     for (size_t i = 0; i < clients; i++) {
         struct ruleset_node node = {.kind = RULESET_NODE_CLIENT, .address_count = 1};
-        /* A program that chooses no source address has this one, and counts as the last client. */
-        if (i + 1 == clients && experiment->workload.side != EXPERIMENT_WITH_NODE)
+        if (i == unbound && experiment->workload.side != EXPERIMENT_WITH_NODE)
             snprintf(node.addresses[node.address_count++], sizeof(node.addresses[0]), "127.0.0.1");
         snprintf(node.name, sizeof(node.name), "client-%zu", i + 1);
         snprintf(node.addresses[0], sizeof(node.addresses[0]), "%s",

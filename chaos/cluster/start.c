@@ -133,22 +133,8 @@ static bool lacks_system(const struct real_cluster *cluster)
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
-    const struct experiment_cluster *section = &cluster->experiment->cluster;
-    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
-    bool open = false;
-    if (!lacks_system(cluster))
-        return cluster_node_answers(cluster, node, timeout_ns);
-    if (cluster_go_to_node(cluster, node, NULL) < 0)
-        return false;
-    for (size_t i = 0; !open && i < section->port_count; i++) {
-        struct address target = *cluster_private_address(cluster, node);
-        struct resp_connection connection;
-        resp_init(&connection);
-        address_set_port(&target, section->ports[i].port);
-        open = resp_connect(&connection, &target, NULL, deadline_ns, cluster->abort_fd, NULL) == 0;
-        resp_close(&connection);
-    }
-    return open;
+    return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
+                                 : cluster_node_answers(cluster, node, timeout_ns);
 }
 
 static bool reports_ready(const struct real_cluster *cluster)

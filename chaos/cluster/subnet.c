@@ -74,6 +74,12 @@ const char *subnet_public(const struct subnet *subnet, size_t node, char *buffer
     return format(subnet, PUBLIC_FIRST + node, buffer);
 }
 
+const char *subnet_for_command(const struct subnet *subnet, size_t node, char *buffer)
+{
+    size_t host = PRIVATE_FIRST + NODES + node;
+    return format(subnet, host < PUBLIC_FIRST ? host : host + NODES, buffer);
+}
+
 const char *subnet_client(const struct subnet *subnet, size_t client, char *buffer)
 {
     return format(subnet, CLIENT_FIRST + client % SUBNET_CLIENT_ADDRESSES, buffer);

@@ -2,7 +2,9 @@
  *
  *   .1   ... .63    Node i binds to and connects from its private address.
  *   .101 ... .163   severd listens for node i on its public address.
- *   .200 ... .254   Clients use these, and share them if there are too few. */
+ *   .200 ... .254   Clients use these, and share them if there are too few.
+ *
+ * The addresses between these ranges are for the routes of the workload's command. */
 #ifndef SEVER_CHAOS_CLUSTER_SUBNET_H
 #define SEVER_CHAOS_CLUSTER_SUBNET_H
 
@@ -32,6 +34,7 @@ void subnet_release(struct subnet *subnet);
 /* Texts; buffer: SUBNET_ADDRESS_MAX bytes. node, client: from 0. Return buffer. */
 const char *subnet_private(const struct subnet *subnet, size_t node, char *buffer);
 const char *subnet_public(const struct subnet *subnet, size_t node, char *buffer);
+const char *subnet_for_command(const struct subnet *subnet, size_t node, char *buffer);
 const char *subnet_client(const struct subnet *subnet, size_t client, char *buffer);
 
 /* Classifies an address (in host order), and sets *index to its node or client address, from 0. */

@@ -74,6 +74,38 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
     expect_in_file("fail", "junit.xml", "it broke", true);
 }
 
+#define PING_DB "exec 3<>/dev/tcp/{address.db}/6379 && echo PING >&3 && read -u 3"
+/* The command waits, without any traffic, until another program has met the delay. */
+#define AWAIT(file) "until test -f " file "; do sleep 0.05; done"
+#define PING_THEN(file) "\"bash -c '" PING_DB " && touch " file "'\""
+
+static void the_traffic_of_others_does_not_count_for_the_command(void **state)
+{
+    (void)state;
+    static const struct trial trials[] = {
+        {"probed", SERVICE(""),
+         COMMAND("for i in 1 2; do rm -f probe.done; " AWAIT("probe.done") "; done; sleep 0.2")
+             DELAY "probes: {ping: {shell: " PING_THEN("probe.done") ", timeout: 5s}}\n",
+         UNKNOWN, "sent nothing to a node"},
+        {"step", SERVICE(""),
+         COMMAND(AWAIT("$0/step.done") "; sleep 0.2', '{dir}") DELAY
+         "- {at: 100ms, run: [bash, -c, '" PING_DB " && touch {dir}/step.done']}\n",
+         UNKNOWN, "sent nothing to a node"},
+        {"both", SERVICE(""),
+         COMMAND(PING_DB
+                 " && test {address.db} = $SEVER_ADDRESS_DB && " AWAIT("both.done") "; sleep 0.2")
+             DELAY "probes: {ping: {shell: " PING_THEN("both.done") ", timeout: 5s}}\n",
+         PASS, "1 fault had an effect"},
+        {"held", SERVICE(""),
+         COMMAND(PING_DB " && " AWAIT(
+             "held.done") "; sleep 0.2") "timeline: [{at: 0s, isolate: db, for: 2s}]\n"
+                                         "probes: {ping: {shell: " PING_THEN(
+                                             "held.done") ", timeout: 5s}}\n",
+         PASS, "1 fault had an effect"},
+    };
+    run_trials(trials, sizeof(trials) / sizeof(trials[0]));
+}
+
 static void each_probe_is_checked_by_itself(void **state)
 {
     (void)state;
@@ -128,6 +160,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_command_passes_only_if_it_met_a_fault),
+        cmocka_unit_test(the_traffic_of_others_does_not_count_for_the_command),
         cmocka_unit_test(each_probe_is_checked_by_itself),
         cmocka_unit_test(a_real_client_fails_over),
     };
