@@ -57,6 +57,10 @@ static const struct option_row rows[] = {
     {"--seed", "N", "seed all random decisions", option_read_unsigned, AT(plan.seed),
      .given = offsetof(struct with_options, has_seed)},
     {"--cut", "FOR@AT", "cut the network, as in --cut 3s@2s", .read = note_fault},
+    {"--clock", "RULE",
+     "shift the command's clock by an offset (+1h), to a date (2038-01-19T03:14:00Z) or to another "
+     "rate (drift=10x)",
+     .read = note_fault},
     {0}};
 
 /* Turns severctl's "LINK UP [DOWN] | LINK MODEL" into "UP[,DOWN]". */

@@ -64,37 +64,60 @@ static void note(struct survey *survey, pid_t pid)
         text_append(text, "is shifted by %s (timed waits by %s)", process.readings, process.waits);
 }
 
-/* orphans: also those that the node's first process has adopted. */
-static void note_tree(struct survey *survey, const struct process *process, bool orphans)
+/* orphans: also those that the node's first process has adopted. This frees the tree. */
+static void note_tree(struct survey *survey, struct proc_tree *tree, bool orphans)
 {
-    struct proc_tree tree;
-    process_read_tree(process, &tree);
-    for (size_t i = 0; i < tree.count; i++)
-        if (orphans || tree.items[i].root == 0)
-            note(survey, tree.items[i].stat.pid);
-    proc_tree_free(&tree);
+    for (size_t i = 0; i < tree->count; i++)
+        if (orphans || tree->items[i].root == 0)
+            note(survey, tree->items[i].stat.pid);
+    proc_tree_free(tree);
+}
+
+static void begin(struct survey *survey, const char *page, const struct experiment_programs *except)
+{
+    *survey =
+        (struct survey){.except = except, .deadline_ns = monotonic_now_ns() + EXEC_PATIENCE_NS};
+    if (!page || !realpath(page, survey->page))
+        survey->page[0] = '\0';
+}
+
+/* `exemption` shows how the user can exempt a program. */
+static bool conclude(struct survey *survey, const char *exemption, struct text *evidence)
+{
+    bool all = survey->missed.length == 0;
+    bool may_insist = survey->lacks_vdso && !clock_tracer_is_asked_for();
+    if (!all)
+        text_append(
+            evidence, "%s: %ssee severctl doctor and CLOCKS.md, or exempt the program with %s%s",
+            text_get(&survey->missed), may_insist ? "try " CLOCK_MEANS_ENVIRONMENT "=vdso, " : "",
+            exemption, survey->fine.length ? "; " : "");
+    text_append(evidence, "%s", text_get(&survey->fine));
+    text_free(&survey->fine);
+    text_free(&survey->missed);
+    return all;
 }
 
 bool cluster_reads_clock(const struct real_cluster *cluster, size_t index,
                          const struct experiment_programs *except, struct text *evidence)
 {
     const struct cluster_node *node = &cluster->nodes[index];
-    struct survey survey = {.except = except, .deadline_ns = monotonic_now_ns() + EXEC_PATIENCE_NS};
-    if (!node->clock.page || !realpath(node->clock.page, survey.page))
-        survey.page[0] = '\0';
-    note_tree(&survey, &node->process, true);
-    for (size_t i = 0; i < node->also_count; i++)
-        note_tree(&survey, &node->also[i].process, false);
-    bool all = survey.missed.length == 0;
-    bool may_insist = survey.lacks_vdso && !clock_tracer_is_asked_for();
-    if (!all)
-        text_append(
-            evidence,
-            "%s: %ssee severctl doctor and CLOCKS.md, or exempt the program with except: [NAME]%s",
-            text_get(&survey.missed), may_insist ? "try " CLOCK_MEANS_ENVIRONMENT "=vdso, " : "",
-            survey.fine.length ? "; " : "");
-    text_append(evidence, "%s", text_get(&survey.fine));
-    text_free(&survey.fine);
-    text_free(&survey.missed);
-    return all;
+    struct survey survey;
+    struct proc_tree tree;
+    begin(&survey, node->clock.page, except);
+    for (size_t i = 0; i <= node->also_count; i++) {
+        process_read_tree(i ? &node->also[i - 1].process : &node->process, &tree);
+        note_tree(&survey, &tree, i == 0);
+    }
+    return conclude(&survey, "except: [NAME]", evidence);
+}
+
+bool cluster_descendants_read_clock(pid_t root, const char *page,
+                                    const struct experiment_programs *except, struct text *evidence)
+{
+    struct survey survey;
+    struct proc_tree tree;
+    begin(&survey, page, except);
+    proc_read_tree(&root, 1, &tree);
+    note_tree(&survey, &tree, true);
+    return conclude(&survey, "except=NAME", evidence);
 }

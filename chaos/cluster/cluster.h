@@ -139,6 +139,10 @@ bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *
  * means each does, or why not. */
 bool cluster_reads_clock(const struct real_cluster *cluster, size_t index,
                          const struct experiment_programs *except, struct text *evidence);
+/* This does the same without a cluster, for the descendants of `root` and this clock page. */
+bool cluster_descendants_read_clock(pid_t root, const char *page,
+                                    const struct experiment_programs *except,
+                                    struct text *evidence);
 
 /* Returns a node that exited by itself since the last call, or -1. `what` (CLUSTER_EXIT_TEXT_MAX
  * bytes) gets how it exited and its log tail. cluster_node_status returns the status. */

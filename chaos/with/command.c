@@ -16,8 +16,11 @@
 #include <unistd.h>
 
 #include "chaos/cluster/process/proc.h"
+#include "chaos/with/plan.h"
+#include "ctl/clock/environment.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/clock/clock_tracer.h"
 #include "proxy/wire/lab_entry.h"
 
 #define KILL_PATIENCE_NS (5 * NS_PER_S)
@@ -26,11 +29,20 @@ enum { CANNOT_RUN = 2, NOT_EXECUTABLE = 126, NOT_FOUND = 127, BY_SIGNAL = 128 };
 static const int forwarded[] = {SIGINT,  SIGQUIT, SIGTERM, SIGHUP,
                                 SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
 
-static _Noreturn void execute(char **arguments, pid_t node, pid_t guard, const sigset_t *mask)
+static _Noreturn void execute(const struct with_command *command, char **arguments, pid_t node,
+                              pid_t guard, const sigset_t *mask)
 {
     struct error error = {0};
     if (node && (lab_entry_join(node, &error) < 0 || lab_entry_use_network(node, &error) < 0)) {
         dprintf(STDERR_FILENO, "sever: %s\n", error.message);
+        _exit(CANNOT_RUN);
+    }
+    int code = command->is_traced ? clock_tracer_join(command->tracer, true) : 0;
+    if (code < 0) {
+        dprintf(STDERR_FILENO,
+                "sever: can't replace the vDSO of %s (%s): try " CLOCK_MEANS_ENVIRONMENT
+                "=library\n",
+                arguments[0], strerror(-code));
         _exit(CANNOT_RUN);
     }
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -38,7 +50,7 @@ static _Noreturn void execute(char **arguments, pid_t node, pid_t guard, const s
         _exit(CANNOT_RUN);
     sigprocmask(SIG_SETMASK, mask, NULL);
     execvp(arguments[0], arguments);
-    int code = errno;
+    code = errno;
     dprintf(STDERR_FILENO, "sever: can't run %s: %s\n", arguments[0], strerror(code));
     _exit(code == ENOENT ? NOT_FOUND : NOT_EXECUTABLE);
 }
@@ -59,8 +71,8 @@ static int supervise(pid_t command, pid_t parent, const sigset_t *all)
 }
 
 /* The guard leaves the process group, so that it survives a SIGKILL for the whole group. */
-static _Noreturn void guard(char **arguments, pid_t node, pid_t parent, const sigset_t *mask,
-                            int report)
+static _Noreturn void guard(const struct with_command *command, char **arguments, pid_t node,
+                            pid_t parent, const sigset_t *mask, int report)
 {
     sigset_t all;
     pid_t self = getpid();
@@ -69,16 +81,38 @@ static _Noreturn void guard(char **arguments, pid_t node, pid_t parent, const si
     sigprocmask(SIG_SETMASK, &all, NULL);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_PDEATHSIG, SIGCHLD);
-    pid_t command = fork();
-    if (command == 0)
-        execute(arguments, node, self, mask);
+    pid_t child = fork();
+    if (child == 0)
+        execute(command, arguments, node, self, mask);
     setpgid(0, 0);
-    if (command < 0)
+    if (child < 0)
         dprintf(STDERR_FILENO, "sever: can't start a process: %s\n", strerror(errno));
     else
-        status = supervise(command, parent, &all);
+        status = supervise(child, parent, &all);
     proc_kill_children(KILL_PATIENCE_NS);
     _exit(write(report, &status, sizeof(status)) < 0);
+}
+
+/* A test suite starts other programs, so it joins the tracer whenever the machine allows one. */
+int with_command_prepare_clock(struct with_command *command, struct wire_client *client,
+                               const char *program, struct error *error)
+{
+    struct session session = {.client = client};
+    struct clock_launch launch = {.tracer = -1};
+    json_t *clock = NULL;
+    command->is_traced = clock_tracer_try(&(struct error){0}) == 0;
+    bool failed =
+        clock_environment_find(&session, WITH_APP, &clock) ||
+        clock_environment_prepare(&session, clock, program, false, command->is_traced, &launch);
+    json_decref(clock);
+    command->tracer = launch.tracer;
+    if (!failed)
+        return 0;
+    char *advice = strstr(session.error.message, "; --anyway"); /* Only severctl has this option. */
+    if (advice)
+        *advice = '\0';
+    return error_set_at(error, -ENOEXEC, "--clock", "%.400s%s", session.error.message,
+                        advice ? "; run another program, or remove this option" : "");
 }
 
 int with_command_start(struct with_command *command, char **arguments, pid_t node,
@@ -90,14 +124,15 @@ int with_command_start(struct with_command *command, char **arguments, pid_t nod
     sigemptyset(&blocked);
     for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
         sigaddset(&blocked, forwarded[i]);
-    *command = (struct with_command){.guard = -1, .signals = signalfd(-1, &blocked, SFD_CLOEXEC)};
+    command->guard = -1;
+    command->signals = signalfd(-1, &blocked, SFD_CLOEXEC);
     sigaddset(&blocked, SIGPIPE);
     sigaddset(&blocked, SIGRTMIN);
     sigprocmask(SIG_BLOCK, &blocked, &before);
     if (command->signals >= 0 && pipe2(report, O_CLOEXEC) == 0)
         command->guard = fork();
     if (command->guard == 0)
-        guard(arguments, node, parent, &before, report[1]);
+        guard(command, arguments, node, parent, &before, report[1]);
     int code = command->guard < 0 ? -errno : 0;
     kernel_close(&report[1]);
     command->report = report[0];

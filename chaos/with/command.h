@@ -7,15 +7,20 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "proxy/base/error.h"
+#include "proxy/wire/client.h"
 
 struct with_command {
     pid_t guard;
     int report, signals; /* the guard's pipe, and this process's signalfd */
+    bool is_traced;      /* It must join `tracer`, which replaces its vDSO. */
+    int tracer;
     bool has_ended;
     int status; /* the command's wait status, once it has ended */
 };
 
+/* Lets the command start under its node's clock, or refuses a program that would not use it. */
+int with_command_prepare_clock(struct with_command *command, struct wire_client *client,
+                               const char *program, struct error *error);
 /* Starts the command in the network of the lab node whose init is `node`, or in this process's
  * network if that is 0. This process must have one thread. From here on it blocks the signals that
  * it forwards. A command that can't be executed exits with 126 or 127, as it does in a shell. */

@@ -13,6 +13,7 @@
 #include "chaos/run/command_support.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/clock/clock_page.h"
 #include "proxy/fault/type.h"
 #include "proxy/wire/codec.h"
 
@@ -20,9 +21,13 @@
 #define ROUND_NS (20 * NS_PER_S)
 #define QUIET_NS (5 * NS_PER_S) /* Each round ends with this time without faults. */
 
+static const char traffic_advice[] =
+    "Check that the command uses the service over the network while the fault is active.";
+
 struct with_faults {
     const struct with_plan *plan;
     struct with_daemon *daemon;
+    const struct with_command *command;
     bool has_lab;
     uint64_t start_ns;
     char nodes[2 + WITH_SERVICES_MAX][RULESET_NAME_MAX]; /* the command, the services and DNS */
@@ -84,6 +89,29 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     return rules_measure(faults->daemon->client, on_routes, rule, evidence, error);
 }
 
+static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
+{
+    const struct with_faults *faults = context;
+    json_t *body = wire_encode_clock(&(struct ruleset_clock){.rule = *rule});
+    (void)node; /* Only the command has clock steps. */
+    json_object_del(body, "node");
+    return with_daemon_send(faults->daemon, "PUT", "/v1/clocks/" WITH_APP, body, NULL, error);
+}
+
+/* Before the start there is no process to inspect, but the program's file has been checked. */
+static bool uses_clock(void *context, size_t node, const struct experiment_step *step, bool first,
+                       struct text *evidence)
+{
+    const struct with_command *command = ((struct with_faults *)context)->command;
+    const char *page = getenv(CLOCK_PAGE_ENVIRONMENT);
+    bool all = cluster_descendants_read_clock(command->guard, page, &step->except, evidence);
+    (void)node, (void)first;
+    if (evidence->length == 0)
+        text_append(evidence, "the command was started under this clock%s",
+                    command->is_traced ? "" : ", but static and Go programs keep the true time");
+    return all;
+}
+
 static double seconds_since_start(const struct with_faults *faults)
 {
     return (double)(monotonic_now_ns() - faults->start_ns) / NS_PER_S;
@@ -103,7 +131,9 @@ static struct nemesis *create_nemesis(struct with_faults *faults, struct experim
                                                          .state = state,
                                                          .check = check,
                                                          .change_network = change_network,
-                                                         .measure = measure};
+                                                         .measure = measure,
+                                                         .set_clock = set_clock,
+                                                         .uses_clock = uses_clock};
     experiment->cluster.nodes = faults->nodes;
     experiment->cluster.node_count = 1 + faults->plan->service_count;
     experiment->cluster.node_count += faults->plan->has_dns && !experiment->nemesis.is_random;
@@ -164,6 +194,12 @@ static int add_step(struct with_faults *faults, const struct with_fault *fault, 
                                      .both_ways = fault->direction == RULESET_BOTH};
     snprintf(step->name, sizeof(step->name), "option-%zu", faults->timeline.step_count);
     add_group(faults, step, inwards ? fault->service : WITH_APP);
+    if (fault->is_clock) {
+        step->action = EXPERIMENT_CLOCK;
+        step->clock = fault->clock;
+        step->except = fault->except;
+        return 0;
+    }
     add_group(faults, step, inwards ? WITH_APP : fault->service);
     int code = fault->body ? try_fault(faults->daemon, fault, error) : 0;
     if (code == 0 && fault->body)
@@ -175,13 +211,15 @@ static int add_step(struct with_faults *faults, const struct with_fault *fault, 
     return code;
 }
 
-int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon, bool has_lab,
-                       struct with_faults **out, struct error *error)
+int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
+                       const struct with_command *command, bool has_lab, struct with_faults **out,
+                       struct error *error)
 {
     struct with_faults *faults = *out = memory_allocate_zeroed(1, sizeof(*faults));
     int code = 0;
     faults->plan = plan;
     faults->daemon = daemon;
+    faults->command = command;
     faults->has_lab = has_lab;
     snprintf(faults->nodes[0], RULESET_NAME_MAX, WITH_APP);
     for (size_t i = 0; i < plan->service_count; i++)
@@ -241,18 +279,41 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
 static bool print_effect(const struct nemesis_record *record, double seconds)
 {
     const char *option = record->step->text;
+    if (record->began_ns && record->step->action == EXPERIMENT_CLOCK &&
+        record->proof != NEMESIS_PROVED) {
+        command_print_line(stderr, "sever: %s was not fully applied: %s", option, record->evidence);
+        return false;
+    }
     if (!record->began_ns)
         command_print_line(stderr,
                            "sever: %s had no effect: the command ended after %.1f s, before the "
-                           "fault began",
+                           "fault began. Give it an earlier time.",
                            option, seconds);
     else if (!record->proved_ns)
-        command_print_line(stderr, "sever: %s had no effect: %s", option, record->evidence);
+        command_print_line(stderr, "sever: %s had no effect: %s. %s", option, record->evidence,
+                           traffic_advice);
     else
         command_print_line(stderr, "sever: %s took effect: %s", option,
                            record->proof == NEMESIS_PROVED ? record->evidence
                                                            : "the command removed it afterwards");
     return record->proved_ns != 0;
+}
+
+static void print_random_effect(const struct with_faults *faults, double seconds)
+{
+    unsigned long long seed = faults->plan->seed;
+    if (faults->random_count == 0)
+        command_print_line(
+            stderr,
+            "sever: no random fault was injected: the command ended after %.1f s, "
+            "before the first one was due (--seed %llu). Run a longer command, repeat "
+            "it in a loop, or use a fixed fault such as --delay 200ms.",
+            seconds, seed);
+    else
+        command_print_line(stderr, "sever: %zu of %zu random faults took effect (--seed %llu)%s%s",
+                           faults->random_effective, faults->random_count, seed,
+                           faults->random_effective ? "" : ". ",
+                           faults->random_effective ? "" : traffic_advice);
 }
 
 int with_faults_finish(struct with_faults *faults, struct error *error)
@@ -269,9 +330,7 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
         idle += !records[i].is_automatic && !print_effect(&records[i], seconds);
     if (!faults->plan->is_random)
         return idle;
-    command_print_line(stderr, "sever: %zu of %zu random faults took effect (--seed %llu)",
-                       faults->random_effective, faults->random_count,
-                       (unsigned long long)faults->plan->seed);
+    print_random_effect(faults, seconds);
     return idle + (faults->random_effective == 0);
 }
 

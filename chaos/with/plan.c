@@ -9,6 +9,7 @@
 
 #include "ctl/input/fault_words.h"
 #include "ctl/input/table_file.h"
+#include "proxy/base/clock_words.h"
 #include "proxy/base/units.h"
 
 enum { WORDS_MAX = 32, NAME_LENGTH_MAX = 32 };
@@ -130,10 +131,10 @@ static int read_time(char *word, struct with_fault *fault, struct error *error)
 }
 
 /* `words` has room for a link in front of the values. */
-static int read_values(const struct with_plan *plan, const char *verb, const char **words,
-                       size_t count, struct with_fault *fault, struct error *error)
+static int read_values(const struct with_plan *plan, const char *verb, char **words, size_t count,
+                       struct with_fault *fault, struct error *error)
 {
-    static const struct arguments no_options;
+    struct arguments options = {0};
     enum ruleset_fault_type type;
     char link[RULESET_LINK_TEXT_MAX], place[FAULT_PLACE_MAX], usage[128], name[RULESET_NAME_MAX];
     const char *file = NULL;
@@ -144,21 +145,74 @@ static int read_values(const struct with_plan *plan, const char *verb, const cha
     snprintf(usage, sizeof(usage), "--%s [SERVICE,]VALUE,...[,FOR@AT] (see sever with --help)",
              verb);
     words[0] = link;
+    size_t kept = 1;
+    for (size_t i = 1; i <= count; i++) /* A delay's table=FILE stands for severctl's --table. */
+        if (type == RULESET_LATENCY && !options.table && strncmp(words[i], "table=", 6) == 0)
+            options.table = words[i] + 6;
+        else
+            words[kept++] = words[i];
     fault->body = json_pack("{s:s}", "type", ruleset_fault_type_name(type));
-    int code = fault_words_read(type, words, count + 1, &no_options, usage, fault->body, place,
-                                &file, error);
+    int code = fault_words_read(type, (const char *const *)words, kept, &options, usage,
+                                fault->body, place, &file, error);
     if (code < 0 || !file)
         return code;
     snprintf(name, sizeof(name), "table-%zu", plan->fault_count);
     json_object_set_new(fault->body, "table", json_string(name));
-    fault->table = table_file_read(TABLE_TEXT_TRACE, file, name, error);
+    fault->table = table_file_read(options.table ? TABLE_TEXT_DISTRIBUTION : TABLE_TEXT_TRACE, file,
+                                   name, error);
     return fault->table ? 0 : -EINVAL;
+}
+
+static bool begins_before_end(const struct with_fault *one, const struct with_fault *other)
+{
+    return !other->for_ns || one->at_ns < other->at_ns + other->for_ns;
+}
+
+/* severctl writes the parts of a rule as KEY VALUE, so this splits each KEY=VALUE in place. */
+static int read_clock(const struct with_plan *plan, char **words, size_t count,
+                      struct with_fault *fault, struct error *error)
+{
+    const char *parts[2 * WORDS_MAX];
+    struct experiment_programs *except = &fault->except;
+    size_t part_count = 0;
+    if (fault->service[0])
+        return error_set(error, -EINVAL,
+                         "only the command's clock can be shifted, because '%s' is already "
+                         "running: remove the target, or start the server with sever wrap",
+                         fault->service);
+    for (size_t i = 0; i < count; i++) {
+        char *value = words[i], *key = strsep(&value, "=");
+        if (!value || strcmp(key, "except") != 0) {
+            parts[part_count++] = key;
+            if (value)
+                parts[part_count++] = value;
+        } else if (except->count == EXPERIMENT_PROGRAMS_MAX) {
+            return error_set(error, -EINVAL, "at most %d programs can be exempted",
+                             EXPERIMENT_PROGRAMS_MAX);
+        } else {
+            snprintf(except->names[except->count++], sizeof(except->names[0]), "%s", value);
+        }
+    }
+    if (clock_rule_parse(parts, part_count, &fault->clock, error) < 0)
+        return -EINVAL;
+    if (clock_rule_same(&fault->clock, &(struct clock_rule){.slew_ppb = fault->clock.slew_ppb}))
+        return error_set(error, -EINVAL,
+                         "this does not change the clock: write, for example, +1h, "
+                         "2038-01-19T03:14:00Z or drift=10x");
+    for (const struct with_fault *other = plan->faults; other < fault; other++)
+        if (other->is_clock && begins_before_end(fault, other) && begins_before_end(other, fault))
+            return error_set(error, -EINVAL,
+                             "it overlaps %.100s, but the command has only one clock: combine "
+                             "them, or give them separate times",
+                             other->text);
+    fault->is_clock = true;
+    return 0;
 }
 
 static int read_fault(const struct with_plan *plan, const char *verb, char *text,
                       struct with_fault *fault, struct error *error)
 {
-    const char *words[1 + WORDS_MAX];
+    char *words[1 + WORDS_MAX];
     bool is_cut = strcmp(verb, "cut") == 0;
     size_t count = 0;
     int code = 0;
@@ -181,6 +235,8 @@ static int read_fault(const struct with_plan *plan, const char *verb, char *text
     }
     if (code < 0)
         return code;
+    if (strcmp(verb, "clock") == 0)
+        return read_clock(plan, words + 1, count, fault, error);
     if (!fault->service[0] && strcmp(verb, WITH_DNS) == 0)
         snprintf(fault->service, sizeof(fault->service), WITH_DNS);
     if (!fault->service[0] && plan->service_count == 0)
@@ -200,6 +256,7 @@ int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *te
     char *copy = memory_copy_text(text);
     int code = read_fault(plan, verb, copy, fault, error);
     free(copy);
+    plan->has_clock |= fault->is_clock;
     plan->has_dns |= strcmp(fault->service, WITH_DNS) == 0;
     if (code < 0)
         snprintf(error->place, sizeof(error->place), "%s", fault->text);

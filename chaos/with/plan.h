@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
 #include "proxy/fault/ruleset.h"
@@ -27,11 +28,14 @@ struct with_service {
 
 struct with_fault {
     char *text;                     /* the option as it was written, such as "--cut 3s@2s" */
-    json_t *body;                   /* the body of POST /v1/faults, or NULL for a cut */
+    json_t *body;                   /* the body of POST /v1/faults, or NULL for a cut or clock */
     json_t *table;                  /* the body of POST /v1/tables, if the fault needs one */
     char service[RULESET_NAME_MAX]; /* "" means every service */
     enum ruleset_direction direction;
     uint64_t at_ns, for_ns; /* A for_ns of 0 means that it lasts until the command ends. */
+    bool is_clock;
+    struct clock_rule clock;
+    struct experiment_programs except; /* These programs may keep the true time. */
 };
 
 struct with_plan {
@@ -39,15 +43,15 @@ struct with_plan {
     size_t service_count;
     struct with_fault faults[WITH_FAULTS_MAX];
     size_t fault_count;
-    bool has_dns, is_random;
+    bool has_dns, has_clock, is_random;
     uint64_t seed;
     enum with_network network;
 };
 
 /* Reads [NAME=]PORT[:HOST:PORT]. Returns 0 or -EINVAL. */
 int with_plan_add_service(struct with_plan *plan, const char *text, struct error *error);
-/* Reads [TARGET,]VALUE,...[,FOR@AT] after all ports have been added. `verb` is "cut" or the
- * severctl command of a fault type. Returns 0 or -errno, with the option as the error's place. */
+/* Reads [TARGET,]VALUE,...[,FOR@AT] after all ports have been added. `verb` is the severctl command
+ * of a fault, such as "cut". Returns 0 or -errno, with the option as the error's place. */
 int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *text,
                         struct error *error);
 void with_plan_free(struct with_plan *plan);

@@ -13,6 +13,7 @@
 #include "chaos/with/faults.h"
 #include "chaos/with/network.h"
 #include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
 #define EXIT_PATIENCE_NS (5 * NS_PER_S)
@@ -123,9 +124,12 @@ static int perform(struct session *session, char *const *words, struct error *er
         code = with_network_build(plan, &session->daemon, &session->path, error);
     if (code == 0 && session->path.why_no_lab.code)
         explain_fallback(session);
+    if (code == 0 && plan->has_clock)
+        code =
+            with_command_prepare_clock(&session->command, session->daemon.client, words[0], error);
     if (code == 0)
-        code = with_faults_create(plan, &session->daemon, session->path.node != 0, &session->faults,
-                                  error);
+        code = with_faults_create(plan, &session->daemon, &session->command,
+                                  session->path.node != 0, &session->faults, error);
     if (code == 0)
         code = with_faults_advance(session->faults, &next_ns, error);
     if (code == 0)
@@ -135,10 +139,11 @@ static int perform(struct session *session, char *const *words, struct error *er
 
 int with_run(const struct with_plan *plan, char *const *words)
 {
-    struct session session = {.plan = plan};
+    struct session session = {.plan = plan, .command.tracer = -1};
     struct error error = {0};
     sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     int idle = perform(&session, words, &error);
+    kernel_close(&session.command.tracer);
     with_faults_destroy(session.faults);
     with_relays_close(&session.path.relays);
     with_daemon_stop(&session.daemon);
@@ -148,7 +153,7 @@ int with_run(const struct with_plan *plan, char *const *words)
         return with_command_pass_on(session.command.status);
     else
         command_print_line(stderr,
-                           "sever: the command passed, but a fault had no effect. Check that it "
-                           "connects to these ports over TCP while the fault is active.");
+                           "sever: the command passed, but not every option had an effect, so the "
+                           "exit status is 2.");
     return REPORT_CANNOT_RUN;
 }

@@ -12,8 +12,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     require(with_plan_add_service(&plan, "db=5432", &fuzz_error) == 0);
     for (char *rest = text, *value; (value = strsep(&rest, "\n"));) {
         const char *verb = strsep(&value, " ");
-        if (!value || strcmp(verb, "trace") == 0) /* A trace would open a file. */
-            continue;
+        if (!value || strcmp(verb, "trace") == 0 || strstr(value, "table="))
+            continue; /* These would open a file. */
         if (strcmp(verb, "port") == 0) {
             if (fuzz_is_read(with_plan_add_service(&plan, value, &fuzz_error)))
                 require(plan.services[plan.service_count - 1].upstream_port != 0);

@@ -23,6 +23,9 @@ CASE(faults_act_on_packets)
 CASE(the_command_changes_faults)
 CASE(signals_reach_the_command_once)
 CASE(nothing_is_left_behind)
+CASE(the_clock_is_shifted)
+CASE(a_clock_that_is_not_used_is_no_pass)
+CASE(every_fault_of_severctl_is_an_option)
 CASE(a_fault_ends_by_itself)
 CASE(an_idle_timeout_catches_a_pooled_connection)
 CASE(a_fault_without_effect_is_no_pass)
@@ -45,6 +48,9 @@ int main(void)
         AS_BOTH(the_command_changes_faults),
         AS_BOTH(signals_reach_the_command_once),
         AS_BOTH(nothing_is_left_behind),
+        AS_BOTH(the_clock_is_shifted),
+        cmocka_unit_test(a_clock_that_is_not_used_is_no_pass),
+        cmocka_unit_test(every_fault_of_severctl_is_an_option),
         cmocka_unit_test(a_fault_ends_by_itself),
         cmocka_unit_test(an_idle_timeout_catches_a_pooled_connection),
         cmocka_unit_test(a_fault_without_effect_is_no_pass),

@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import pty
+import re
 import select
 import shutil
 import signal
@@ -80,6 +81,11 @@ def expect_connect_timeout(port, host='127.0.0.1'):
         sys.exit(f'connect() to {host} succeeded during a cut')
 
 
+def await_year(test):
+    while not test(time.gmtime().tm_year):
+        time.sleep(0.01)
+
+
 def call_api(method, path):
     request = urllib.request.Request(
         os.environ['SEVER_URL'] + '/v1/' + path, method=method,
@@ -139,6 +145,59 @@ def the_command_changes_faults():
         f'call_api("DELETE", "partitions"); echo({db})')), 0)
 
 
+def the_clock_is_shifted():
+    ahead = start('--clock 2100-01-01T00:00:00Z,freeze', ['sh', '-c', 'date -u +%FT%T; true'])
+    behind = start('--network routes --clock -48h', ['date', '+now=%s'])
+    fast = start('--clock drift=10x', client(
+        'true, shifted = time.monotonic(), time.time(); time.sleep(0.1)\n'
+        'assert 1 <= time.time() - shifted <= 10 * (time.monotonic() - true) + 0.01'))
+    timed = start('--clock 2100-01-01T00:00:00Z,1s@0s --clock 2090-01-01T00:00:00Z,@1s',
+                  client('await_year(lambda year: year == 2090)'))
+    ended = start('--clock 2100-01-01T00:00:00Z,300ms@0s',
+                  client('await_year(lambda year: year < 2100)'))
+    finish(ahead, 0, '2100-01-01T00:00:00\n', 'took effect: the command was started under')
+    assert abs(int(re.search(r'now=(\d+)', finish(behind, 0))[1]) + 48 * 3600 - time.time()) < 600
+    finish(fast, 0)
+    finish(timed, 0, '@1s took effect')
+    finish(ended, 0)
+
+
+def a_clock_that_is_not_used_is_no_pass():
+    os.environ['SEVER_CLOCK'] = 'library'
+    # Sever inspects the processes once a second, which the command cannot observe.
+    script = client('subprocess.Popen(["/bin/sleep", "600"], env={}); time.sleep(2.5)')
+    missed = start('--clock +1h', script)
+    exempt = start('--clock +1h,except=sleep', script)
+    with tempfile.NamedTemporaryFile() as foreign:
+        foreign.write(b'\x7fELF' + bytes(100))
+        foreign.flush()
+        finish(start('--clock +1h', [foreign.name]), 2, 'different architecture', 'or remove this')
+    finish(start('--clock +1h,@1h', ['true']), 2, 'before the fault began')
+    finish(missed, 2, 'was not fully applied: sleep', 'except=NAME')
+    finish(exempt, 0, 'took effect')
+
+
+def every_fault_of_severctl_is_an_option():
+    """A new command of severctl must become an option, or be listed here."""
+    def listed(pattern, *command):
+        text = subprocess.check_output([*command, '--help'], text=True)
+        return set(re.findall(pattern, text, re.M))
+
+    no_faults = set('status doctor nodes links routes heal partitions faults tables lab adopt '
+                    'release capture watch apply save exec help'.split())
+    # Only the command has links, so --cut and --delay with a target can express these.
+    for_clusters = {'split', 'isolate', 'regions'}
+    settings = {'port', 'network', 'nemesis', 'seed', 'help'}
+    commands = listed(r'^  ([a-z][a-z-]*) ', 'severctl') - no_faults - for_clusters
+    options = listed(r'^  --([a-z-]+) ', 'sever', 'with') - settings
+    assert commands == options and {'cut', 'clock', 'delay'} < options, commands ^ options
+    db = serve()
+    with tempfile.NamedTemporaryFile('w') as table:  # Each value adds the whole jitter.
+        print(8192, 8192, file=table, flush=True)
+        finish(start(f'--port {db} --delay 1ms,jitter=40ms,table={table.name}',
+                     client(f'assert echo({db}) >= 0.08')), 0, 'took effect')
+
+
 def a_fault_ends_by_itself():
     db = serve()
     finish(start(f'--network lab --port {db} --cut 300ms --cut @1h', client(
@@ -184,9 +243,14 @@ def the_random_nemesis_proves_its_faults():
         f'        socket.create_connection(("127.0.0.1", {db}), 0.1)\n'
         '    time.sleep(0.05)')
     busy = start(f'--port {db} --nemesis random --seed 1', knock)
-    idle = start(f'--port {db} --nemesis random --seed 1', ['true'])
+    silent = start(f'--port {db} --nemesis random --seed 1', client(
+        'while not (call_api("GET", "faults")["faults"] or\n'
+        '           call_api("GET", "partitions")["partitions"]): time.sleep(0.05)'))
     finish(busy, 0, 'sever: at ', 'random faults took effect (--seed 1)')
-    finish(idle, 2, 'sever: 0 of ')
+    finish(silent, 2, 'sever: 0 of ', 'Check that the command uses')
+    brief = finish(start(f'--port {db} --nemesis random --seed 3', ['true']), 2)
+    # On a busy machine, even this command can last until the first fault.
+    assert ('sever: at ' in brief) != ('no random fault was injected' in brief), brief
 
 
 def the_command_keeps_its_files_and_status():

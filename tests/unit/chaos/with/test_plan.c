@@ -87,6 +87,20 @@ static void a_fault_has_a_target_values_and_a_time(void **state)
     assert_string_equal(json_text_at(add("reset", "db")->body, "type"), "reset_peer");
 }
 
+static void a_clock_has_a_rule_and_a_time_of_its_own(void **state)
+{
+    (void)state;
+    const struct with_fault *fault = add("clock", "-1h,drift=2x,except=sudo,3s@2s");
+    assert_true(plan.has_clock && fault->for_ns == 3 * NS_PER_S && fault->at_ns == 2 * NS_PER_S);
+    assert_int_equal(fault->clock.offset_ns, -3600 * (int64_t)NS_PER_S);
+    assert_int_equal(fault->clock.drift_ppb, 1000000000);
+    assert_string_equal(fault->except.names[0], "sudo");
+    assert_int_equal(add("clock", "2038-01-19T03:14:07Z,@5s")->clock.date_s, INT32_MAX);
+    add("clock", "freeze,1s@1s");
+    expect_refusal(with_plan_add_fault(&plan, "clock", "+1s,1s@1h", &error),
+                   "overlaps --clock 2038");
+}
+
 static void invalid_faults_are_refused(void **state)
 {
     static const char *const cases[][3] = {{"cut", "", "empty"},
@@ -94,6 +108,10 @@ static void invalid_faults_are_refused(void **state)
                                            {"cut", "cache,1s", "not a service"},
                                            {"cut", "db->port-6379,1s", "not a link"},
                                            {"cut", "@9000h", "at most 8760h"},
+                                           {"clock", "db,+1h", "only the command's clock"},
+                                           {"clock", "@2s", "does not change the clock"},
+                                           {"clock", "drift=1x", "does not change the clock"},
+                                           {"clock", "color=red", "unexpected 'color'"},
                                            {"delay", "1s@2s", "usage: --delay"},
                                            {"delay", "1ms,color=red", "no parameter 'color'"}};
     (void)state;
@@ -119,6 +137,7 @@ int main(void)
         TEST(a_port_has_a_name_and_an_upstream),
         TEST(invalid_ports_are_refused),
         TEST(a_fault_has_a_target_values_and_a_time),
+        TEST(a_clock_has_a_rule_and_a_time_of_its_own),
         TEST(invalid_faults_are_refused),
         TEST(only_the_placeholders_of_services_are_replaced),
     };
