@@ -504,6 +504,8 @@ void shrink_print(const json_t *summary)
                            expectation, number_of(summary, "runs") + repetitions);
         if (*string_of(summary, "obstacle"))
             command_print_line(stdout, "last error: %s", string_of(summary, "obstacle"));
+        if (!json_is_true(json_object_get(summary, "complete")))
+            command_print_line(stdout, "the work was cut short: try again with a longer --time");
         return;
     }
     print_size("before:  ", json_object_get(summary, "before"));
