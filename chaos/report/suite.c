@@ -59,15 +59,20 @@ static size_t count_untested(const struct suite_test *test)
     return count;
 }
 
-/* As in a search, the seeds that tested too little count only if there are no others. */
+/* As in a search, the seeds that tested too little count only if there are no others, and an
+ * undecided seed does not put a failure in doubt. */
 static enum suite_result test_result(const struct suite_test *test)
 {
     enum suite_result worst = test->run_count ? SUITE_PASS : test->result;
-    bool has_others = count_untested(test) < test->run_count;
-    for (size_t i = 0; i < test->run_count; i++)
-        if (!(has_others && is_untested(test, &test->runs[i])) &&
-            suite_run_result(test, &test->runs[i]) > worst)
-            worst = suite_run_result(test, &test->runs[i]);
+    bool has_others = count_untested(test) < test->run_count, shows_defect = false;
+    for (size_t i = 0; i < test->run_count; i++) {
+        enum suite_result result = suite_run_result(test, &test->runs[i]);
+        shows_defect |= result == SUITE_EXPECTED_FAIL;
+        if (result > worst && !(has_others && is_untested(test, &test->runs[i])))
+            worst = result;
+    }
+    if (worst == SUITE_UNKNOWN && shows_defect)
+        return SUITE_EXPECTED_FAIL;
     return worst == SUITE_PASS && test->expected_to_fail ? SUITE_UNEXPECTED_PASS : worst;
 }
 

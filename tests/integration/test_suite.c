@@ -112,6 +112,10 @@ static void one_failing_seed_shows_a_defect(void **state)
                   FAIL,
                   "EXPECTED FAIL\nof 12 seeds had this result\nverdict: pass\n"
                   "UNEXPECTED PASS\ntry more --seeds");
+    expect_script("experiment a.yaml 'expected: fail linearizable'\n"
+                  "sed -i 's/availability at least 10%/linearizable/; s/rate: 40/rate: 2/' a.yaml\n"
+                  "sever test a.yaml --sim --seeds 20",
+                  PASS, ": unknown\nEXPECTED FAIL\nverdict: pass");
 }
 
 static void a_run_that_takes_too_long_cannot_run(void **state)
