@@ -210,16 +210,20 @@ static void inject_on_timer(struct generator *generator)
     if (!owed && lull_play(generator))
         return;
     uint64_t left_ns = generator->end_ns - generator->now_ns;
+    bool has_one_kind = select_size(generator->options->kinds) == 1;
     /* A kind that keeps failing leaves some turns to the others, except in the last third. */
-    bool insists = owed && (left_ns < generator->end_ns / 3 || generator_chance(generator, 80));
+    bool insists = owed && (left_ns < generator->end_ns / 3 || generator_chance(generator, 80) ||
+                            has_one_kind);
     int leader = nemesis_find_leader(generator->nemesis);
     const struct pattern *pattern =
         draw_pattern(generator, insists ? owed : generator->options->kinds, insists);
     generator->needs_proof = insists;
     generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, owed);
-    /* A long fault must not keep the kinds that are still owed from having an effect. */
+    /* A long fault must not keep the kinds that are still owed from having an effect. A
+     * single kind only has to leave time for a second attempt. */
     uint64_t limit_ns = generator->limit_ns;
-    uint64_t share_ns = generator->now_ns + left_ns / (2 * select_size(owed) + 1);
+    size_t reserved = has_one_kind ? 1 : 2;
+    uint64_t share_ns = generator->now_ns + left_ns / (reserved * select_size(owed) + 1);
     generator->limit_ns = share_ns < limit_ns ? share_ns : limit_ns;
     bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !insists &&
                  generator_chance(generator, 90);

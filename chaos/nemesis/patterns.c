@@ -56,9 +56,14 @@ static void cut_off(struct generator *generator, size_t node)
     add_link(generator, draw_partition(generator), victims, generator->all & ~victims, 25);
 }
 
-/* Cuts one link, or leaves one node as a bridge between two groups, or forms a ring. */
+/* Cuts one link, or leaves one node as a bridge between two groups, or forms a ring. That rarely
+ * forces a failover, so a run that has only partitions begins with a complete one instead. */
 static void cut_partly(struct generator *generator, size_t node)
 {
+    if (generator->needs_proof && generator->options->kinds == 1U << NEMESIS_PARTITION) {
+        cut_off(generator, node);
+        return;
+    }
     struct experiment_step step = {.action = EXPERIMENT_CUT, .for_ns = draw_length_ns(generator)};
     size_t count = generator->node_count;
     uint64_t shape = generator_below(generator, 5);

@@ -164,7 +164,7 @@ static void summarize(const struct search *search, enum report_outcome outcome)
     else if (outcome == REPORT_PASS && totals->counts[REPORT_UNKNOWN])
         report->search_result = "none fails, but some did not exercise every expectation";
     totals_append_summary(totals, &report->search_summary);
-    if (outcome == REPORT_PASS && !totals->leader_changes &&
+    if (outcome == REPORT_PASS && !signals_count() && !totals->leader_changes &&
         report->experiment->nemesis.is_random && report->experiment->cluster.leader_line)
         text_append(&report->search_summary, "note:    no fault replaced the leader; raise the "
                                              "nemesis's 'interval' to the length of a failover\n");

@@ -100,6 +100,22 @@ static void every_listed_kind_has_an_effect_before_the_quiet_time(void **state)
     }
 }
 
+static void a_run_of_partitions_begins_with_a_long_and_complete_one(void **state)
+{
+    (void)state;
+    bool takes_half = false;
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        struct played played;
+        play(CLUSTER("3") LIGHT "nemesis: {quiet: 1s, interval: 1s, faults: [partition]}\n", seed,
+             &played);
+        const struct experiment_step *step = played.result.records[0].step;
+        assert_int_equal(step->groups[0].count + step->groups[1].count, 3);
+        takes_half |= step->for_ns == (4 * NS_PER_S - step->at_ns) / 2;
+        forget(&played);
+    }
+    assert_true(takes_half);
+}
+
 static void a_spared_majority_stays_connected_and_a_spared_node_untouched(void **state)
 {
     (void)state;
@@ -215,6 +231,7 @@ int main(void)
         cmocka_unit_test(a_replay_has_the_same_history),
         cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
         cmocka_unit_test(every_listed_kind_has_an_effect_before_the_quiet_time),
+        cmocka_unit_test(a_run_of_partitions_begins_with_a_long_and_complete_one),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
         cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),
         cmocka_unit_test(faults_can_precede_the_first_election),
