@@ -3,6 +3,7 @@
 #include "tests/lib/test.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <net/if.h>
 #include <sys/stat.h>
 
@@ -12,10 +13,12 @@
 #define GIVEN_UP_NS (5 * NS_PER_S) /* a keeper that is stopped, when it is asked for something */
 enum { PROCESSES_MAX = 16 };
 
-/* The lab's processes, and the network namespaces of its nodes. */
+/* The lab's processes and their network namespaces. The namespaces are held open, because the
+ * kernel would give their inode numbers to the labs of other tests. */
 struct traces {
     pid_t pids[PROCESSES_MAX];
     ino_t namespaces[PROCESSES_MAX];
+    int fds[PROCESSES_MAX];
     size_t count;
     pid_t supervisor;
 };
@@ -30,9 +33,12 @@ static ino_t namespace_of(const char *process)
 
 static void note(struct traces *traces, pid_t pid)
 {
-    char text[16];
-    snprintf(text, sizeof(text), "%d", (int)pid);
-    traces->namespaces[traces->count] = namespace_of(text);
+    char path[64];
+    struct stat status;
+    snprintf(path, sizeof(path), "/proc/%d/ns/net", (int)pid);
+    traces->fds[traces->count] = open(path, O_RDONLY | O_CLOEXEC);
+    traces->namespaces[traces->count] =
+        fstat(traces->fds[traces->count], &status) ? 0 : status.st_ino;
     traces->pids[traces->count++] = pid;
 }
 
@@ -73,20 +79,27 @@ static bool none_runs(const struct traces *traces)
     return !runs;
 }
 
-/* Nothing of the lab runs, and no process is in any of its network namespaces. (Whose number is
- * soon another's, such as of a lab of another test: that is waited for.) */
-static bool nothing_left(const struct traces *traces)
+/* Nothing of the lab runs, and no process is in any of its network namespaces. */
+static bool no_process_left(const struct traces *traces)
 {
     DIR *processes = opendir("/proc");
     bool found = !none_runs(traces);
-    char device[IF_NAMESIZE];
     assert_non_null(processes);
     for (struct dirent *entry; (entry = readdir(processes));)
         found |= entry->d_name[0] >= '0' && entry->d_name[0] <= '9' &&
                  has_namespace(traces, namespace_of(entry->d_name));
     closedir(processes);
+    return !found;
+}
+
+static void await_nothing_left(const struct traces *traces)
+{
+    char device[IF_NAMESIZE];
+    net_await(no_process_left(traces));
+    for (size_t i = 0; i < traces->count; i++)
+        close(traces->fds[i]);
     snprintf(device, sizeof(device), "sever%d", (int)traces->supervisor); /* this host's */
-    return !found && if_nametoindex(device) == 0;
+    net_await(if_nametoindex(device) == 0);
 }
 
 static void start_busy_lab(struct fixture *fixture, struct child *server, struct child *client,
@@ -99,7 +112,7 @@ static void start_busy_lab(struct fixture *fixture, struct child *server, struct
     child_write(client, "100000000\n");
     *traces = find_traces(fixture);
     assert_int_equal(traces->count, 4);
-    assert_false(nothing_left(traces));
+    assert_false(no_process_left(traces));
 }
 
 static void severd_killed_leaves_nothing(void **state)
@@ -111,7 +124,7 @@ static void severd_killed_leaves_nothing(void **state)
     assert_int_equal(kill(fixture->severd.pid, SIGKILL), 0);
     assert_int_equal(waitpid(fixture->severd.pid, NULL, 0), fixture->severd.pid);
     fixture->severd.pid = 0;
-    net_await(nothing_left(&traces));
+    await_nothing_left(&traces);
     child_finish(&server, NULL); /* by themselves: they were in the nodes */
     child_kill(&client);
     wire_client_destroy(fixture->severd.client);
@@ -128,7 +141,7 @@ static void severd_ended_leaves_nothing(void **state)
     severd_stop(&fixture->severd);
     fixture->severd.pid = 0;
     assert_true(none_runs(&traces)); /* at once */
-    net_await(nothing_left(&traces));
+    await_nothing_left(&traces);
     child_finish(&server, NULL);
     child_kill(&client);
 }
@@ -138,7 +151,7 @@ static void begin_anew(struct fixture *fixture, struct child *server, struct chi
                        const struct traces *traces)
 {
     must(fixture, "lab down");
-    net_await(nothing_left(traces));
+    await_nothing_left(traces);
     child_finish(server, NULL);
     child_kill(client);
     must(fixture, "lab up 2");
@@ -186,7 +199,7 @@ static void a_killed_node_is_told_and_the_others_go_on(void **state)
     must(fixture, "lab add n2");
     assert_int_equal(ping(fixture, "n1", "n2"), 5);
     must(fixture, "lab down");
-    net_await(nothing_left(&traces));
+    await_nothing_left(&traces);
     text_free(&output);
 }
 
