@@ -123,7 +123,8 @@ int cluster_end_load(struct real_cluster *cluster)
     return cluster->load.status;
 }
 
-uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
+/* The clients are numbered from 1. */
+static uint64_t count_traffic(struct real_cluster *cluster, size_t number)
 {
     static const char *const counters[] = {"units", "held_bytes", "held_connections", "refused"};
     char client[RULESET_NAME_MAX], path[2 * RULESET_NAME_MAX];
@@ -131,7 +132,7 @@ uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
     const char *cause;
     json_int_t sum = 0;
     size_t i;
-    snprintf(client, sizeof(client), "client-%zu", cluster_count_named_clients(cluster));
+    snprintf(client, sizeof(client), "client-%zu", number);
     snprintf(path, sizeof(path), "/v1/links?node=%s", client);
     wire_client_request(cluster->client, "GET", path, NULL, &answer, NULL);
     json_array_foreach(json_object_get(answer, "links"), i, link)
@@ -146,4 +147,18 @@ uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
     }
     json_decref(answer);
     return (uint64_t)sum;
+}
+
+uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
+{
+    return count_traffic(cluster, cluster_count_named_clients(cluster));
+}
+
+uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)
+{
+    uint64_t sum = 0;
+    bool has_command = cluster->experiment->workload.kind == EXPERIMENT_COMMAND;
+    for (size_t i = 1; i + has_command <= cluster_count_named_clients(cluster); i++)
+        sum += count_traffic(cluster, i);
+    return sum;
 }

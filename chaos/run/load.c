@@ -103,10 +103,20 @@ int load_play(struct load *load, struct nemesis *nemesis, struct error *error)
 
 /* ---- clients and probes ---------------------------------------------------------------------- */
 
+/* severd cannot tell probes from Sever's clients, and with `side: node` not always from nodes. */
+static bool probes_need_traffic(const struct experiment *experiment)
+{
+    return experiment->probe_count && (experiment->step_count || experiment->nemesis.is_random) &&
+           !workload_has_clients(&experiment->workload) &&
+           experiment->workload.side != EXPERIMENT_WITH_NODE;
+}
+
 int load_start(struct load *load, const struct workload_setup *setup, uint64_t *start_ns,
                struct error *error)
 {
     int code = 0;
+    if (probes_need_traffic(load->experiment))
+        load->probe_traffic = cluster_count_probe_traffic(load->cluster);
     uint64_t now_ns = monotonic_now_ns();
     for (size_t i = 0; code == 0 && i < load->experiment->probe_count; i++) {
         struct workload_setup probe = *setup;
@@ -175,6 +185,23 @@ static void collect_probe(struct load *load, size_t index, const struct history 
     report_set_run_error(report, &error);
 }
 
+/* A probe of localhost, for example, bypasses every fault. Probes that have failed are exempt,
+ * because they may watch the nodes in another way. */
+static void check_probes_reach_nodes(struct load *load, struct report *report)
+{
+    const struct history *history = &load->probe_history;
+    struct error error = {0};
+    for (size_t i = 0; i < history->count; i++)
+        if (history->operations[i].outcome != HISTORY_OK)
+            return;
+    if (!history->count || cluster_count_probe_traffic(load->cluster) > load->probe_traffic)
+        return;
+    error_set(&error, -EINVAL,
+              "the probes sent nothing to a node, so no fault could affect them: make them "
+              "connect to {address}");
+    report_set_run_error(report, &error);
+}
+
 void load_stop(struct load *load, bool abandon, struct report *report)
 {
     const struct experiment *experiment = load->experiment;
@@ -193,6 +220,8 @@ void load_stop(struct load *load, bool abandon, struct report *report)
         history_free(&own);
     }
     history_sort(&load->probe_history);
+    if (!abandon && probes_need_traffic(experiment))
+        check_probes_reach_nodes(load, report);
     report->history =
         workload_has_clients(&experiment->workload) ? &load->history : &load->probe_history;
     report->probes = experiment->probe_count ? &load->probe_history : NULL;

@@ -16,8 +16,9 @@ struct load {
     bool command_ended;           /* by itself; the nemesis then stops */
     uint64_t started_ns, seen_ns; /* when the command started, and was last seen running */
     const struct nemesis *nemesis;
-    bool faulty;      /* A fault was active at the last tick. */
-    uint64_t traffic; /* of the command, when that last changed */
+    bool faulty;            /* A fault was active at the last tick. */
+    uint64_t traffic;       /* of the command, when that last changed */
+    uint64_t probe_traffic; /* of the probes' clients, before the probes started */
 };
 
 /* Starts the probes and Sever's clients, and sets time 0 of the run. */

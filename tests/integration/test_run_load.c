@@ -119,6 +119,10 @@ static void each_probe_is_checked_by_itself(void **state)
          "most "
          "100%]\n",
          CANNOT_RUN, "the probe typo never succeeded"},
+        {"bypass", SERVICE("duration: 1500ms\n"),
+         "probes: {local: {shell: 'true', timeout: 30s}}\ntimeline: [{at: 0s, kill: db}]\n"
+         "expect: [availability at least 1%]\n",
+         CANNOT_RUN, "the probes sent nothing to a node"},
         {"beside", head,
          "duration: 6s\nprobes:\n  good: {shell: 'true', nodes: n1}\n  bad: {shell: 'echo "
          "ERR', failed: ERR, nodes: [n2]}\nexpect: [availability of probes at least 1%, no node "
