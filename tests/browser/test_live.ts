@@ -181,7 +181,7 @@ test('in a wrapped cluster, a capture has the packet that a dragged-out node los
 test('the page marks the leader, and both leaders of a split brain', async () => {
   const wrap = spawn(program('sever'), ['wrap', join(source, 'examples/split-brain/three.yaml'),
     '--page', String(await freePort()), '--out', join(folder, 'leader'), '--',
-    '--bug', 'no-check-quorum']);
+    '--bug', 'no-check-quorum', '--election-timeout', '1s']); // The first leader must stay.
   await beside(wrap, async (url) => {
     const page = await open(url, {reducedMotion: true});
     const leaders = page.locator('.server.leader');
