@@ -137,20 +137,21 @@ static void commands_speak_of_logs_and_banks(void **state)
     text_free(&event_log);
 }
 
-/* Writes an experiment that isolates the leader of raftkv. */
+/* Writes an experiment that isolates the leader of raftkv. A bank gets more keys, because on a busy
+ * machine nearly all transfers among three accounts conflict. */
 static void write_raftkv(const char *file, const char *kind, const char *expect)
 {
     const char *workload = strstr(head, "workload:");
     struct text text = {0};
     text_append(&text,
                 "%.*s"
-                "workload: {kind: %s, clients: 6, keys: 3, rate: 200, timeout: 2s}\n"
-                "duration: " SPLIT_DURATION "\n"
+                "workload: {kind: %s, clients: 6, keys: %d, rate: 200, timeout: 2s}\n"
+                "duration: 7s\n"
                 "timeline:\n"
-                "  - {at: " SPLIT_BEGINS ", isolate: leader}\n"
-                "  - {at: " SPLIT_HEALED ", heal: all}\n"
-                "expect: [%s, recovers within " SPLIT_RECOVERS "]\n",
-                (int)(workload - head), head, kind, expect);
+                "  - {at: 2s, isolate: leader}\n"
+                "  - {at: 5s, heal: all}\n"
+                "expect: [%s]\n",
+                (int)(workload - head), head, kind, strcmp(kind, "bank") == 0 ? 10 : 3, expect);
     write_experiment(file, text_get(&text), "");
     text_free(&text);
 }
@@ -174,6 +175,22 @@ static void transactions_of_raftkv_have_one_order(void **state)
     expect_finish(&bank, PASS, "PASS     balances add up");
     expect_finish(&forks, PASS, "PASS     transactions fit snapshot-isolation");
     expect_no_process("raftkv-");
+}
+
+/* This uses virtual time. On a busy machine, the transactions of one node can lose every conflict
+ * for seconds. */
+static void each_workload_of_raftkv_recovers(void **state)
+{
+    (void)state;
+    static const char *const kinds[] = {"list-append", "bank", "long-fork", "kv"};
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        char file[256];
+        struct child child;
+        write_raftkv("recovers.yaml", kinds[i], "recovers within 2s");
+        path_of(file, sizeof(file), "recovers.yaml", "");
+        start_program(&child, (const char *[]){sever, "sim", file, NULL});
+        expect_finish(&child, PASS, "PASS     recovers");
+    }
 }
 
 /* Under virtual time: on a busy machine another anomaly may have the shorter circle. */
@@ -277,6 +294,7 @@ int main(void)
         cmocka_unit_test(commands_take_elements_out),
         cmocka_unit_test(who_is_alone_leads),
         cmocka_unit_test(transactions_of_raftkv_have_one_order),
+        cmocka_unit_test(each_workload_of_raftkv_recovers),
         cmocka_unit_test(two_leaders_make_a_long_fork),
         cmocka_unit_test(strings_of_raftkv_are_judged_as_sever_check_does),
     };
