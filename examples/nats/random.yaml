@@ -11,7 +11,7 @@
 #
 # Needs (Debian): nats-server python3
 name: nats, random faults
-seed: 3
+seed: 1
 duration: 35s
 requires: [test -x /usr/bin/python3]
 expected: fail linearizable
