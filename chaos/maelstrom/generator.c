@@ -93,29 +93,33 @@ static bool begin(struct maelstrom_nemesis *self, struct experiment_step *step, 
     return false;
 }
 
-/* This cluster completes each step at once, so the nemesis needs no later turn. */
-static void play(struct maelstrom_nemesis *self, const struct experiment_step *step)
+/* Plays the steps that are due. Returns the time of the nemesis's next turn, or 0. */
+static uint64_t advance(struct maelstrom_nemesis *self)
 {
-    struct maelstrom *test = self->test;
-    struct experiment_step *owned = memory_allocate(sizeof(*owned));
     struct error error;
     uint64_t next_ns;
-    *owned = *step;
-    owned->at_ns = nemesis_timeline_ns(test->nemesis);
-    owned->text = memory_copy_text(self->fault->name);
-    nemesis_add(test->nemesis, owned);
-    test->playing = self;
-    if (nemesis_advance(test->nemesis, &next_ns, &error) < 0)
-        maelstrom_crash(test, MAELSTROM_NO_NODE, "can't inject a fault: %s", error.message);
+    self->test->playing = self;
+    if (nemesis_advance(self->test->nemesis, &next_ns, &error) == 0)
+        return next_ns;
+    maelstrom_crash(self->test, MAELSTROM_NO_NODE, "can't inject a fault: %s", error.message);
+    return 0;
+}
+
+/* Counts the messages that the active rules with this name, or all for NULL, have affected. */
+static size_t count_affected(struct maelstrom *test, const char *name)
+{
+    const struct cluster_rule *rule;
+    size_t affected = 0;
+    for (size_t i = 0, record; (rule = nemesis_rule(test->nemesis, i, &record)); i++)
+        if (!name || strcmp(rule->name, name) == 0)
+            affected += (size_t)sim_rules_count(&test->network, rule);
+    return affected;
 }
 
 void maelstrom_nemesis_count(struct maelstrom_nemesis *self)
 {
-    const struct cluster_rule *rule;
     self->total_ns += self->test->events.now_ns - self->since_ns;
-    for (size_t i = 0, record; (rule = nemesis_rule(self->test->nemesis, i, &record)); i++)
-        if (strcmp(rule->name, self->name) == 0)
-            self->touched += (size_t)sim_rules_count(&self->test->network, rule);
+    self->touched += count_affected(self->test, self->name);
 }
 
 static void toggle(struct maelstrom_nemesis *self)
@@ -141,7 +145,10 @@ static void toggle(struct maelstrom_nemesis *self)
     if (step.action == EXPERIMENT_RESTART)
         text_append(&what, ": %s restarts", self->node);
     if (self->on || begin(self, &step, &what)) {
-        play(self, &step);
+        step.at_ns = nemesis_timeline_ns(self->test->nemesis);
+        step.text = memory_copy_text(self->fault->name);
+        nemesis_add(self->test->nemesis, memory_copy(&step, 1, sizeof(step)));
+        advance(self); /* This cluster completes the step at once, so it needs no later turn. */
         self->on = !self->on;
         self->times += self->on;
         self->since_ns = self->test->events.now_ns;
@@ -177,33 +184,20 @@ static void on_random_step(void *context, const struct nemesis_record *record)
     text_free(&what);
 }
 
-static size_t count_affected(struct maelstrom *test)
-{
-    const struct cluster_rule *rule;
-    size_t affected = 0;
-    for (size_t i = 0, record; (rule = nemesis_rule(test->nemesis, i, &record)); i++)
-        affected += (size_t)sim_rules_count(&test->network, rule);
-    return affected;
-}
-
 /* The counts of the rules that end in this turn disappear from the sum. */
 static void on_random_timer(void *object)
 {
     struct maelstrom_nemesis *self = object;
     struct maelstrom *test = self->test;
     const struct periods *periods = nemesis_periods(test->nemesis);
-    size_t affected = count_affected(test);
-    struct error error;
-    uint64_t next_ns;
+    size_t affected = count_affected(test, NULL);
     if (periods->items[periods->count - 1].faulty)
         self->total_ns += test->events.now_ns - self->since_ns;
     self->since_ns = test->events.now_ns;
-    test->playing = self;
-    if (nemesis_advance(test->nemesis, &next_ns, &error) < 0)
-        maelstrom_crash(test, MAELSTROM_NO_NODE, "can't inject a fault: %s", error.message);
-    else if (next_ns)
+    uint64_t next_ns = advance(self);
+    if (next_ns)
         sim_timer_set(&self->timer, next_ns - 1);
-    self->touched += affected - count_affected(test);
+    self->touched += affected - count_affected(test, NULL);
 }
 
 /* Each fault has its own generator, and all of them feed one nemesis. */

@@ -28,7 +28,7 @@ size_t shape_first_group(const struct shape *shape)
     return shape->inverted ? count - size - (shape->kind == SHAPE_BRIDGE) : size;
 }
 
-static bool cuts_places(const struct shape *shape, size_t from, size_t to)
+bool shape_cuts(const struct shape *shape, size_t from, size_t to)
 {
     size_t count = shape->node_count, group = shape_first_group(shape);
     size_t low = from < to ? from : to, high = from < to ? to : from;
@@ -40,21 +40,12 @@ static bool cuts_places(const struct shape *shape, size_t from, size_t to)
     return low < group && high >= group + (shape->kind == SHAPE_BRIDGE);
 }
 
-size_t shape_cut(const struct shape *shape, bool *cut)
-{
-    size_t count = shape->node_count, links = 0;
-    for (size_t from = 0; from < count; from++)
-        for (size_t to = 0; to < count; to++)
-            links += cut[shape->row[from] * count + shape->row[to]] = cuts_places(shape, from, to);
-    return links;
-}
-
 void shape_add_links(const struct shape *shape, const char (*names)[RULESET_NAME_MAX],
                      struct ruleset_partition *partition)
 {
     for (size_t from = 0; from < shape->node_count; from++)
         for (size_t to = 0; to < shape->node_count; to++)
-            if (cuts_places(shape, from, to))
+            if (shape_cuts(shape, from, to))
                 ruleset_partition_add_link(partition, names[shape->row[from]],
                                            names[shape->row[to]]);
 }

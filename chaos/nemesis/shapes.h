@@ -30,8 +30,8 @@ struct shape {
 size_t shape_min_nodes(enum shape_kind kind);
 /* Sets node_count and draws the row. It leaves the other fields alone. */
 void shape_shuffle(struct shape *shape, size_t node_count, struct random_stream *random);
-/* Fills cut[from * node_count + to] for all pairs of nodes, and returns how many links are cut. */
-size_t shape_cut(const struct shape *shape, bool *cut);
+/* Returns whether the link between the nodes at these two places of the row is cut. */
+bool shape_cuts(const struct shape *shape, size_t from, size_t to);
 /* Returns how many places at the start of the row form the first group. The remaining places form
  * the second group, except that the first of them is the bridge, if there is one. A ring has no
  * groups and returns 0. */

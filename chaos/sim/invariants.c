@@ -27,19 +27,17 @@ void sim_violate(struct sim_invariants *invariants, const char *property, size_t
 #ifdef __GLIBC__
 #include <setjmp.h>
 
-static _Thread_local struct guard {
-    jmp_buf back;
-    char *assertion;
-} * guard;
+static _Thread_local jmp_buf back;
+static _Thread_local char *failure; /* This is NULL outside of sim_guard. */
 
 /* The assert macro calls this function, and this definition replaces the C library's. The servers
  * can therefore use ordinary assertions. NOLINTNEXTLINE */
 void __assert_fail(const char *condition, const char *file, unsigned line, const char *function)
 {
-    if (guard && strstr(file, "examples/")) {
-        snprintf(guard->assertion, SIM_ASSERTION_MAX, "failed the assertion '%s' at %s:%u",
-                 condition, strrchr(file, '/') + 1, line);
-        longjmp(guard->back, 1);
+    if (failure && strstr(file, "examples/")) {
+        snprintf(failure, SIM_ASSERTION_MAX, "failed the assertion '%s' at %s:%u", condition,
+                 strrchr(file, '/') + 1, line);
+        longjmp(back, 1);
     }
     fprintf(stderr, "%s:%u: %s: Assertion `%s' failed.\n", file, line, function, condition);
     abort();
@@ -47,15 +45,13 @@ void __assert_fail(const char *condition, const char *file, unsigned line, const
 
 bool sim_guard(void (*call)(void *argument), void *argument, char assertion[SIM_ASSERTION_MAX])
 {
-    struct guard own;
-    own.assertion = assertion;
-    guard = &own;
-    if (setjmp(own.back)) {
-        guard = NULL;
+    failure = assertion;
+    if (setjmp(back)) {
+        failure = NULL;
         return false;
     }
     call(argument);
-    guard = NULL;
+    failure = NULL;
     return true;
 }
 #else

@@ -328,22 +328,6 @@ static void check_leader(struct raft_monitor *monitor)
 
 /* ---- what the monitor sees ------------------------------------------------------------------- */
 
-static void note_response(struct raft_monitor *monitor, const struct raft_message *message)
-{
-    uint64_t *highest = NULL, value = message->term;
-    if (message->type == RAFT_MESSAGE_PRE_VOTE_REPLY) {
-        highest = &monitor->pre_voted[message->from];
-    } else if (message->type == RAFT_MESSAGE_VOTE_REPLY) {
-        highest = &monitor->voted[message->from];
-    } else if (message->type == RAFT_MESSAGE_APPEND_REPLY && value == monitor->before.term) {
-        monitor->responded_ns[message->from] = monitor->node->now_ns;
-        highest = &monitor->acknowledged[message->from];
-        value = message->index;
-    }
-    if (highest && message->success && value > *highest)
-        *highest = value;
-}
-
 /* `received` is NULL for the steps at the end of a turn. */
 static void check_step(struct raft_monitor *monitor, const struct raft_message *received)
 {
@@ -382,7 +366,18 @@ void raft_monitor_receive(struct raft_monitor *monitor, const struct raft_messag
 {
     if (!monitor->invariants->checking)
         return;
-    note_response(monitor, message);
+    uint64_t *highest = NULL, value = message->term;
+    if (message->type == RAFT_MESSAGE_PRE_VOTE_REPLY) {
+        highest = &monitor->pre_voted[message->from];
+    } else if (message->type == RAFT_MESSAGE_VOTE_REPLY) {
+        highest = &monitor->voted[message->from];
+    } else if (message->type == RAFT_MESSAGE_APPEND_REPLY && value == monitor->before.term) {
+        monitor->responded_ns[message->from] = monitor->node->now_ns;
+        highest = &monitor->acknowledged[message->from];
+        value = message->index;
+    }
+    if (highest && message->success && value > *highest)
+        *highest = value;
     check_step(monitor, message);
 }
 

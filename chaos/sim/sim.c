@@ -96,44 +96,25 @@ static bool says(struct sim_world *world, size_t node, const char *line)
     return result;
 }
 
-static int await(struct sim_world *world, size_t node, const char *line, uint64_t deadline_ns,
-                 struct error *error)
+/* Waits until one of the nodes from `first` to `last` reports the line. */
+static int await(struct sim_world *world, size_t first, size_t last, const char *line,
+                 uint64_t deadline_ns, struct error *error)
 {
-    const char *name = world->experiment->cluster.nodes[node];
-    while (!says(world, node, line)) {
-        int code = refuse_exits(world, error);
-        if (code == 0 && sim_now(world) >= deadline_ns)
-            code = error_set(error, -ETIMEDOUT, "%s is not ready", name);
-        if (code == 0)
+    const struct experiment_cluster *cluster = &world->experiment->cluster;
+    int code = 0;
+    while (code == 0) {
+        for (size_t i = first; i <= last; i++)
+            if (says(world, i, line))
+                return 0;
+        code = refuse_exits(world, error);
+        if (code == 0 && sim_now(world) < deadline_ns)
             code = sim_play(world, sim_now(world) + READY_PAUSE_NS, NULL, error);
-        if (code < 0)
-            return code;
+        else if (code == 0 && line && line == cluster->leader_line)
+            code = error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s", line);
+        else if (code == 0)
+            code = error_set(error, -ETIMEDOUT, "%s is not ready", cluster->nodes[first]);
     }
-    return 0;
-}
-
-static bool somebody_leads(struct sim_world *world)
-{
-    const char *line = world->experiment->cluster.leader_line;
-    for (size_t i = 0; line && i < world->node_count; i++)
-        if (says(world, i, line))
-            return true;
-    return !line;
-}
-
-static int await_leader(struct sim_world *world, uint64_t deadline_ns, struct error *error)
-{
-    while (!somebody_leads(world)) {
-        int code = refuse_exits(world, error);
-        if (code == 0 && sim_now(world) >= deadline_ns)
-            code = error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s",
-                             world->experiment->cluster.leader_line);
-        if (code == 0)
-            code = sim_play(world, sim_now(world) + READY_PAUSE_NS, NULL, error);
-        if (code < 0)
-            return code;
-    }
-    return 0;
+    return code;
 }
 
 /* first: who is started before all others; else those. */
@@ -147,25 +128,26 @@ static int start_some(struct sim_world *world, bool first, uint64_t deadline_ns,
             continue;
         code = sim_node_start(&world->nodes[i], error);
         if (code == 0 && (first || cluster->one_by_one))
-            code = await(world, i, NULL, deadline_ns, error);
+            code = await(world, i, i, NULL, deadline_ns, error);
     }
     return code;
 }
 
 static int bring_up(struct sim_world *world, struct error *error)
 {
-    uint64_t deadline_ns = sim_now(world) + world->experiment->cluster.ready_within_ns;
+    const struct experiment_cluster *cluster = &world->experiment->cluster;
+    uint64_t deadline_ns = sim_now(world) + cluster->ready_within_ns;
     int code = start_some(world, true, deadline_ns, error);
     if (code == 0)
         code = start_some(world, false, deadline_ns, error);
     if (code == 0)
         sim_observer_start(world);
-    if (world->experiment->cluster.simulates_startup)
+    if (cluster->simulates_startup)
         return code;
     for (size_t i = 0; i < world->node_count && code == 0; i++)
-        code = await(world, i, "ready:1", deadline_ns, error);
-    if (code == 0)
-        code = await_leader(world, deadline_ns, error);
+        code = await(world, i, i, "ready:1", deadline_ns, error);
+    if (code == 0 && cluster->leader_line)
+        code = await(world, 0, world->node_count - 1, cluster->leader_line, deadline_ns, error);
     return code;
 }
 

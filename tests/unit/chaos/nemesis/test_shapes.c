@@ -16,6 +16,16 @@ static struct shape draw(enum shape_kind kind, size_t count, uint64_t seed)
     return shape;
 }
 
+/* Fills cut[from * node_count + to] for all pairs of nodes, and returns how many links are cut. */
+static size_t shape_cut(const struct shape *shape, bool *cut)
+{
+    size_t count = shape->node_count, links = 0;
+    for (size_t from = 0; from < count; from++)
+        for (size_t to = 0; to < count; to++)
+            links += cut[shape->row[from] * count + shape->row[to]] = shape_cuts(shape, from, to);
+    return links;
+}
+
 /* Returns the set of nodes that this node can send to, as a bit mask. */
 static uint64_t reached_by(const bool *cut, size_t count, size_t node)
 {
