@@ -14,6 +14,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <linux/if_ether.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netlink.h>
@@ -23,6 +24,7 @@
 
 enum { DESTINATION_PRIORITY = -100, SOURCE_PRIORITY = 100, DESTINATION_PORT_OFFSET = 2 };
 enum { LOW_PRIORITY_METRIC = 1024 };
+enum { EGRESS_HOOK = 1 }; /* Older kernel headers lack NF_NETDEV_EGRESS. */
 
 struct host {
     uint8_t bytes[16];
@@ -113,6 +115,33 @@ int with_nat_install(const struct address *own, const struct with_nat_rule *rule
     kernel_file_write("/proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal", "1");
     return is_ipv4 ? kernel_file_write("/proc/sys/net/ipv4/conf/eth0/route_localnet", "1")
                    : accept_ipv6_loopback();
+}
+
+static void drop_group_frames(struct nft *nft, uint32_t key, const void *value, uint32_t size)
+{
+    static const uint8_t group_bit = 1;
+    nft_add_rule(nft, "groups");
+    nft_load_meta(nft, key);
+    nft_if_equal(nft, value, size);
+    nft_load_frame(nft, 0, sizeof(group_bit));
+    nft_keep_bits(nft, &group_bit, sizeof(group_bit));
+    nft_if_equal(nft, &group_bit, sizeof(group_bit));
+    nft_verdict(nft, NF_DROP);
+}
+
+/* At the device, the sender gets no error and its own namespace still receives a copy. ARP and
+ * neighbour discovery pass. Linux has this hook since 5.16. */
+int with_nat_keep_groups_inside(void)
+{
+    const uint16_t ipv4 = htons(ETH_P_IP);
+    const uint8_t udp = IPPROTO_UDP;
+    struct nft nft = {.table = "sever-groups", .family = NFPROTO_NETDEV};
+    nft_add_lasting_table(&nft);
+    nft_add_chain(&nft, "groups", EGRESS_HOOK, "eth0", 0);
+    drop_group_frames(&nft, NFT_META_PROTOCOL, &ipv4, sizeof(ipv4));
+    drop_group_frames(&nft, NFT_META_L4PROTO, &udp, sizeof(udp));
+    int code = commit(&nft);
+    return code == -EOPNOTSUPP ? 0 : code;
 }
 
 int with_nat_silence_node(void)

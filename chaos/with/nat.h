@@ -21,5 +21,7 @@ struct with_nat_rule {
 int with_nat_install(const struct address *own, const struct with_nat_rule *rules, size_t count);
 /* Drops the IPv6 multicast reports that a new node sends. A fault would count them as traffic. */
 int with_nat_silence_node(void);
+/* Keeps the command's multicast and broadcast packets inside its node, for the same reason. */
+int with_nat_keep_groups_inside(void);
 
 #endif

@@ -227,6 +227,7 @@ static int prepare_app(struct builder *builder)
     exempt_network(builder, loopbacks[0], 1);
     exempt_network(builder, node->addresses[0], SUBNET_BYTES);
     add_rule(builder, IPPROTO_TCP, make_address("0.0.0.0", 0), outside);
+    code = with_nat_keep_groups_inside();
     for (size_t i = 0; code == 0 && i < node->address_count; i++) {
         struct address own = make_address(node->addresses[i], 0);
         code = with_nat_install(&own, builder->rules, builder->rule_count);

@@ -232,6 +232,14 @@ def a_fault_without_effect_is_no_pass():
     finish(idle, 2, '--delay 1ms took effect', '--loss cache,100% had no effect: affected 0',
            '--cut cache had no effect: no traffic', 'the command passed, but')
     finish(late, 2, 'before the fault began')
+    announcer = start(f'--port {db} --delay 1ms', client(
+        'udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)\n'
+        'udp.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)\n'
+        'udp.sendto(b"mdns", ("224.0.0.251", 5353))\n'
+        'udp.sendto(b"hello", ("255.255.255.255", 5353))\n'
+        'socket.socket(socket.AF_INET6, socket.SOCK_DGRAM).sendto(\n'
+        '    b"mdns", ("ff02::fb", 5353, 0, socket.if_nametoindex("eth0")))'))
+    finish(announcer, 2, '--delay 1ms had no effect')
 
 
 def the_random_nemesis_proves_its_faults():
