@@ -38,7 +38,7 @@ sizes() { LC_ALL=C awk -f tests/lint/sizes.awk tests/lint/exceptions.txt "${sour
 messages() {
     git ls-files 'chaos/*.c' 'ctl/*.c' 'proxy/*.c' | xargs python3 tests/lint/messages.py chaos/doc/TROUBLESHOOTING.md
 }
-packages=$(pkg-config --cflags cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap 2>/dev/null)
+packages=$(pkg-config --cflags cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap fuse3 2>/dev/null)
 # How far the analyzer follows each function: ten times less than by default takes a fifth of the time,
 # and finds 37 of 38 defects that it found of 90 planted ones.
 nodes='--extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes=20000'

@@ -1,0 +1,260 @@
+/* The contents of files: a page cache above the medium. */
+#include "chaos/disk/internal.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "proxy/base/array.h"
+
+struct disk_page {
+    uint64_t offset;
+    /* Each bit stands for a sector that must be written back. After a failed fsync there is none,
+     * so the page stays readable but never reaches the medium, as on Linux. */
+    unsigned dirty;
+    char bytes[DISK_PAGE];
+};
+
+/* Reads the medium as if it had zeros from `limit` on. */
+static int load(const struct disk *disk, const struct disk_file *file, char *bytes, size_t length,
+                uint64_t offset, uint64_t limit)
+{
+    size_t stored = offset < limit ? MINIMUM(length, limit - offset) : 0;
+    memset(bytes + stored, 0, length - stored);
+    if (stored && disk->medium)
+        return disk->medium->read(file->number, bytes, stored, offset);
+    if (stored)
+        memcpy(bytes, file->memory + offset, stored);
+    return 0;
+}
+
+static int store_size(const struct disk *disk, struct disk_file *file, uint64_t size)
+{
+    if (size != file->durable_size && disk->medium) {
+        int code = disk->medium->resize(file->number, size);
+        if (code)
+            return code;
+    } else if (size > file->durable_size) {
+        file->memory = memory_resize(file->memory, array_capacity_for(size), 1);
+        memset(file->memory + file->durable_size, 0, size - file->durable_size);
+    }
+    file->durable_size = file->valid_size = size;
+    return 0;
+}
+
+/* Writes a part of a page to the medium, up to the end of the file. */
+static int store(const struct disk *disk, struct disk_file *file, const struct disk_page *page,
+                 size_t start, size_t length)
+{
+    uint64_t offset = page->offset + start, end = MINIMUM(offset + length, file->size);
+    uint64_t size = end > file->durable_size ? end : file->durable_size;
+    int code = disk->medium
+                   ? disk->medium->write(file->number, page->bytes + start, end - offset, offset)
+                   : store_size(disk, file, size);
+    if (!disk->medium)
+        memcpy(file->memory + offset, page->bytes + start, end - offset);
+    if (!code)
+        file->durable_size = file->valid_size = size;
+    return code;
+}
+
+static struct disk_page *find_page(const struct disk_file *file, uint64_t offset)
+{
+    int64_t position = hash_table_get(&file->page_index, (int64_t)(offset / DISK_PAGE), -1);
+    return position < 0 ? NULL : file->pages[position];
+}
+
+static void add_page(struct disk_file *file, struct disk_page *page)
+{
+    size_t count = file->page_index.count;
+    hash_table_at(&file->page_index, (int64_t)(page->offset / DISK_PAGE), (int64_t)count);
+    ARRAY_APPEND(file->pages, count, page);
+}
+
+/* Drops the pages from `offset` on, and optionally the dirty ones before it. */
+static void drop_pages(struct disk *disk, struct disk_file *file, uint64_t offset, bool dirty)
+{
+    struct disk_page **pages = file->pages;
+    size_t count = file->page_index.count;
+    file->pages = NULL;
+    hash_table_free(&file->page_index);
+    for (size_t i = 0; i < count; i++) {
+        if (pages[i]->offset < offset && !(dirty && pages[i]->dirty)) {
+            add_page(file, pages[i]);
+        } else {
+            free(pages[i]);
+            disk->cached_bytes -= DISK_PAGE;
+        }
+    }
+    free(pages);
+}
+
+void disk_adopt(struct disk_file *file, uint64_t size)
+{
+    file->size = file->durable_size = file->valid_size = file->reserved_size = size;
+}
+
+void disk_revert_contents(struct disk *disk, struct disk_file *file)
+{
+    drop_pages(disk, file, 0, true);
+    disk_adopt(file, file->durable_size);
+}
+
+int disk_write_back(struct disk *disk, struct disk_file *file)
+{
+    int code = store_size(disk, file, file->valid_size);
+    for (size_t i = 0; !code && i < file->page_index.count; i++)
+        if (file->pages[i]->dirty)
+            code = store(disk, file, file->pages[i], 0, DISK_PAGE);
+    if (!code && !(code = store_size(disk, file, file->size)))
+        drop_pages(disk, file, UINT64_MAX, true);
+    return code;
+}
+
+/* Under memory pressure, Linux also evicts the pages that a failed fsync has left behind. */
+static int write_all_back(struct disk *disk, bool evict)
+{
+    int code = 0;
+    for (size_t i = 0; !code && i < disk->file_count; i++)
+        if (disk->files[i] && !(code = disk_write_back(disk, disk->files[i])) && evict)
+            drop_pages(disk, disk->files[i], 0, true);
+    return code;
+}
+
+int64_t disk_read(struct disk *disk, const struct disk_file *file, void *bytes, size_t length,
+                  uint64_t offset)
+{
+    length = offset < file->size ? MINIMUM(length, file->size - offset) : 0;
+    int code = length ? load(disk, file, bytes, length, offset, file->valid_size) : 0;
+    for (size_t done = 0, part; done < length; done += part) {
+        size_t start = (offset + done) % DISK_PAGE;
+        const struct disk_page *page = find_page(file, offset + done);
+        part = MINIMUM(length - done, DISK_PAGE - start);
+        if (page)
+            memcpy((char *)bytes + done, page->bytes + start, part);
+    }
+    return code ? code : (int64_t)length;
+}
+
+static int write_page(struct disk *disk, struct disk_file *file, const char *bytes, size_t length,
+                      uint64_t offset)
+{
+    size_t start = offset % DISK_PAGE;
+    struct disk_page *page = find_page(file, offset);
+    if (!page) {
+        page = memory_allocate(sizeof(*page));
+        page->offset = offset - start;
+        page->dirty = 0;
+        uint64_t needed = length < DISK_PAGE ? file->valid_size : 0;
+        int code = load(disk, file, page->bytes, DISK_PAGE, page->offset, needed);
+        if (code) {
+            free(page);
+            return code;
+        }
+        add_page(file, page);
+        disk->cached_bytes += DISK_PAGE;
+    }
+    if (bytes)
+        memcpy(page->bytes + start, bytes, length);
+    else
+        memset(page->bytes + start, 0, length);
+    page->dirty |= (2U << (start + length - 1) / DISK_SECTOR) - (1U << start / DISK_SECTOR);
+    if (offset + length > file->size)
+        file->size = offset + length;
+    if (disk->cached_bytes <= disk->options.memory_bytes)
+        return 0;
+    disk->counters.written_back_bytes += disk->cached_bytes;
+    return write_all_back(disk, true);
+}
+
+int disk_write(struct disk *disk, struct disk_file *file, const void *bytes, size_t length,
+               uint64_t offset)
+{
+    int code = disk_affects(disk, DISK_WRITE_ERROR, file)
+                   ? -EIO
+                   : disk_reserve(disk, file, offset + length);
+    for (size_t done = 0, part; !code && done < length; done += part) {
+        part = MINIMUM(length - done, DISK_PAGE - (offset + done) % DISK_PAGE);
+        code =
+            write_page(disk, file, bytes ? (const char *)bytes + done : NULL, part, offset + done);
+        disk->counters.written_bytes += part;
+    }
+    return code;
+}
+
+int disk_reserve(struct disk *disk, struct disk_file *file, uint64_t size)
+{
+    if (size <= file->reserved_size)
+        return 0;
+    if (disk_affects(disk, DISK_FULL, file))
+        return -ENOSPC;
+    file->reserved_size = size;
+    return 0;
+}
+
+void disk_resize(struct disk *disk, struct disk_file *file, uint64_t size)
+{
+    if (size < file->size) {
+        drop_pages(disk, file, size, false);
+        struct disk_page *page = find_page(file, size);
+        if (page)
+            memset(page->bytes + size % DISK_PAGE, 0, DISK_PAGE - size % DISK_PAGE);
+        file->valid_size = MINIMUM(file->valid_size, size);
+    }
+    if (size < file->size || size > file->reserved_size)
+        file->reserved_size = size;
+    file->size = size;
+}
+
+int disk_sync(struct disk *disk, struct disk_file *file)
+{
+    if (file && disk_affects(disk, DISK_FSYNC_ERROR, file)) {
+        for (size_t i = 0; i < file->page_index.count; i++)
+            file->pages[i]->dirty = 0;
+        return -EIO;
+    }
+    disk->counters.syncs++;
+    int code = file ? disk_write_back(disk, file) : write_all_back(disk, false);
+    if (!code)
+        disk_commit_names(disk, disk->options.strict_names ? file : NULL);
+    return code;
+}
+
+int64_t disk_tear(struct disk *disk, struct disk_file *file, uint64_t seed)
+{
+    if (!file->page_index.count)
+        return 0;
+    /* ext4 extends a file only over data that it has written, so an append survives as a prefix. */
+    uint64_t old_end = file->valid_size, survivors = 0;
+    uint64_t end = old_end + random_below(random_mix(seed), file->size - old_end + DISK_SECTOR);
+    end -= end % DISK_SECTOR;
+    int code = store_size(disk, file, old_end);
+    for (size_t i = 0; !code && i < file->page_index.count; i++) {
+        const struct disk_page *page = file->pages[i];
+        for (size_t start = 0; !code && start < DISK_PAGE; start += DISK_SECTOR) {
+            uint64_t offset = page->offset + start;
+            bool lucky = random_draw(seed, offset, 0) & 1;
+            if (MINIMUM(offset + DISK_SECTOR, file->size) > old_end)
+                lucky = offset < end && (lucky || !disk->options.strict_names);
+            if (lucky && offset < file->size && page->dirty >> start / DISK_SECTOR & 1) {
+                code = store(disk, file, page, start, DISK_SECTOR);
+                survivors++;
+            }
+        }
+    }
+    return code ? code : (int64_t)survivors;
+}
+
+int64_t disk_count_unsynced(struct disk *disk, struct disk_file *file)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < file->page_index.count; i++) {
+        const struct disk_page *page = file->pages[i];
+        char stored[DISK_PAGE];
+        int code = load(disk, file, stored, DISK_PAGE, page->offset, file->durable_size);
+        if (code)
+            return code;
+        for (size_t k = 0; k < DISK_PAGE && page->offset + k < file->size; k++)
+            count += page->offset + k >= file->durable_size || stored[k] != page->bytes[k];
+    }
+    return count;
+}

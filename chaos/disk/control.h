@@ -1,0 +1,34 @@
+/* The control protocol of the FUSE server, sever-disk.
+ *
+ *     sever-disk ext4|posix MEMORY_BYTES
+ *
+ * The server's working directory is the one that the mount covers, and its contents count as
+ * durable. Descriptor 0 is the mounted /dev/fuse, and descriptor 1 is a SOCK_SEQPACKET socket. The
+ * server answers each request on it with one response, and sends a first response by itself when it
+ * has read the directory. After a power loss it leaves what survived in the directory, responds,
+ * and exits. At the end of its input, on SIGTERM, or when the file system is unmounted, it leaves
+ * everything there and exits. It exits with status 1 and a message if it fails. */
+#ifndef SEVER_CHAOS_DISK_CONTROL_H
+#define SEVER_CHAOS_DISK_CONTROL_H
+
+#include "chaos/disk/model.h"
+
+/* This ioctl, _IO('S', 0x59), syncs the whole file system. It works on any file or directory. */
+enum { DISK_IOCTL_SYNC = 0x5359 };
+
+struct disk_request {
+    enum {
+        DISK_INJECT, /* Applies `fault` with disk_inject. */
+        DISK_COUNT,  /* Only returns effect.counters, as every response does. */
+        /* Carries out all delayed operations at once. A killed process cannot exit before that. */
+        DISK_HURRY,
+    } command;
+    struct disk_fault fault;
+};
+
+struct disk_response {
+    int code; /* 0 or -errno */
+    struct disk_effect effect;
+};
+
+#endif

@@ -1,0 +1,123 @@
+/* Parses, checks and prints the description of a disk fault. */
+#include "chaos/disk/fault.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "proxy/base/monotonic.h"
+#include "proxy/base/units.h"
+
+static const char *const names[DISK_FAULT_KINDS] = {
+    "none",        "slow-read",   "slow-write", "slow-fsync", "full",
+    "write-error", "fsync-error", "corrupt",    "truncate",   "power-off"};
+
+const char *disk_fault_name(enum disk_fault_kind kind)
+{
+    return names[kind];
+}
+
+bool disk_fault_lasts(enum disk_fault_kind kind)
+{
+    return kind < DISK_CORRUPT;
+}
+
+bool disk_fault_is_slow(enum disk_fault_kind kind)
+{
+    return kind >= DISK_SLOW_READ && kind <= DISK_SLOW_FSYNC;
+}
+
+bool disk_fault_damages(enum disk_fault_kind kind)
+{
+    return kind == DISK_CORRUPT || kind == DISK_TRUNCATE;
+}
+
+bool disk_fault_matches(const struct disk_fault *fault, const char *path)
+{
+    const char *slash = strchr(fault->path, '/') ? NULL : strrchr(path, '/');
+    return !fault->path[0] || fnmatch(fault->path, slash ? slash + 1 : path, 0) == 0;
+}
+
+static int set_kind(struct disk_fault *fault, const char *value, struct error *error)
+{
+    for (fault->kind = 0; fault->kind < DISK_FAULT_KINDS; fault->kind++)
+        if (strcmp(value, names[fault->kind]) == 0)
+            return 0;
+    fault->kind = DISK_HEALTHY;
+    return error_set(error, -EINVAL,
+                     "unknown disk fault '%.60s': write one of slow-read, slow-write, slow-fsync, "
+                     "full, write-error, fsync-error, corrupt, truncate, none",
+                     value);
+}
+
+static int set_path(struct disk_fault *fault, const char *value, struct error *error)
+{
+    size_t length = strlen(value);
+    bool is_plain = length > 0 && length < sizeof(fault->path) && value[0] != '/';
+    for (size_t i = 0; is_plain && i < length; i++)
+        is_plain = value[i] >= ' ' && value[i] <= '~' && !strchr("\"\\{", value[i]);
+    if (!is_plain)
+        return error_set(error, -EINVAL,
+                         "the path must be relative to the node's directory, and have 1 to %d "
+                         "ASCII characters other than \", \\ and {: write a pattern such as *.wal",
+                         DISK_PATTERN_MAX - 1);
+    memcpy(fault->path, value, length + 1);
+    return 0;
+}
+
+int disk_fault_set(struct disk_fault *fault, const char *key, const char *value,
+                   struct error *error)
+{
+    if (strcmp(key, "fault") == 0)
+        return set_kind(fault, value, error);
+    if (strcmp(key, "path") == 0)
+        return set_path(fault, value, error);
+    if (strcmp(key, "delay") == 0)
+        return units_parse_duration(value, &fault->delay_ns, error);
+    if (strcmp(key, "seed") == 0)
+        return units_parse_unsigned(value, key, &fault->seed, error);
+    if (strcmp(key, "bytes") == 0) {
+        int code = units_parse_size(value, &fault->bytes, error);
+        return code || fault->bytes ? code : error_set(error, -EINVAL, "bytes must be at least 1");
+    }
+    if (strcmp(key, "torn") != 0)
+        return error_set(error, -EINVAL,
+                         "unknown key '%.60s': write one of path, delay, bytes, seed, torn", key);
+    fault->torn = strcmp(value, "true") == 0;
+    return fault->torn || strcmp(value, "false") == 0
+               ? 0
+               : error_set(error, -EINVAL, "torn must be true or false");
+}
+
+int disk_fault_check(const struct disk_fault *fault, struct error *error)
+{
+    bool is_slow = disk_fault_is_slow(fault->kind), damages = disk_fault_damages(fault->kind);
+    const char *name = names[fault->kind];
+    const char *extra = fault->delay_ns && !is_slow                     ? "delay"
+                        : fault->bytes && !damages                      ? "bytes"
+                        : fault->torn && fault->kind != DISK_POWER_OFF  ? "torn"
+                        : fault->seed && disk_fault_lasts(fault->kind)  ? "seed"
+                        : fault->path[0] && fault->kind == DISK_HEALTHY ? "path"
+                                                                        : NULL;
+    if (extra)
+        return error_set(error, -EINVAL, "'%s' does not take '%s': remove it", name, extra);
+    if (is_slow && (!fault->delay_ns || fault->delay_ns > 3600 * NS_PER_S))
+        return error_set(error, -EINVAL, "'%s' needs a delay of up to 1h, such as 500ms", name);
+    return 0;
+}
+
+void disk_fault_format(const struct disk_fault *fault, struct text *out)
+{
+    char delay[UNITS_TEXT_MAX];
+    if (fault->delay_ns)
+        text_append(out, ", delay: %s", units_format_duration(fault->delay_ns, delay));
+    if (fault->bytes)
+        text_append(out, ", bytes: %" PRIu64, fault->bytes);
+    if (fault->torn)
+        text_append(out, ", torn: true");
+    if (fault->seed)
+        text_append(out, ", seed: %" PRIu64, fault->seed);
+    if (fault->path[0])
+        text_append(out, ", path: \"%s\"", fault->path);
+}

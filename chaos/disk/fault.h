@@ -1,0 +1,63 @@
+/* The description of a disk fault, with its parser and its printer. Experiments, severctl, the
+ * file system and the simulator all use it. It contains no pointers, so it can be sent as it is. */
+#ifndef SEVER_CHAOS_DISK_FAULT_H
+#define SEVER_CHAOS_DISK_FAULT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proxy/base/error.h"
+#include "proxy/base/text.h"
+
+enum { DISK_PATTERN_MAX = 128, DISK_MEMORY_DEFAULT = 64 << 20 };
+
+enum disk_fault_kind {
+    DISK_HEALTHY, /* This ends the active fault. Its name is "none". */
+    /* These faults last until another one replaces them. A disk has one of them at a time. */
+    DISK_SLOW_READ,
+    DISK_SLOW_WRITE,
+    DISK_SLOW_FSYNC,
+    DISK_FULL,        /* Whatever needs more space fails with ENOSPC. */
+    DISK_WRITE_ERROR, /* EIO */
+    DISK_FSYNC_ERROR, /* EIO */
+    /* These happen once, while the node is down, and leave the active fault as it is. */
+    DISK_CORRUPT,  /* inverts `bytes` bytes of one file, at an offset that the seed chooses */
+    DISK_TRUNCATE, /* removes the last `bytes` bytes of one file */
+    DISK_POWER_OFF,
+    DISK_FAULT_KINDS
+};
+
+struct disk_fault {
+    enum disk_fault_kind kind;
+    char path[DISK_PATTERN_MAX]; /* The fault is limited to these files, unless this is "". */
+    uint64_t delay_ns;           /* of each slow operation */
+    uint64_t bytes;              /* to corrupt or truncate; 0 lets the seed choose */
+    uint64_t seed;               /* chooses the torn sectors, and the file and bytes to damage */
+    bool torn;                   /* Some sectors of unsynced writes survive the power loss. */
+};
+
+struct disk_options {
+    bool strict_names;     /* A name is durable only after an fsync of its directory. */
+    uint64_t memory_bytes; /* Unsynced data beyond this bound is written back. */
+};
+
+/* Returns a name such as "slow-fsync". */
+const char *disk_fault_name(enum disk_fault_kind kind);
+/* Returns true for the kinds that last, and for DISK_HEALTHY. */
+bool disk_fault_lasts(enum disk_fault_kind kind);
+bool disk_fault_is_slow(enum disk_fault_kind kind);
+/* Returns true for a corruption and a truncation. */
+bool disk_fault_damages(enum disk_fault_kind kind);
+/* Returns whether the fault applies to a path, which is relative to the disk's root. A pattern
+ * without a slash is compared with the file's name, and any other one with the whole path. */
+bool disk_fault_matches(const struct disk_fault *fault, const char *path);
+
+/* Sets one of the keys fault, path, delay, bytes, seed and torn. Returns 0 or -EINVAL. */
+int disk_fault_set(struct disk_fault *fault, const char *key, const char *value,
+                   struct error *error);
+/* Fails with -EINVAL if the kind lacks a key that it needs, or has one that it doesn't take. */
+int disk_fault_check(const struct disk_fault *fault, struct error *error);
+/* Appends the keys that are set, except for the kind, as in `, delay: 2s, path: "*.wal"`. */
+void disk_fault_format(const struct disk_fault *fault, struct text *out);
+
+#endif

@@ -1,0 +1,220 @@
+/* Keeps the durable contents in the working directory, in a subdirectory with one file for each
+ * inode. Hard links carry files in and out, so nothing is copied and sparse files stay sparse. */
+#include "chaos/disk/fuse/server.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proxy/base/array.h"
+
+#define STORE ".sever-disk"
+enum { OPEN_MAX = 256 };
+
+static struct {
+    uint64_t number; /* 0 if the slot is unused */
+    int fd;
+} open_files[OPEN_MAX];
+static char **imported; /* These paths are in the order of their import. */
+static size_t imported_count;
+static struct hash_table numbers; /* It maps the host's inode numbers to the disk's. */
+
+/* The result is valid until the next call. */
+static const char *stored_path(uint64_t number)
+{
+    static char path[sizeof(STORE) + TEXT_DECIMAL_MAX];
+    snprintf(path, sizeof(path), STORE "/%" PRIu64, number);
+    return path;
+}
+
+static int report(const char *action, const char *path)
+{
+    int code = errno;
+    fprintf(stderr, "sever-disk: cannot %s %s: %s\n", action, path, strerror(code));
+    return -code;
+}
+
+static void close_slot(size_t slot)
+{
+    if (open_files[slot].number)
+        close(open_files[slot].fd);
+    open_files[slot].number = 0;
+}
+
+static int open_stored(uint64_t number)
+{
+    size_t slot = number % OPEN_MAX;
+    if (open_files[slot].number != number) {
+        close_slot(slot);
+        open_files[slot].fd = open(stored_path(number), O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+        open_files[slot].number = open_files[slot].fd < 0 ? 0 : number;
+    }
+    return open_files[slot].fd;
+}
+
+static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t offset)
+{
+    int fd = open_stored(number);
+    errno = fd < 0 ? errno : EIO; /* A short read means that somebody else has changed the file. */
+    bool done = fd >= 0 && pread(fd, bytes, length, (off_t)offset) == (ssize_t)length;
+    return done ? 0 : report("read", stored_path(number));
+}
+
+static int write_stored(uint64_t number, const void *bytes, size_t length, uint64_t offset)
+{
+    int fd = open_stored(number);
+    errno = fd < 0 ? errno : ENOSPC;
+    bool done = fd >= 0 && pwrite(fd, bytes, length, (off_t)offset) == (ssize_t)length;
+    return done ? 0 : report("write", stored_path(number));
+}
+
+static int resize_stored(uint64_t number, uint64_t size)
+{
+    int fd = open_stored(number);
+    return fd >= 0 && !ftruncate(fd, (off_t)size) ? 0 : report("resize", stored_path(number));
+}
+
+static void remove_stored(uint64_t number)
+{
+    if (open_files[number % OPEN_MAX].number == number)
+        close_slot(number % OPEN_MAX);
+    unlink(stored_path(number));
+}
+
+static const struct disk_medium medium = {read_stored, write_stored, resize_stored, remove_stored};
+
+static int import_file(struct disk *disk, struct disk_file *file, const char *path);
+
+static int import_name(struct disk *disk, struct disk_file *directory, const char *parent,
+                       const char *name)
+{
+    struct text path = {0};
+    struct stat status;
+    struct disk_file *file;
+    text_append(&path, "%s/%s", parent, name);
+    ARRAY_APPEND(imported, imported_count, path.data);
+    if (lstat(path.data, &status))
+        return report("read", path.data);
+    int64_t *number = hash_table_at(&numbers, (int64_t)status.st_ino, 0);
+    if (*number && !S_ISDIR(status.st_mode))
+        return disk_link(disk, directory, name, disk->files[*number]);
+    int code = disk_make(disk, directory, name, status.st_mode, &file);
+    if (code)
+        return code;
+    *number = (int64_t)file->number;
+    return import_file(disk, file, path.data);
+}
+
+static int import_file(struct disk *disk, struct disk_file *file, const char *path)
+{
+    struct stat status;
+    char target[PATH_MAX] = "";
+    if (lstat(path, &status) ||
+        (S_ISLNK(status.st_mode) && readlink(path, target, sizeof(target) - 1) < 0))
+        return report("read", path);
+    file->mode = status.st_mode;
+    file->uid = status.st_uid;
+    file->gid = status.st_gid;
+    file->device = (uint32_t)status.st_rdev;
+    file->accessed_ns = server_nanoseconds(status.st_atim);
+    file->modified_ns = server_nanoseconds(status.st_mtim);
+    file->changed_ns = server_nanoseconds(status.st_ctim);
+    file->target = target[0] ? memory_copy_text(target) : NULL;
+    disk_adopt(file, S_ISREG(file->mode) ? (uint64_t)status.st_size : 0);
+    /* An ordinary user needs these permissions here, whatever the mount shows. */
+    if (!file->target && access(path, R_OK | W_OK))
+        chmod(path, file->mode | (S_ISDIR(file->mode) ? 0700 : 0600));
+    if (!S_ISDIR(file->mode))
+        return S_ISREG(file->mode) && link(path, stored_path(file->number)) ? report("link", path)
+                                                                            : 0;
+
+    struct dirent **entries; /* They are sorted so that a seed always chooses the same file. */
+    int count = scandir(path, &entries, NULL, alphasort), code = 0;
+    if (count < 0)
+        return report("read", path);
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
+        if (!code && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
+            (file != disk->root || strcmp(name, STORE) != 0))
+            code = import_name(disk, file, path, name);
+        free(entries[i]);
+    }
+    free(entries);
+    return code;
+}
+
+struct disk *host_import(const struct disk_options *options)
+{
+    if (mkdir(STORE, 0700)) {
+        if (report("create", STORE) == -EEXIST)
+            fputs("Another run uses this directory, or one was killed while it did. If none is "
+                  "running, remove " STORE ".\n",
+                  stderr);
+        return NULL;
+    }
+    struct disk *disk = disk_create(options, &medium);
+    int code = import_file(disk, disk->root, ".");
+    hash_table_free(&numbers);
+    if (code || disk_sync(disk, NULL)) {
+        disk_free(disk);
+        rmdir(STORE);
+        return NULL;
+    }
+    disk->counters = (struct disk_counters){0};
+    return disk;
+}
+
+/* Creates a file that is not a directory. All of its names are links to the stored one. */
+static bool export_leaf(const struct disk_file *file, const char *path)
+{
+    const char *stored = stored_path(file->number);
+    if ((file->target ? symlink(file->target, stored) : mknod(stored, file->mode, file->device)) &&
+        errno != EEXIST)
+        return false;
+    unlink(path);
+    return !link(stored, path);
+}
+
+static int export_file(const struct disk_file *file, const char *path)
+{
+    if (S_ISDIR(file->mode) ? mkdir(path, 0700) && errno != EEXIST : !export_leaf(file, path))
+        return report("create", path);
+    int code = 0;
+    for (size_t i = 0; i < file->entry_count; i++) {
+        if (!file->entries[i].file)
+            continue;
+        struct text child = {0};
+        text_append(&child, "%s/%s", path, file->entries[i].name);
+        int result = export_file(file->entries[i].file, child.data);
+        code = code ? code : result;
+        text_free(&child);
+    }
+    /* An ordinary user cannot give files away, and then keeps them without set-ID bits. */
+    struct stat status = server_status(file);
+    mode_t allowed = lchown(path, file->uid, file->gid) ? 01777 : 07777;
+    if (!file->target)
+        chmod(path, file->mode & allowed);
+    utimensat(AT_FDCWD, path, (struct timespec[]){status.st_atim, status.st_mtim},
+              AT_SYMLINK_NOFOLLOW);
+    return code;
+}
+
+int host_export(struct disk *disk)
+{
+    /* Files that others have added to the directory in the meantime stay. */
+    while (imported_count) {
+        remove(imported[--imported_count]);
+        free(imported[imported_count]);
+    }
+    free(imported);
+    int code = export_file(disk->root, ".");
+    if (code)
+        disk->medium = NULL; /* The stored files may be the only copies, so they stay. */
+    disk_free(disk);
+    rmdir(STORE);
+    return code;
+}

@@ -1,0 +1,155 @@
+/* The event loop of sever-disk. A slow operation waits in a queue before libfuse sees it, so the
+ * server goes on answering others, and a power loss in the meantime finds it undone. */
+#include "chaos/disk/fuse/server.h"
+
+#include <errno.h>
+#include <linux/fuse.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/units.h"
+
+enum { DEVICE = 0, CONTROL = 1 };
+
+static struct disk *disk;
+static struct fuse_session *session;
+static struct delayed {
+    struct fuse_buf request;
+    uint64_t due_ns;
+} * queue; /* All have the same delay, so the first is due first. */
+static size_t queue_count;
+
+static void serve_delayed(uint64_t until_ns)
+{
+    while (queue_count && queue[0].due_ns <= until_ns) {
+        fuse_session_process_buf(session, &queue[0].request);
+        free(queue[0].request.mem);
+        memmove(queue, queue + 1, --queue_count * sizeof(*queue));
+    }
+}
+
+static bool is_slow(const struct fuse_in_header *header)
+{
+    uint32_t code = header->opcode;
+    bool syncs =
+        code == FUSE_FSYNC || code == FUSE_FSYNCDIR ||
+        (code == FUSE_IOCTL &&
+         ((const struct fuse_ioctl_in *)(const void *)(header + 1))->cmd == DISK_IOCTL_SYNC);
+    enum disk_fault_kind kind = syncs               ? DISK_SLOW_FSYNC
+                                : code == FUSE_READ ? DISK_SLOW_READ
+                                                    : DISK_SLOW_WRITE;
+    return (syncs || code == FUSE_READ || code == FUSE_WRITE) &&
+           disk_affects(disk, kind, disk->files[header->nodeid]);
+}
+
+/* Returns false when the file system has been unmounted. */
+static bool serve_kernel(void)
+{
+    static union {
+        struct fuse_in_header header;
+        char bytes[SERVER_WRITE_MAX + FUSE_MIN_READ_BUFFER];
+    } buffer;
+    ssize_t size = read(DEVICE, &buffer, sizeof(buffer));
+    if (size <= 0)
+        return size && (errno == EAGAIN || errno == ENOENT || errno == EINTR);
+    struct fuse_buf request = {.mem = &buffer, .size = (size_t)size};
+    if (is_slow(&buffer.header)) {
+        request.mem = memory_copy(&buffer, request.size, 1);
+        ARRAY_APPEND(queue, queue_count,
+                     (struct delayed){request, monotonic_now_ns() + disk->fault.delay_ns});
+    } else if (buffer.header.opcode != FUSE_INTERRUPT) { /* Signals do not interrupt disk I/O. */
+        fuse_session_process_buf(session, &request);
+    }
+    return true;
+}
+
+static void respond(const struct disk_response *response)
+{
+    send(CONTROL, response, sizeof(*response), MSG_NOSIGNAL);
+}
+
+static void obey(const struct disk_request *request)
+{
+    struct disk_response response = {.effect.counters = disk->counters};
+    if (request->command != DISK_COUNT)
+        serve_delayed(UINT64_MAX);
+    if (request->command == DISK_INJECT)
+        response.code = disk_inject(disk, &request->fault, &response.effect);
+    /* Damage changes a size. Only attributes are invalidated, because the kernel might wait for
+     * this very thread while it invalidates pages. It drops them when the file is opened. */
+    for (size_t i = 0; response.effect.file_count && i < disk->file_count; i++)
+        if (disk->files[i] && disk->files[i]->holds)
+            fuse_lowlevel_notify_inval_inode(session, i, -1, 0);
+    respond(&response);
+}
+
+/* Returns true if a power loss has ended the service, and then fills *response. */
+static bool serve(int signals, struct disk_response *response)
+{
+    struct pollfd polls[] = {{DEVICE, POLLIN, 0}, {CONTROL, POLLIN, 0}, {signals, POLLIN, 0}};
+    for (;;) {
+        uint64_t now_ns = queue_count ? monotonic_now_ns() : 0;
+        serve_delayed(now_ns);
+        uint64_t wait_ns = queue_count ? queue[0].due_ns - now_ns : NS_PER_S;
+        struct timespec timeout = {(time_t)(wait_ns / NS_PER_S), (long)(wait_ns % NS_PER_S)};
+        if (ppoll(polls, 3, queue_count ? &timeout : NULL, NULL) <= 0)
+            continue;
+        struct disk_request request;
+        if (polls[2].revents || (polls[0].revents && !serve_kernel()))
+            return false;
+        if (!polls[1].revents)
+            continue;
+        if (recv(CONTROL, &request, sizeof(request), 0) != sizeof(request))
+            return false;
+        if (request.command == DISK_INJECT && request.fault.kind == DISK_POWER_OFF) {
+            response->code = disk_inject(disk, &request.fault, &response->effect);
+            return true;
+        }
+        obey(&request);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    struct disk_options options = {.strict_names = argc == 3 && !strcmp(argv[1], "posix")};
+    if (argc != 3 || (!options.strict_names && strcmp(argv[1], "ext4") != 0) ||
+        units_parse_size(argv[2], &options.memory_bytes, NULL)) {
+        fputs("sever-disk is the file system behind disk faults. Only sever starts it.\n", stderr);
+        return 2;
+    }
+    /* The terminal's signals reach sever too, which stops the nodes before it stops their disks. */
+    sigset_t signals;
+    sigfillset(&signals);
+    sigprocmask(SIG_SETMASK, &signals, NULL);
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGTERM);
+    if (!(disk = host_import(&options)))
+        return 1;
+    struct fuse_args arguments = FUSE_ARGS_INIT(1, argv);
+    session = memory_must(
+        fuse_session_new(&arguments, &server_operations, sizeof(server_operations), disk));
+    fuse_opt_free_args(&arguments);
+    struct disk_response response = {0};
+    bool mounted = !fcntl(DEVICE, F_SETFL, O_NONBLOCK) && !fuse_session_mount(session, "/dev/fd/0");
+    if (mounted)
+        respond(&response);
+    bool lost_power = mounted && serve(signalfd(-1, &signals, 0), &response);
+    fuse_session_destroy(session); /* This fails the requests that still wait. */
+    if (!lost_power)
+        response.code = disk_sync(disk, NULL);
+    int code = host_export(disk);
+    response.code = response.code ? response.code : code;
+    if (lost_power)
+        respond(&response);
+    while (queue_count)
+        free(queue[--queue_count].request.mem);
+    free(queue);
+    return !mounted || response.code;
+}

@@ -1,0 +1,341 @@
+/* Translates the kernel's requests into calls of the model.
+ *
+ * The kernel does whatever has no handler here. It checks permissions, keeps locks, turns O_DSYNC
+ * and msync into fsync requests, and drops a file's cached pages whenever the file is opened. */
+#include "chaos/disk/fuse/server.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proxy/base/monotonic.h"
+
+#define CACHE_SECONDS 1e6 /* Every change comes through the kernel, or is announced to it. */
+#define SIZE_LIMIT ((off_t)1 << 40)
+
+static struct disk *disk_of(fuse_req_t request)
+{
+    return fuse_req_userdata(request);
+}
+
+static struct disk_file *file_of(fuse_req_t request, fuse_ino_t number)
+{
+    return disk_of(request)->files[number];
+}
+
+static struct timespec to_timespec(int64_t ns)
+{
+    int64_t second = NS_PER_S, rest = (ns % second + second) % second;
+    return (struct timespec){(ns - rest) / second, rest};
+}
+
+int64_t server_nanoseconds(struct timespec moment)
+{
+    int64_t limit = INT64_MAX / (int64_t)NS_PER_S - 1, seconds = moment.tv_sec;
+    seconds = seconds > limit ? limit : seconds < -limit ? -limit : seconds;
+    return seconds * (int64_t)NS_PER_S + moment.tv_nsec;
+}
+
+struct stat server_status(const struct disk_file *file)
+{
+    nlink_t links = file->links + (file->links && S_ISDIR(file->mode));
+    for (size_t i = 0; i < file->entry_count; i++)
+        links += file->entries[i].file && S_ISDIR(file->entries[i].file->mode);
+    return (struct stat){.st_ino = file->number,
+                         .st_mode = file->mode,
+                         .st_nlink = links,
+                         .st_uid = file->uid,
+                         .st_gid = file->gid,
+                         .st_rdev = file->device,
+                         .st_size = (off_t)(file->target ? strlen(file->target) : file->size),
+                         .st_blksize = DISK_PAGE,
+                         .st_blocks = (blkcnt_t)(file->reserved_size + 511) / 512,
+                         .st_atim = to_timespec(file->accessed_ns),
+                         .st_mtim = to_timespec(file->modified_ns),
+                         .st_ctim = to_timespec(file->changed_ns)};
+}
+
+static void mark_modified(struct disk_file *file)
+{
+    file->modified_ns = file->changed_ns = wall_now_ns();
+}
+
+static void mark_changed(struct disk_file *file)
+{
+    if (file)
+        file->changed_ns = wall_now_ns();
+}
+
+/* The kernel holds the file until it sends `forget`. It also caches that a name is missing. */
+static void reply_entry(fuse_req_t request, int code, struct disk_file *file)
+{
+    struct fuse_entry_param entry = {.attr_timeout = CACHE_SECONDS, .entry_timeout = CACHE_SECONDS};
+    if (code) {
+        fuse_reply_err(request, -code);
+        return;
+    }
+    if (file) {
+        entry.ino = file->number;
+        entry.attr = server_status(file);
+        file->holds++;
+    }
+    fuse_reply_entry(request, &entry);
+}
+
+static void on_init(void *disk, struct fuse_conn_info *connection)
+{
+    (void)disk;
+    /* With asynchronous direct I/O, the kernel would send no fsync for O_DSYNC. */
+    connection->want &= ~(unsigned)(FUSE_CAP_ASYNC_DIO | FUSE_CAP_ATOMIC_O_TRUNC |
+                                    FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_HANDLE_KILLPRIV);
+    connection->max_write = SERVER_WRITE_MAX;
+    connection->max_background = 1024; /* Delayed readahead must not block that of other files. */
+}
+
+static void on_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
+{
+    reply_entry(request, strlen(name) > NAME_MAX ? -ENAMETOOLONG : 0,
+                disk_lookup(file_of(request, parent), name));
+}
+
+static void on_forget(fuse_req_t request, fuse_ino_t number, uint64_t count)
+{
+    disk_release(disk_of(request), file_of(request, number), count);
+    fuse_reply_none(request);
+}
+
+static void on_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
+{
+    (void)info;
+    struct stat status = server_status(file_of(request, number));
+    fuse_reply_attr(request, &status, CACHE_SECONDS);
+}
+
+static void on_setattr(fuse_req_t request, fuse_ino_t number, struct stat *wanted, int which,
+                       struct fuse_file_info *info)
+{
+    struct disk_file *file = file_of(request, number);
+    if (which & FUSE_SET_ATTR_SIZE && wanted->st_size > SIZE_LIMIT) {
+        fuse_reply_err(request, EFBIG);
+        return;
+    }
+    if (which & FUSE_SET_ATTR_SIZE) {
+        disk_resize(disk_of(request), file, (uint64_t)wanted->st_size);
+        mark_modified(file);
+    }
+    if (which & FUSE_SET_ATTR_MODE)
+        file->mode = (file->mode & S_IFMT) | (wanted->st_mode & 07777);
+    if (which & FUSE_SET_ATTR_UID)
+        file->uid = wanted->st_uid;
+    if (which & FUSE_SET_ATTR_GID)
+        file->gid = wanted->st_gid;
+    if (which & FUSE_SET_ATTR_ATIME)
+        file->accessed_ns = server_nanoseconds(wanted->st_atim);
+    if (which & FUSE_SET_ATTR_MTIME)
+        file->modified_ns = server_nanoseconds(wanted->st_mtim);
+    mark_changed(file);
+    on_getattr(request, number, info);
+}
+
+static void make(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode, dev_t device,
+                 const char *target)
+{
+    struct disk_file *directory = file_of(request, parent), *file = NULL;
+    int code = disk_make(disk_of(request), directory, name, mode, &file);
+    if (!code) {
+        file->uid = fuse_req_ctx(request)->uid;
+        file->gid = directory->mode & S_ISGID ? directory->gid : fuse_req_ctx(request)->gid;
+        file->mode |= S_ISDIR(mode) ? directory->mode & S_ISGID : 0;
+        file->device = (uint32_t)device;
+        file->target = target ? memory_copy_text(target) : NULL;
+        mark_modified(directory);
+        file->accessed_ns = file->modified_ns = file->changed_ns = directory->changed_ns;
+    }
+    reply_entry(request, code, file);
+}
+
+static void on_mknod(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode,
+                     dev_t device)
+{
+    make(request, parent, name, mode, device, NULL);
+}
+
+static void on_mkdir(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode)
+{
+    make(request, parent, name, S_IFDIR | mode, 0, NULL);
+}
+
+static void on_symlink(fuse_req_t request, const char *target, fuse_ino_t parent, const char *name)
+{
+    make(request, parent, name, S_IFLNK | 0777, 0, target);
+}
+
+static void on_readlink(fuse_req_t request, fuse_ino_t number)
+{
+    fuse_reply_readlink(request, file_of(request, number)->target);
+}
+
+static void on_link(fuse_req_t request, fuse_ino_t number, fuse_ino_t parent, const char *name)
+{
+    struct disk_file *file = file_of(request, number), *directory = file_of(request, parent);
+    mark_modified(directory);
+    mark_changed(file);
+    reply_entry(request, disk_link(disk_of(request), directory, name, file), file);
+}
+
+static void on_unlink(fuse_req_t request, fuse_ino_t parent, const char *name)
+{
+    struct disk_file *directory = file_of(request, parent), *file = disk_lookup(directory, name);
+    int code = disk_unlink(disk_of(request), directory, name);
+    if (!code) {
+        mark_modified(directory);
+        mark_changed(file); /* The kernel still holds it. */
+    }
+    fuse_reply_err(request, -code);
+}
+
+static void on_rename(fuse_req_t request, fuse_ino_t old_parent, const char *old_name,
+                      fuse_ino_t new_parent, const char *new_name, unsigned flags)
+{
+    struct disk_file *from = file_of(request, old_parent), *to = file_of(request, new_parent);
+    struct disk_file *other = disk_lookup(to, new_name);
+    int code = flags & RENAME_WHITEOUT ? -EINVAL
+                                       : disk_rename(disk_of(request), from, old_name, to, new_name,
+                                                     flags & RENAME_EXCHANGE);
+    if (!code) {
+        mark_modified(from);
+        mark_modified(to);
+        mark_changed(disk_lookup(to, new_name));
+        mark_changed(other);
+    }
+    fuse_reply_err(request, -code);
+}
+
+static void on_read(fuse_req_t request, fuse_ino_t number, size_t length, off_t offset,
+                    struct fuse_file_info *info)
+{
+    (void)info;
+    char *bytes = memory_allocate(length);
+    int64_t count =
+        disk_read(disk_of(request), file_of(request, number), bytes, length, (uint64_t)offset);
+    if (count < 0)
+        fuse_reply_err(request, (int)-count);
+    else
+        fuse_reply_buf(request, bytes, (size_t)count);
+    free(bytes);
+}
+
+static void on_write(fuse_req_t request, fuse_ino_t number, const char *bytes, size_t length,
+                     off_t offset, struct fuse_file_info *info)
+{
+    (void)info;
+    struct disk_file *file = file_of(request, number);
+    int code = offset > SIZE_LIMIT - (off_t)length
+                   ? -EFBIG
+                   : disk_write(disk_of(request), file, bytes, length, (uint64_t)offset);
+    if (code) {
+        fuse_reply_err(request, -code);
+        return;
+    }
+    mark_modified(file);
+    fuse_reply_write(request, length);
+}
+
+static void on_fallocate(fuse_req_t request, fuse_ino_t number, int mode, off_t start, off_t length,
+                         struct fuse_file_info *info)
+{
+    (void)info;
+    struct disk *disk = disk_of(request);
+    struct disk_file *file = file_of(request, number);
+    uint64_t offset = (uint64_t)start, end = offset + (uint64_t)length;
+    int code = 0, zeroing = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
+    if (mode & ~(FALLOC_FL_KEEP_SIZE | zeroing))
+        code = -EOPNOTSUPP;
+    else if (!(mode & FALLOC_FL_PUNCH_HOLE))
+        code = end > SIZE_LIMIT ? -EFBIG : disk_reserve(disk, file, end);
+    if (!code && mode & zeroing && offset < file->size)
+        code = disk_write(disk, file, NULL, (end < file->size ? end : file->size) - offset, offset);
+    if (!code && !(mode & FALLOC_FL_KEEP_SIZE) && end > file->size)
+        disk_resize(disk, file, end);
+    if (!code)
+        mark_modified(file);
+    fuse_reply_err(request, -code);
+}
+
+static void on_fsync(fuse_req_t request, fuse_ino_t number, int data_only,
+                     struct fuse_file_info *info)
+{
+    (void)data_only, (void)info;
+    fuse_reply_err(request, -disk_sync(disk_of(request), file_of(request, number)));
+}
+
+static void on_ioctl(fuse_req_t request, fuse_ino_t number, unsigned command, void *argument,
+                     struct fuse_file_info *info, unsigned flags, const void *input,
+                     size_t input_size, size_t output_size)
+{
+    (void)number, (void)argument, (void)info, (void)flags;
+    (void)input, (void)input_size, (void)output_size;
+    int code = command == DISK_IOCTL_SYNC ? disk_sync(disk_of(request), NULL) : -ENOTTY;
+    if (code)
+        fuse_reply_err(request, -code);
+    else
+        fuse_reply_ioctl(request, 0, NULL, 0);
+}
+
+static void on_readdir(fuse_req_t request, fuse_ino_t number, size_t room, off_t offset,
+                       struct fuse_file_info *info)
+{
+    (void)info;
+    struct disk_file *directory = file_of(request, number);
+    struct disk_file *parent = file_of(request, directory->parent);
+    const struct disk_entry dots[] = {
+        {.name = (char[]){"."}, .file = directory},
+        {.name = (char[]){".."}, .file = parent ? parent : directory}};
+    char *bytes = memory_allocate(room);
+    size_t used = 0;
+    for (size_t i = (size_t)offset; i < directory->entry_count + 2; i++) {
+        const struct disk_entry *entry = i < 2 ? &dots[i] : &directory->entries[i - 2];
+        if (!entry->file)
+            continue;
+        struct stat status = {.st_ino = entry->file->number, .st_mode = entry->file->mode};
+        size_t size = fuse_add_direntry(request, bytes + used, room - used, entry->name, &status,
+                                        (off_t)i + 1);
+        if (size > room - used)
+            break;
+        used += size;
+    }
+    fuse_reply_buf(request, bytes, used);
+    free(bytes);
+}
+
+static void on_statfs(fuse_req_t request, fuse_ino_t number)
+{
+    struct statvfs status = {0};
+    statvfs(".", &status);
+    if (disk_affects(disk_of(request), DISK_FULL, file_of(request, number)))
+        status.f_bfree = status.f_bavail = 0;
+    fuse_reply_statfs(request, &status);
+}
+
+const struct fuse_lowlevel_ops server_operations = {.init = on_init,
+                                                    .lookup = on_lookup,
+                                                    .forget = on_forget,
+                                                    .getattr = on_getattr,
+                                                    .setattr = on_setattr,
+                                                    .mknod = on_mknod,
+                                                    .mkdir = on_mkdir,
+                                                    .symlink = on_symlink,
+                                                    .readlink = on_readlink,
+                                                    .link = on_link,
+                                                    .unlink = on_unlink,
+                                                    .rmdir = on_unlink,
+                                                    .rename = on_rename,
+                                                    .read = on_read,
+                                                    .write = on_write,
+                                                    .fallocate = on_fallocate,
+                                                    .fsync = on_fsync,
+                                                    .fsyncdir = on_fsync,
+                                                    .ioctl = on_ioctl,
+                                                    .readdir = on_readdir,
+                                                    .statfs = on_statfs};

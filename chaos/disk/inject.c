@@ -1,0 +1,175 @@
+/* Applies faults to the model, and describes their effects. */
+#include "chaos/disk/internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static bool selects(const struct disk *disk, const struct disk_fault *fault,
+                    const struct disk_file *file)
+{
+    char path[DISK_PATH_MAX];
+    return !fault->path[0] || disk_fault_matches(fault, disk_path(disk, file, path));
+}
+
+bool disk_affects(struct disk *disk, enum disk_fault_kind kind, const struct disk_file *file)
+{
+    bool affects = disk->fault.kind == kind && selects(disk, &disk->fault, file);
+    disk->counters.affected += affects;
+    return affects;
+}
+
+static void add_loss(const struct disk *disk, const struct disk_file *file, uint64_t bytes,
+                     struct disk_effect *effect)
+{
+    struct disk_loss loss = {.bytes = bytes};
+    char path[DISK_PATH_MAX];
+    snprintf(loss.path, sizeof(loss.path), "%s", disk_path(disk, file, path));
+    effect->bytes += bytes;
+    effect->file_count++;
+    for (size_t i = 0; i < DISK_LOSSES_MAX; i++) {
+        struct disk_loss smaller = effect->files[i];
+        if (smaller.bytes < loss.bytes) {
+            effect->files[i] = loss;
+            loss = smaller;
+        }
+    }
+}
+
+static int lose_contents(struct disk *disk, struct disk_file *file, const struct disk_fault *fault,
+                         struct disk_effect *effect)
+{
+    if (!selects(disk, fault, file))
+        return disk_write_back(disk, file);
+    int64_t lost = file->links ? (int64_t)file->size : 0, torn = 0;
+    if (file->durable_links && fault->torn)
+        torn = disk_tear(disk, file, random_key_fold(fault->seed, file->number));
+    if (file->durable_links)
+        lost = torn < 0 ? torn : disk_count_unsynced(disk, file);
+    if (lost > 0)
+        add_loss(disk, file, (uint64_t)lost, effect);
+    effect->torn_sectors += (uint64_t)torn;
+    return lost < 0 ? (int)lost : 0;
+}
+
+static int power_off(struct disk *disk, const struct disk_fault *fault, struct disk_effect *effect)
+{
+    if (fault->path[0])
+        disk_commit_names(disk, NULL);
+    disk_mark_survivors(disk);
+    int code = 0;
+    for (size_t i = 0; i < disk->file_count; i++) {
+        if (disk->files[i] && !code)
+            code = lose_contents(disk, disk->files[i], fault, effect);
+        if (disk->files[i])
+            disk_revert_contents(disk, disk->files[i]);
+    }
+    effect->names = disk_revert_names(disk);
+    disk->counters = (struct disk_counters){.affected = disk->counters.affected};
+    return code;
+}
+
+/* Estimates where the data ends, because damage to the zeros of a preallocated log tests little. */
+static uint64_t used_size(struct disk *disk, const struct disk_file *file)
+{
+    for (uint64_t size = file->size;; size /= 2) {
+        char sample[DISK_SECTOR];
+        int64_t count = disk_read(disk, file, sample, sizeof(sample), size / 2);
+        while (count > 0 && !sample[count - 1])
+            count--;
+        if (count || size <= DISK_SECTOR)
+            return size;
+    }
+}
+
+static int invert(struct disk *disk, struct disk_file *file, uint64_t offset, uint64_t end)
+{
+    int code = 0;
+    for (char bytes[DISK_PAGE]; !code && offset < end; offset += sizeof(bytes)) {
+        int64_t count = disk_read(disk, file, bytes, MINIMUM(sizeof(bytes), end - offset), offset);
+        for (int64_t i = 0; i < count; i++)
+            bytes[i] = (char)~bytes[i];
+        code = count < 0 ? (int)count : disk_write(disk, file, bytes, (size_t)count, offset);
+    }
+    return code;
+}
+
+static int damage(struct disk *disk, const struct disk_fault *fault, struct disk_effect *effect)
+{
+    struct random_stream random = {.key = random_mix(fault->seed)};
+    struct disk_file *file = NULL;
+    for (size_t i = 0, candidates = 0; i < disk->file_count; i++) {
+        struct disk_file *other = disk->files[i];
+        if (other && other->links && other->size && selects(disk, fault, other) &&
+            !random_below(random_next(&random), ++candidates))
+            file = other;
+    }
+    if (!file)
+        return 0;
+    uint64_t used = used_size(disk, file), offset = random_below(random_next(&random), used);
+    uint64_t bytes = MINIMUM(fault->bytes, file->size);
+    int code = 0;
+    if (fault->kind == DISK_TRUNCATE) {
+        bytes = bytes ? bytes : file->size - offset;
+        offset = file->size - bytes;
+        disk_resize(disk, file, offset);
+    } else {
+        bytes = bytes ? bytes : 1 + random_below(random_next(&random), MINIMUM(used, 16));
+        offset = MINIMUM(offset, file->size - bytes);
+        enum disk_fault_kind active = disk->fault.kind;
+        disk->fault.kind = DISK_HEALTHY; /* This write is not the program's. */
+        code = invert(disk, file, offset, offset + bytes);
+        disk->fault.kind = active;
+        disk->counters = effect->counters;
+    }
+    add_loss(disk, file, bytes, effect);
+    effect->files[0].offset = offset;
+    return code ? code : disk_write_back(disk, file);
+}
+
+int disk_inject(struct disk *disk, const struct disk_fault *fault, struct disk_effect *effect)
+{
+    *effect = (struct disk_effect){.counters = disk->counters};
+    if (!disk_fault_lasts(fault->kind))
+        return (fault->kind == DISK_POWER_OFF ? power_off : damage)(disk, fault, effect);
+    disk->fault = *fault;
+    disk->counters.affected = 0;
+    return 0;
+}
+
+static void append_count(struct text *out, const char *before, uint64_t count, const char *noun)
+{
+    text_append(out, "%s%" PRIu64 " %s%s", before, count, noun, count == 1 ? "" : "s");
+}
+
+void disk_effect_format(const struct disk_effect *effect, enum disk_fault_kind kind,
+                        struct text *out)
+{
+    const char *before = kind == DISK_CORRUPT ? "had " : "lost ";
+    uint64_t rest = effect->bytes;
+    for (size_t i = 0; i < MINIMUM(effect->file_count, DISK_LOSSES_MAX); i++) {
+        append_count(out, before, effect->files[i].bytes, "byte");
+        text_append(out, " of %s", effect->files[i].path);
+        rest -= effect->files[i].bytes;
+        before = i + 2 == effect->file_count || i + 1 == DISK_LOSSES_MAX ? " and " : ", ";
+    }
+    if (rest) {
+        append_count(out, before, rest, "byte");
+        append_count(out, " of ", effect->file_count - DISK_LOSSES_MAX, "other file");
+    }
+    if (kind != DISK_POWER_OFF && effect->file_count)
+        text_append(out, "%s offset %" PRIu64, kind == DISK_CORRUPT ? " inverted at" : " from",
+                    effect->files[0].offset);
+    else if (kind != DISK_POWER_OFF)
+        text_append(out, "has no matching file that contains data");
+    else if (!effect->file_count)
+        append_count(out, "lost no data after writing ", effect->counters.written_bytes, "byte");
+    if (effect->names)
+        append_count(out, "; the power loss undid ", effect->names, "name change");
+    if (effect->torn_sectors) {
+        append_count(out, "; ", effect->torn_sectors, "unsynced sector");
+        text_append(out, " survived");
+    }
+    if (kind == DISK_POWER_OFF && effect->counters.written_back_bytes)
+        append_count(out, "; the memory bound had forced the write-back of ",
+                     effect->counters.written_back_bytes, "byte");
+}

@@ -1,0 +1,261 @@
+/* The tree of names, and the lifetime of files. */
+#include "chaos/disk/internal.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "proxy/base/array.h"
+
+static struct disk_file *create_file(struct disk *disk, uint32_t mode)
+{
+    struct disk_file *file = memory_allocate(sizeof(*file));
+    *file = (struct disk_file){.mode = mode, .number = disk->file_count};
+    ARRAY_APPEND(disk->files, disk->file_count, file);
+    return file;
+}
+
+static void free_file(struct disk *disk, struct disk_file *file)
+{
+    disk_revert_contents(disk, file);
+    for (size_t i = 0; i < file->entry_count; i++)
+        free(file->entries[i].name);
+    if (disk->medium)
+        disk->medium->remove(file->number);
+    disk->files[file->number] = NULL;
+    free(file->entries);
+    free(file->target);
+    free(file->name);
+    free(file->memory);
+    free(file);
+}
+
+struct disk *disk_create(const struct disk_options *options, const struct disk_medium *medium)
+{
+    struct disk *disk = memory_allocate(sizeof(*disk));
+    *disk = (struct disk){.options = *options, .medium = medium};
+    ARRAY_APPEND(disk->files, disk->file_count, NULL);
+    disk->root = create_file(disk, DISK_DIRECTORY | 0755);
+    disk->root->links = disk->root->durable_links = 1;
+    return disk;
+}
+
+void disk_free(struct disk *disk)
+{
+    if (!disk)
+        return;
+    for (size_t i = 0; i < disk->file_count; i++)
+        if (disk->files[i])
+            free_file(disk, disk->files[i]);
+    free(disk->files);
+    free(disk->changed);
+    free(disk);
+}
+
+void disk_release(struct disk *disk, struct disk_file *file, uint64_t holds)
+{
+    file->holds -= holds;
+    if (file->holds || file->links)
+        return;
+    disk_revert_contents(disk, file); /* Nobody can read or sync them any more. */
+    if (file->durable_links)
+        return;
+    disk_commit_names(disk, file);
+    free_file(disk, file);
+}
+
+const char *disk_path(const struct disk *disk, const struct disk_file *file,
+                      char buffer[DISK_PATH_MAX])
+{
+    size_t at = DISK_PATH_MAX;
+    for (char end = '\0'; file && file->name && strlen(file->name) < at; end = '/') {
+        buffer[--at] = end;
+        at -= strlen(file->name);
+        memcpy(buffer + at, file->name, strlen(file->name));
+        file = disk->files[file->parent];
+    }
+    return at < DISK_PATH_MAX ? buffer + at : ".";
+}
+
+static struct disk_entry *find_entry(const struct disk_file *directory, const char *name)
+{
+    for (size_t i = 0; i < directory->entry_count; i++) {
+        const char *other = directory->entries[i].name;
+        if (name ? other && !strcmp(other, name) : !other)
+            return &directory->entries[i];
+    }
+    return NULL;
+}
+
+struct disk_file *disk_lookup(const struct disk_file *directory, const char *name)
+{
+    const struct disk_entry *entry = find_entry(directory, name);
+    return entry ? entry->file : NULL;
+}
+
+/* Frees the entry's position if it is unused, and tells its file where it is otherwise. */
+static void update_entry(const struct disk_file *directory, struct disk_entry *entry)
+{
+    if (entry->file) {
+        free(entry->file->name);
+        entry->file->name = memory_copy_text(entry->name);
+        entry->file->parent = directory->number;
+    } else if (!entry->durable) {
+        free(entry->name);
+        entry->name = NULL;
+    }
+}
+
+/* Makes the name refer to `file`, which may be NULL. */
+static void set_name(struct disk *disk, struct disk_file *directory, const char *name,
+                     struct disk_file *file)
+{
+    struct disk_entry *entry = find_entry(directory, name);
+    if (!entry) {
+        if (!find_entry(directory, NULL))
+            ARRAY_APPEND(directory->entries, directory->entry_count, (struct disk_entry){0});
+        entry = find_entry(directory, NULL);
+        entry->name = memory_copy_text(name);
+    }
+    if (!directory->names_changed)
+        ARRAY_APPEND(disk->changed, disk->changed_count, directory->number);
+    directory->names_changed = true;
+    struct disk_file *old = entry->file;
+    entry->file = file;
+    update_entry(directory, entry);
+    if (file)
+        file->links++;
+    if (old) {
+        old->links--;
+        disk_release(disk, old, 0);
+    }
+}
+
+int disk_link(struct disk *disk, struct disk_file *directory, const char *name,
+              struct disk_file *file)
+{
+    if (disk_lookup(directory, name))
+        return -EEXIST;
+    set_name(disk, directory, name, file);
+    return 0;
+}
+
+int disk_make(struct disk *disk, struct disk_file *directory, const char *name, uint32_t mode,
+              struct disk_file **made)
+{
+    if (disk_lookup(directory, name))
+        return -EEXIST;
+    struct disk_file *file = create_file(disk, mode);
+    set_name(disk, directory, name, file);
+    if (disk_affects(disk, DISK_FULL, file)) { /* The pattern needs the new file's path. */
+        set_name(disk, directory, name, NULL);
+        return -ENOSPC;
+    }
+    *made = file;
+    return 0;
+}
+
+static bool has_names(const struct disk_file *file)
+{
+    for (size_t i = 0; i < file->entry_count; i++)
+        if (file->entries[i].file)
+            return true;
+    return false;
+}
+
+int disk_unlink(struct disk *disk, struct disk_file *directory, const char *name)
+{
+    const struct disk_file *file = disk_lookup(directory, name);
+    if (!file || has_names(file))
+        return file ? -ENOTEMPTY : -ENOENT;
+    set_name(disk, directory, name, NULL);
+    return 0;
+}
+
+int disk_rename(struct disk *disk, struct disk_file *from, const char *old_name,
+                struct disk_file *to, const char *new_name, bool exchange)
+{
+    struct disk_file *file = disk_lookup(from, old_name), *other = disk_lookup(to, new_name);
+    if (!file || file == other)
+        return file ? 0 : -ENOENT;
+    if (other && !exchange && has_names(other))
+        return -ENOTEMPTY;
+    /* ext4 writes a file's data before it commits a rename over another file (auto_da_alloc). */
+    int code = other && !disk->options.strict_names ? disk_write_back(disk, file) : 0;
+    if (code)
+        return code;
+    file->holds++;
+    set_name(disk, from, old_name, exchange ? other : NULL);
+    set_name(disk, to, new_name, file);
+    file->holds--;
+    return 0;
+}
+
+void disk_commit_names(struct disk *disk, struct disk_file *directory)
+{
+    while (!directory && disk->changed_count) {
+        struct disk_file *changed = disk->files[disk->changed[--disk->changed_count]];
+        if (changed) {
+            changed->names_changed = false;
+            changed->holds++;
+            disk_commit_names(disk, changed);
+            disk_release(disk, changed, 1);
+        }
+    }
+    for (size_t i = 0; directory && i < directory->entry_count; i++) {
+        struct disk_entry *entry = &directory->entries[i];
+        struct disk_file *old = entry->durable;
+        if (old == entry->file)
+            continue;
+        entry->durable = entry->file;
+        if (entry->file)
+            entry->file->durable_links++;
+        else
+            update_entry(directory, entry);
+        if (old) {
+            old->durable_links--;
+            disk_release(disk, old, 0);
+        }
+    }
+}
+
+static void mark_tree(struct disk_file *file)
+{
+    file->durable_links++;
+    for (size_t i = 0; i < file->entry_count; i++) {
+        struct disk_file *child = file->entries[i].durable;
+        /* With strict names, a moved directory can be durable in two places. It keeps one. */
+        if (child && child->durable_links && (child->mode & DISK_TYPE) == DISK_DIRECTORY)
+            file->entries[i].durable = NULL;
+        else if (child)
+            mark_tree(child);
+    }
+}
+
+void disk_mark_survivors(struct disk *disk)
+{
+    for (size_t i = 0; i < disk->file_count; i++)
+        if (disk->files[i])
+            disk->files[i]->durable_links = 0;
+    mark_tree(disk->root);
+}
+
+uint64_t disk_revert_names(struct disk *disk)
+{
+    uint64_t undone = 0;
+    for (size_t i = 0; i < disk->file_count; i++) {
+        struct disk_file *file = disk->files[i];
+        if (!file || !file->durable_links)
+            continue;
+        file->links = file->durable_links;
+        file->holds = 0;
+        for (size_t k = 0; k < file->entry_count; k++) {
+            undone += file->entries[k].file != file->entries[k].durable;
+            file->entries[k].file = file->entries[k].durable;
+            update_entry(file, &file->entries[k]);
+        }
+    }
+    for (size_t i = 0; i < disk->file_count; i++)
+        if (disk->files[i] && !disk->files[i]->durable_links)
+            free_file(disk, disk->files[i]);
+    return undone;
+}
