@@ -33,7 +33,7 @@ static bool has_node_down(const struct check_timeline *timeline, const struct ch
 }
 
 /* A partition or a stopped node is an outage. Latency, packet loss and clock skew are not: they may
- * be the background of a whole run, so nothing has to be answered before them. */
+ * be the background of a whole run, so responses during them are enough. */
 static bool is_fault(const struct check_timeline *timeline, size_t index, bool outage)
 {
     const struct check_period *period = &timeline->periods[index];
@@ -87,7 +87,7 @@ static struct answers count_answers(const struct coverage *coverage, const struc
 
 static const char *find_gap(const struct answers *answers, const struct fault *fault, bool outage)
 {
-    if (outage && answers->before == 0)
+    if (answers->before == 0 && (outage || answers->during == 0))
         return "no operation was answered before the fault; " START_LATER;
     if (answers->pending == 0 && !fault->node_down)
         return "no operation was sent during the fault; make the fault longer, or raise the "

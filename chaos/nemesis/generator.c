@@ -337,12 +337,11 @@ struct generator *generator_create(struct nemesis *nemesis)
     }
     generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
     /* A cluster that is disturbed from its start may never serve. Most seeds therefore let it
-     * start in peace, and the others wait for a leader after their first faults. */
-    if (experiment->cluster.simulates_startup && generator_chance(generator, 80))
+     * start in peace, and the others have a lull after their first faults. */
+    bool starts_early = experiment->cluster.simulates_startup && generator_chance(generator, 20);
+    if (experiment->cluster.simulates_startup && !starts_early)
         generator->next_fault_ns += 2 * interval_ns;
-    else if (experiment->cluster.simulates_startup && experiment->cluster.leader_line)
-        generator->is_patient = true;
-    lull_plan(generator);
+    lull_plan(generator, starts_early);
     return generator;
 }
 

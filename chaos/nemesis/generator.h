@@ -66,7 +66,7 @@ struct generator *generator_create(struct nemesis *nemesis);
 void generator_turn(struct generator *generator, uint64_t *next_ns);
 
 /* Decides whether this seed has a lull (lull.c). */
-void lull_plan(struct generator *generator);
+void lull_plan(struct generator *generator, bool after_startup);
 /* Returns true if the lull takes the place of the timer's fault. It then sets the timer. */
 bool lull_play(struct generator *generator);
 

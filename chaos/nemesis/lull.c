@@ -1,7 +1,9 @@
 /* Dense faults never leave a cluster alone until a deadline has passed, so they can't test its
  * liveness. If the experiment expects liveness, a third of the seeds therefore have a lull. It
  * waits for the active faults to end, may isolate the leader without any other fault, and then
- * leaves the cluster without faults. Each of the two parts outlasts the longest deadline. */
+ * leaves the cluster without faults. Each of the two parts outlasts the longest deadline.
+ *
+ * A cluster that was disturbed while it started gets a short lull, in which it begins to serve. */
 #include "chaos/check/owed.h"
 #include "chaos/nemesis/generator.h"
 
@@ -24,15 +26,20 @@ static uint64_t longest_deadline_ns(const struct experiment *experiment)
     return longest_ns;
 }
 
-void lull_plan(struct generator *generator)
+void lull_plan(struct generator *generator, bool after_startup)
 {
     uint64_t deadline_ns = longest_deadline_ns(generator->nemesis->setup.experiment);
     uint64_t length_ns = deadline_ns + NS_PER_S;
-    if (deadline_ns == 0 || 2 * length_ns > generator->end_ns ||
-        !generator_chance(generator, LULL_SEEDS_PERCENT))
+    if (after_startup) {
+        generator->lull.length_ns = generator->options->interval_ns;
+        generator->lull.at_ns = 2 * generator->options->interval_ns;
+    } else if (deadline_ns && 2 * length_ns <= generator->end_ns &&
+               generator_chance(generator, LULL_SEEDS_PERCENT)) {
+        generator->lull.length_ns = length_ns;
+        generator->lull.at_ns = generator_below(generator, generator->end_ns / 2);
+    } else {
         return;
-    generator->lull.length_ns = length_ns;
-    generator->lull.at_ns = generator_below(generator, generator->end_ns / 2);
+    }
     for (size_t i = 0; i < pattern_count; i++)
         if (patterns[i].trigger == PATTERN_START) /* Its fault would last for the whole run. */
             generator->weights[i] = 0;

@@ -158,6 +158,9 @@ static void a_cluster_that_had_not_served_yet_proves_nothing(void **state)
     assert_run(RAFTKV REGISTER "timeline: [{at: 0s, delay: {link: 'n1<->n2', by: 5ms}}]\n"
                                "expect: [linearizable]\n",
                CHECK_PASS, "0 operations were answered before the fault");
+    assert_run(RAFTKV REGISTER "timeline: [{at: 0s, loss: {link: 'all->all', by: 100%}, for: 2s}]\n"
+                               "expect: [linearizable]\n",
+               CHECK_UNKNOWN, "no operation was answered before the fault");
 }
 
 /* ---- safety ---------------------------------------------------------------------------------- */
