@@ -288,6 +288,7 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"private", read_private},
                  {"subnet", read_subnet},
                  {"dns", read_dns},
+                 {"disk", reader_read_disk_options},
                  {"privileged", read_privileged}};
     int result = 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !result; i++) {
@@ -318,10 +319,12 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
         "leader",        "ready",     "system",     "files",  "init",
         "also",          "overrides", "first",      "user",   "network",
         "minority_exit", "private",   "privileged", "subnet", "start",
-        "once",          "client",    "adopt",      "dns",    "simulate_startup"};
+        "once",          "client",    "adopt",      "dns",    "simulate_startup",
+        "disk"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;
+    cluster->disk.memory_bytes = DISK_MEMORY_DEFAULT;
     const char *text;
     int result = reader_check_map(reader, node, "the cluster", keys, KEYS, 0);
     if (!result)

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/disk/fault.h"
 #include "chaos/experiment/expectation.h"
 #include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/workload.h"
@@ -143,6 +144,9 @@ struct experiment_cluster {
     bool minority_exits[EXPERIMENT_STATUSES]; /* by exit status: as the file names them, no more */
     uint64_t ready_within_ns;
     bool simulates_startup; /* A simulated run does not wait until the cluster is ready. */
+    /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */
+    bool has_disks;
+    struct disk_options disk;
 };
 
 /* When what was refused, or not answered, is asked again. */
@@ -222,6 +226,8 @@ enum experiment_action {
     EXPERIMENT_RESTART,
     EXPERIMENT_STOP,
     EXPERIMENT_RUN,
+    EXPERIMENT_POWER_OFF, /* Its parameters are in `disk`, as are those of the next action. */
+    EXPERIMENT_DISK,
 };
 
 enum experiment_shape {
@@ -256,6 +262,7 @@ struct experiment_step {
     uint64_t within_ns;              /* the time limit of stop and run */
     struct ruleset_fault fault;      /* type and parameters */
     struct clock_rule clock;
+    struct disk_fault disk;
     struct experiment_programs except; /* clock: who may keep true time */
     unsigned line, column;             /* in the file */
 };

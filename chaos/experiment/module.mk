@@ -1,3 +1,3 @@
-$(eval $(call module,chaos/experiment,pure proxy/base proxy/fault/ruleset.h \
+$(eval $(call module,chaos/experiment,pure proxy/base chaos/disk/fault.h proxy/fault/ruleset.h \
     proxy/fault/ruleset_parameter_text.h proxy/fault/ruleset_parameters.h proxy/fault/type.h,jansson libfyaml))
 $(eval $(call tests,unit,chaos/experiment,chaos/experiment,))

@@ -20,6 +20,7 @@ static const struct {
     enum experiment_action action;
     enum ruleset_fault_type type; /* of EXPERIMENT_FAULT */
     bool needs_links;
+    enum disk_fault_kind disk, last_disk; /* the range of its disk faults */
 } kinds[NEMESIS_KINDS] = {
     [NEMESIS_PARTITION] = {"partition", EXPERIMENT_SPLIT, .needs_links = true},
     [NEMESIS_KILL] = {"kill", .action = EXPERIMENT_KILL},
@@ -27,6 +28,13 @@ static const struct {
     [NEMESIS_DELAY] = {"delay", EXPERIMENT_FAULT, RULESET_LATENCY, true},
     [NEMESIS_LOSS] = {"loss", EXPERIMENT_FAULT, RULESET_LOSS, true},
     [NEMESIS_CLOCK] = {"clock", .action = EXPERIMENT_CLOCK},
+    [NEMESIS_POWER_OFF] = {"power-off", EXPERIMENT_POWER_OFF, .disk = DISK_POWER_OFF,
+                           DISK_POWER_OFF},
+    [NEMESIS_SLOW_DISK] = {"slow-disk", EXPERIMENT_DISK, .disk = DISK_SLOW_READ, DISK_SLOW_FSYNC},
+    [NEMESIS_DISK_FULL] = {"disk-full", EXPERIMENT_DISK, .disk = DISK_FULL, DISK_FULL},
+    [NEMESIS_DISK_ERROR] = {"disk-error", EXPERIMENT_DISK, .disk = DISK_WRITE_ERROR,
+                            DISK_FSYNC_ERROR},
+    [NEMESIS_CORRUPTION] = {"corruption", EXPERIMENT_DISK, .disk = DISK_CORRUPT, DISK_TRUNCATE},
 };
 
 const char *nemesis_kind_name(enum nemesis_kind kind)
@@ -39,7 +47,8 @@ enum nemesis_kind nemesis_kind_of(const struct experiment_step *step)
     enum experiment_action action =
         step_is_partition(step->action) ? EXPERIMENT_SPLIT : step->action;
     for (unsigned kind = 0; kind < NEMESIS_KINDS && !step_ends_fault(step); kind++)
-        if (kinds[kind].action == action &&
+        if (kinds[kind].action == action && step->disk.kind >= kinds[kind].disk &&
+            step->disk.kind <= kinds[kind].last_disk &&
             (action != EXPERIMENT_FAULT || kinds[kind].type == step->fault.type))
             return (enum nemesis_kind)kind;
     return NEMESIS_KINDS;
@@ -59,6 +68,7 @@ int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, 
         struct error cause = {0};
         struct experiment_step step = {.action = kinds[kind].action,
                                        .fault.type = kinds[kind].type,
+                                       .disk.kind = kinds[kind].disk,
                                        .text = text,
                                        .groups = &group,
                                        .group_count = 1,
@@ -83,6 +93,8 @@ static const char *find_obstacle(const struct reader *reader, unsigned kind)
         return "it needs a cluster of at least two nodes";
     if (kind == NEMESIS_CLOCK && reader_adopts(reader))
         return "the processes of adopted nodes are already running";
+    if (kind == NEMESIS_POWER_OFF && !reader->experiment->cluster.has_disks)
+        return "the cluster has no key 'disk'";
     return NULL;
 }
 
@@ -96,6 +108,8 @@ static int read_kind(const struct reader *reader, const struct document_node *no
     if (result)
         return result;
     reader->experiment->nemesis.kinds |= 1U << kind;
+    if (kinds[kind].disk)
+        return reader_require_disks(reader, node);
     const char *obstacle = find_obstacle(reader, kind);
     return obstacle
                ? reader_refuse(reader, node, "'%s' can't be injected: %s", names[kind], obstacle)
@@ -178,7 +192,7 @@ int reader_read_nemesis(const struct reader *reader, const struct document_node 
     int result = node->kind == DOCUMENT_MAP ? read_options(reader, node) : 0;
     if (result)
         return result;
-    for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
+    for (unsigned kind = 0; !nemesis->kinds_are_listed && kind <= NEMESIS_POWER_OFF; kind++)
         nemesis->kinds |= find_obstacle(reader, kind) ? 0 : 1U << kind;
     if (!experiment->duration_ns)
         experiment->duration_ns = DEFAULT_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;

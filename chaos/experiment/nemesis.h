@@ -22,6 +22,11 @@ enum nemesis_kind {
     NEMESIS_DELAY,
     NEMESIS_LOSS,
     NEMESIS_CLOCK,
+    NEMESIS_POWER_OFF,
+    NEMESIS_SLOW_DISK, /* This kind and the following ones are drawn only if the file lists them. */
+    NEMESIS_DISK_FULL,
+    NEMESIS_DISK_ERROR,
+    NEMESIS_CORRUPTION,
     NEMESIS_KINDS
 };
 

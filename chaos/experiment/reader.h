@@ -137,5 +137,12 @@ int reader_read_fault(const struct reader *reader, const struct document_node *v
 /* Reads the map of `clock`. */
 int reader_read_clock(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step);
+/* Reads the value of `power-off` or of `disk`, as step->action says. */
+int reader_read_disk(const struct reader *reader, const struct document_node *value,
+                     struct experiment_step *step);
+/* Reads the cluster's key `disk`. */
+int reader_read_disk_options(const struct reader *reader, const struct document_node *map);
+/* Notes that the nodes need disks that can fail, or refuses `node` if they can't have any. */
+int reader_require_disks(const struct reader *reader, const struct document_node *node);
 
 #endif

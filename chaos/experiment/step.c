@@ -24,7 +24,8 @@ const char *step_action_name(enum experiment_action action)
         [EXPERIMENT_CLOCK] = "clock",     [EXPERIMENT_KILL] = "kill",
         [EXPERIMENT_PAUSE] = "pause",     [EXPERIMENT_RESUME] = "resume",
         [EXPERIMENT_RESTART] = "restart", [EXPERIMENT_STOP] = "stop",
-        [EXPERIMENT_RUN] = "run",
+        [EXPERIMENT_RUN] = "run",         [EXPERIMENT_POWER_OFF] = "power-off",
+        [EXPERIMENT_DISK] = "disk",
     };
     return names[action];
 }
@@ -38,7 +39,25 @@ bool step_ends_fault(const struct experiment_step *step)
 {
     return step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR ||
            step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART ||
-           (step->action == EXPERIMENT_CLOCK && clock_rule_is_true(&step->clock));
+           (step->action == EXPERIMENT_CLOCK && clock_rule_is_true(&step->clock)) ||
+           (step->action == EXPERIMENT_DISK && step->disk.kind == DISK_HEALTHY);
+}
+
+bool step_lasts(const struct experiment_step *step)
+{
+    return !step_ends_fault(step) && step->action != EXPERIMENT_RUN &&
+           !disk_fault_damages(step->disk.kind);
+}
+
+bool step_recalls_nodes(const struct experiment_step *step)
+{
+    return step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART ||
+           (step->action == EXPERIMENT_DISK && !step_lasts(step));
+}
+
+bool step_is_setting(enum experiment_action action)
+{
+    return action == EXPERIMENT_CLOCK || action == EXPERIMENT_DISK;
 }
 
 bool step_changes_network(enum experiment_action action)
@@ -53,15 +72,16 @@ enum experiment_action step_end_action(enum experiment_action action)
         return EXPERIMENT_HEAL;
     if (action == EXPERIMENT_FAULT)
         return EXPERIMENT_CLEAR;
-    if (action == EXPERIMENT_CLOCK)
-        return EXPERIMENT_CLOCK;
+    if (step_is_setting(action))
+        return action;
     return action == EXPERIMENT_PAUSE ? EXPERIMENT_RESUME : EXPERIMENT_RESTART;
 }
 
 bool step_is_ended_by(const struct experiment_step *step, const struct experiment_step *end)
 {
-    if (step->action == EXPERIMENT_CLOCK)
-        return end->action == EXPERIMENT_CLEAR && !end->name[0];
+    if (step_is_setting(step->action))
+        return end->action == EXPERIMENT_CLEAR && !end->name[0] &&
+               !disk_fault_damages(step->disk.kind);
     return step_end_action(step->action) == end->action &&
            (!end->name[0] || strcmp(end->name, step->name) == 0);
 }
@@ -154,6 +174,12 @@ static bool same_fault(const struct ruleset_fault *a, const struct ruleset_fault
            a->after_ns == b->after_ns && strcmp(a->match, b->match) == 0;
 }
 
+static bool same_disk(const struct disk_fault *a, const struct disk_fault *b)
+{
+    return a->kind == b->kind && strcmp(a->path, b->path) == 0 && a->delay_ns == b->delay_ns &&
+           a->bytes == b->bytes && a->seed == b->seed && a->torn == b->torn;
+}
+
 bool step_equal(const struct experiment_step *a, const struct experiment_step *b)
 {
     bool same = a->at_ns == b->at_ns && a->for_ns == b->for_ns && a->action == b->action &&
@@ -161,7 +187,7 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
                 a->shape == b->shape && a->both_ways == b->both_ways &&
                 a->command.count == b->command.count && a->within_ns == b->within_ns &&
                 same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&
-                a->except.count == b->except.count;
+                a->except.count == b->except.count && same_disk(&a->disk, &b->disk);
     for (size_t i = 0; same && i < a->group_count; i++)
         same = same_group(&a->groups[i], &b->groups[i]);
     for (size_t i = 0; same && i < a->command.count; i++)

@@ -9,8 +9,15 @@
 const char *step_action_name(enum experiment_action action);
 /* Returns true for split, isolate and cut. */
 bool step_is_partition(enum experiment_action action);
-/* Returns true for heal, clear, resume, restart, and a clock step that sets the true time. */
+/* Returns true for heal, clear, resume, restart, and a step that restores a clock or a disk. */
 bool step_ends_fault(const struct experiment_step *step);
+/* Returns true if the step begins a fault that a later step can end. */
+bool step_lasts(const struct experiment_step *step);
+/* Returns true if words such as `leader` mean the nodes that they meant in an earlier step. */
+bool step_recalls_nodes(const struct experiment_step *step);
+/* Returns true for the actions that set a node's clock or disk. A later step with the same action
+ * replaces such a fault, and `clear: all` ends it. */
+bool step_is_setting(enum experiment_action action);
 /* Returns true for partitions, link faults, heal and clear. */
 bool step_changes_network(enum experiment_action action);
 /* Returns the action that ends a fault with this action. */

@@ -180,6 +180,16 @@ static void append_process(struct text *out, const struct experiment_step *step)
     text_append(out, "}");
 }
 
+static void append_disk(struct text *out, const struct experiment_step *step)
+{
+    text_append(out, "{node: ");
+    append_groups(out, step);
+    if (step->action == EXPERIMENT_DISK)
+        text_append(out, ", fault: %s", disk_fault_name(step->disk.kind));
+    disk_fault_format(&step->disk, out);
+    text_append(out, "}");
+}
+
 void step_format_action(const struct experiment_step *step, struct text *out)
 {
     text_append(out, "%s: ", step_action_name(step->action));
@@ -189,6 +199,9 @@ void step_format_action(const struct experiment_step *step, struct text *out)
         append_fault(out, step);
     else if (step->action == EXPERIMENT_CLOCK)
         append_clock(out, step);
+    else if (step->action == EXPERIMENT_DISK || step->disk.torn || step->disk.seed ||
+             step->disk.path[0])
+        append_disk(out, step);
     else if (step->command.count || step->within_ns)
         append_process(out, step);
     else

@@ -116,6 +116,8 @@ static const struct action actions[] = {
     {"restart", EXPERIMENT_RESTART, reader_read_restart},
     {"stop", EXPERIMENT_STOP, reader_read_stop},
     {"run", EXPERIMENT_RUN, reader_read_run},
+    {"power-off", EXPERIMENT_POWER_OFF, reader_read_disk},
+    {"disk", EXPERIMENT_DISK, reader_read_disk},
 };
 enum { ACTIONS = sizeof(actions) / sizeof(actions[0]) };
 
@@ -148,7 +150,7 @@ static int find_action(const struct reader *reader, const struct document_node *
         return reader_refuse(reader, node,
                              "the step has no action: add one of split, isolate, cut, heal, clear, "
                              "delay, loss, rate, fault, clock, kill, pause, resume, restart, "
-                             "stop, run");
+                             "stop, run, power-off, disk");
     return 0;
 }
 
@@ -215,7 +217,7 @@ static int read_length(const struct reader *reader, const struct document_node *
 {
     uint64_t duration_ns = reader->experiment->duration_ns;
     char duration[UNITS_TEXT_MAX];
-    if (step_ends_fault(step) || step->action == EXPERIMENT_RUN)
+    if (!step_lasts(step))
         return reader_refuse(reader, node, "this '%s' begins no fault that could end: remove 'for'",
                              word);
     int result = reader_duration(reader, node, "for", 1, UINT64_MAX, &step->for_ns);

@@ -120,7 +120,7 @@ static bool continues_group(const struct reader *reader, const char *text)
 
 static bool takes_nodes(const char *key)
 {
-    static const char *const keys[] = {"split", "cut",    "isolate", "kill",
+    static const char *const keys[] = {"split", "cut",    "isolate", "kill", "power-off",
                                        "pause", "resume", "restart", "stop"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (strcmp(key, keys[i]) == 0)

@@ -45,11 +45,15 @@ static void describe(struct play *play)
     else if (step->action == EXPERIMENT_RUN)
         text_append(&play->became, "run %s on %s", step->command.items[0],
                     step->group_count ? "" : "the host");
+    else if (step->action == EXPERIMENT_DISK)
+        text_append(&play->became, "disk %s on ",
+                    step->disk.kind ? disk_fault_name(step->disk.kind) : "healthy again");
     else
         text_append(&play->became, "%s ", step_action_name(step->action));
     selection_describe(step, &play->selection, play->view.nodes, &play->became);
     if (step->action == EXPERIMENT_RESTART && step->command.count)
         text_append(&play->became, " with a new command");
+    disk_fault_format(&step->disk, &play->became);
 }
 
 /* ---- partitions and faults ------------------------------------------------------------------- */
@@ -188,7 +192,19 @@ static int reset_clocks(struct play *play, struct error *error)
     return code;
 }
 
-/* Plays `heal` and `clear`. Clock steps have no names, so `clear: all` also resets the clocks. */
+static int change_disks(struct play *play, struct error *error)
+{
+    const struct disk_fault *fault = &play->record->named->disk;
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < play->view.count; i++)
+        if (play->record->nodes[i])
+            code = disk_fault_lasts(fault->kind)
+                       ? nemesis_set_disk(play->nemesis, play->index, i, fault, error)
+                       : nemesis_damage_disk(play->nemesis, play->index, i, *fault, error);
+    return code;
+}
+
+/* Plays `heal` and `clear`. Clock and disk faults have no names, so `clear: all` ends them, too. */
 static int end_rules(struct play *play, struct error *error)
 {
     static const struct clock_rule true_time;
@@ -200,6 +216,8 @@ static int end_rules(struct play *play, struct error *error)
     for (size_t i = 0; code == 0 && !heals && !*name && i < play->view.count; i++) {
         if (!clock_rule_same(&nemesis->nodes[i].clock.rule, &true_time))
             code = set_clock(nemesis, i, &true_time, error);
+        if (code == 0 && nemesis->nodes[i].disk)
+            code = nemesis_set_disk(nemesis, play->index, i, &play->step->disk, error);
     }
     return code;
 }
@@ -214,6 +232,7 @@ static const struct {
     bool stops;      /* The node does not serve afterwards. */
 } signals[] = {
     [EXPERIMENT_KILL] = {"killed", RUNNING | PAUSED, true},
+    [EXPERIMENT_POWER_OFF] = {"powered off", DOWN | RUNNING | PAUSED, true},
     [EXPERIMENT_STOP] = {"stopped", RUNNING, true},
     [EXPERIMENT_PAUSE] = {"paused", RUNNING, true},
     [EXPERIMENT_RESUME] = {"resumed", PAUSED, false},
@@ -235,6 +254,12 @@ static bool is_stopping_slowly(const struct nemesis *nemesis)
     return false;
 }
 
+/* Returns the step as the cluster has to see it. Only the named copy of a step has its seed. */
+static const struct experiment_step *signalled_step(const struct nemesis_record *record)
+{
+    return record->step->action == EXPERIMENT_POWER_OFF ? record->named : record->step;
+}
+
 static int send_signal(struct play *play, struct error *error)
 {
     static const char *const states[] = {"down", "running", "paused"};
@@ -254,12 +279,14 @@ static int send_signal(struct play *play, struct error *error)
         nemesis->state.restarting[i] = false;
         node->process_record = play->index;
         node->unconfirmed = true;
+        node->had_disk_error &= action != EXPERIMENT_RESTART;
         node->signalled_ns = nemesis_now(nemesis);
     }
     nemesis->state.changing = is_stopping_slowly(nemesis);
     if (nemesis->state.changing)
         periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
-    return nemesis->cluster->signal(nemesis->context, play->step, play->record->nodes, error);
+    return nemesis->cluster->signal(nemesis->context, signalled_step(play->record),
+                                    play->record->nodes, error);
 }
 
 /* The evidence of a step lists that of each of its nodes. */
@@ -296,8 +323,8 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
         struct cluster_outcome outcome = {0};
         if (!nemesis->nodes[i].unconfirmed || nemesis->nodes[i].process_record != record)
             continue;
-        int code = nemesis->cluster->confirm(nemesis->context, nemesis->records[record].step, i,
-                                             &outcome, error);
+        int code = nemesis->cluster->confirm(
+            nemesis->context, signalled_step(&nemesis->records[record]), i, &outcome, error);
         if (code == 0)
             note_outcome(nemesis, i, &outcome);
         text_free(&outcome.evidence);
@@ -339,6 +366,12 @@ static int dispatch(struct play *play, struct error *error)
     case EXPERIMENT_RUN:
         action = cluster->start_command ? run_command : NULL;
         break;
+    case EXPERIMENT_DISK:
+        action = cluster->set_disk ? change_disks : NULL;
+        break;
+    case EXPERIMENT_POWER_OFF:
+        action = cluster->set_disk ? send_signal : NULL;
+        break;
     case EXPERIMENT_KILL:
     case EXPERIMENT_STOP:
     case EXPERIMENT_PAUSE:
@@ -378,6 +411,19 @@ node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_rec
     return play.selection.groups[0];
 }
 
+/* The named copy of a step keeps the seed that the run has chosen for it, so that a replay tears or
+ * damages the same bytes, whichever other steps it has. */
+static void name_step(struct play *play)
+{
+    struct experiment_step *named =
+        selection_name_step(play->step, &play->selection, play->view.nodes);
+    struct random_stream stream = select_stream(~play->nemesis->setup.seed, play->record->number);
+    if (!named->disk.seed && (named->disk.torn || disk_fault_damages(named->disk.kind)))
+        named->disk.seed = 1 + random_below(random_next(&stream), 999999);
+    named->text = play->step->text ? memory_copy_text(play->step->text) : NULL;
+    play->record->named = named;
+}
+
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error)
 {
     struct play play = {.nemesis = nemesis,
@@ -392,7 +438,7 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
     if (!play.record->owned_step)
         nemesis->memory = memory;
     play.record->played_ns = nemesis_now(nemesis);
-    play.record->named = selection_name_step(play.step, &play.selection, play.view.nodes);
+    name_step(&play);
     for (size_t i = 0; play.step->group_count == 1 && !play.step->shape && i < play.view.count; i++)
         play.record->nodes[i] = select_has(play.selection.groups[0], i);
     describe(&play);

@@ -61,7 +61,9 @@ struct cluster_change {
 struct cluster_outcome {
     struct text evidence; /* For example, "process 7 is paused". A restart needs none. */
     uint64_t effect_ns;   /* When it took effect, if that was before the evidence was complete. */
-    bool failed;          /* The node is down, but it did not stop gracefully. */
+    /* The node is down, but it did not stop gracefully, or it lost power without ever having
+     * written to its disk. */
+    bool failed;
 };
 
 /* A node, or one of its processes, has ended although no step asked for that. */
@@ -106,9 +108,20 @@ struct cluster_operations {
     bool (*uses_clock)(void *context, size_t node, const struct experiment_step *step, bool first,
                        struct text *evidence);
 
-    /* Begins to kill, stop, pause, resume or restart nodes, as step->action says, and does not
-     * wait for them. The nemesis has checked that their states allow it. A restart first kills a
-     * node that is not down, and uses step->command from then on if there is one. */
+    /* Replaces the node's lasting disk fault, which outlives restarts and power losses, and
+     * returns 0. A corruption or a truncation comes only while the node is down. It describes the
+     * damage and returns 1, or returns 0 if no file matches. A cluster that has this function
+     * also accepts a power-off in `signal`. */
+    int (*set_disk)(void *context, size_t node, const struct disk_fault *fault,
+                    struct text *evidence, struct error *error);
+    /* Returns how many operations the node's lasting disk fault has delayed or failed since it was
+     * set. It is required together with set_disk. */
+    uint64_t (*count_disk)(void *context, size_t node);
+
+    /* Begins to kill, power off, stop, pause, resume or restart nodes, as step->action says, and
+     * does not wait for them. The nemesis has checked that their states allow it. A restart first
+     * kills a node that is not down, and uses step->command from then on if there is one. A node
+     * that is already down can lose power, too. Its seed is step->disk.seed plus its number. */
     int (*signal)(void *context, const struct experiment_step *step, const bool *nodes,
                   struct error *error);
     /* Returns 0 and fills *outcome once the step is complete on this node, and -EAGAIN until then.

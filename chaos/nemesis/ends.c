@@ -25,6 +25,10 @@ static bool find_node_fault(const struct nemesis *nemesis, size_t node, enum exp
         *fault = nemesis->nodes[node].clock_record;
         return nemesis->state.shifted[node];
     }
+    if (end == EXPERIMENT_DISK) {
+        *fault = nemesis->nodes[node].disk_record;
+        return nemesis->nodes[node].disk != DISK_HEALTHY;
+    }
     *fault = nemesis->nodes[node].process_record;
     return state != CLUSTER_RUNNING && (end == EXPERIMENT_RESTART || state == CLUSTER_PAUSED) &&
            nemesis->state.exit[node] == CHECK_EXIT_NONE;
@@ -105,11 +109,13 @@ static bool find_overdue_fault(struct search *search, size_t index, size_t *faul
     const struct nemesis *nemesis = search->nemesis;
     const struct experiment_step *end = nemesis->records[index].step;
     bool found = false;
-    for (size_t i = 0, record; i < nemesis->rule_count + nemesis->state.count; i++) {
+    for (size_t i = 0, record; i < nemesis->rule_count + 2 * nemesis->state.count; i++) {
+        size_t setting = i - nemesis->rule_count; /* Each node has a clock and a disk. */
         bool active =
             i < nemesis->rule_count
                 ? nemesis_rule(nemesis, i, &record) && nemesis->rules[i].stage != RULE_ENDING
-                : find_node_fault(nemesis, i - nemesis->rule_count, EXPERIMENT_CLOCK, &record);
+                : find_node_fault(nemesis, setting / 2,
+                                  setting % 2 ? EXPERIMENT_DISK : EXPERIMENT_CLOCK, &record);
         if (!active || !step_is_ended_by(nemesis->records[record].step, end))
             continue;
         bool overdue = is_overdue(search, record, end->at_ns);
@@ -128,7 +134,7 @@ static bool depends_on(const struct nemesis *nemesis, const struct experiment_st
                        node_set nodes, const struct nemesis_record *earlier)
 {
     enum experiment_action action = earlier->step->action;
-    bool recalls = action == EXPERIMENT_RESUME || action == EXPERIMENT_RESTART;
+    bool recalls = step_recalls_nodes(earlier->step);
     for (unsigned kind = EXPERIMENT_NODE_LEADER; kind < EXPERIMENT_NODE_ALL; kind++) {
         if (!recalls && step_uses(end, (enum experiment_selector_kind)kind) &&
             (kind == EXPERIMENT_NODE_REST ||

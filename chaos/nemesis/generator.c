@@ -137,7 +137,7 @@ const struct experiment_step *generator_add(struct generator *generator,
         add_group(generator, &step, second);
     if (is_network)
         name_step(nemesis, &step);
-    else if (step.action != EXPERIMENT_CLOCK)
+    else if (!step_is_setting(step.action))
         generator->healthy &= ~victims;
     for (size_t i = 0; i < generator->node_count; i++)
         if (select_has(victims, i) && generator->nodes[i].faulty_until_ns < end_ns)
@@ -181,7 +181,7 @@ static const struct pattern *draw_pattern(struct generator *generator, unsigned 
 {
     const struct pattern *drawn = NULL;
     uint64_t sum = 0;
-    for (size_t i = 0; i < pattern_count; i++) {
+    for (size_t i = 0; i < generator->pattern_count; i++) {
         uint64_t weight = generator->weights[i] + extra;
         if (patterns[i].trigger != PATTERN_TIMER || !(kinds >> patterns[i].kind & 1) || !weight)
             continue;
@@ -246,9 +246,9 @@ static void react(struct generator *generator, enum pattern_trigger trigger, siz
     if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
         find_owed_kinds(generator) || generator->now_ns < generator->lull.until_ns)
         return;
-    size_t offset = generator_below(generator, pattern_count);
-    for (size_t k = 0; k < pattern_count; k++) {
-        size_t i = (offset + k) % pattern_count;
+    size_t offset = generator_below(generator, generator->pattern_count);
+    for (size_t k = 0; k < generator->pattern_count; k++) {
+        size_t i = (offset + k) % generator->pattern_count;
         if (patterns[i].trigger != trigger || !generator_chance(generator, generator->weights[i]))
             continue;
         subject->plan = patterns[i].inject;
@@ -261,7 +261,7 @@ static void react(struct generator *generator, enum pattern_trigger trigger, siz
 
 static bool uses_reactions(const struct generator *generator)
 {
-    for (size_t i = 0; i < pattern_count; i++)
+    for (size_t i = 0; i < generator->pattern_count; i++)
         if (patterns[i].trigger > PATTERN_TIMER && generator->weights[i])
             return true;
     return false;
@@ -322,6 +322,10 @@ struct generator *generator_create(struct nemesis *nemesis)
     uint64_t interval_ns = options->interval_ns;
     generator->nemesis = nemesis;
     generator->options = options;
+    generator->pattern_count = pattern_count;
+    while (1U << patterns[generator->pattern_count - 1].kind >
+           (options->kinds | 1U << NEMESIS_CLOCK))
+        generator->pattern_count--;
     generator->random.key = random_key_fold_text(nemesis->setup.seed, "random nemesis");
     generator->node_count = experiment->cluster.node_count;
     generator->all = ~(node_set)0 >> (RULESET_NODES_MAX - generator->node_count);
@@ -329,7 +333,7 @@ struct generator *generator_create(struct nemesis *nemesis)
     generator->gap_ns = generator_duration(generator, interval_ns / 4, interval_ns * 4);
     generator->length_ns = generator_duration(generator, interval_ns * 2, interval_ns * 8);
     generator->is_patient = experiment->cluster.leader_line && generator_chance(generator, 50);
-    for (size_t i = 0; i < pattern_count; i++) {
+    for (size_t i = 0; i < generator->pattern_count; i++) {
         unsigned weight = (unsigned)generator_spread(generator, 25, 100);
         if (generator_chance(generator, patterns[i].seeds_percent) &&
             options->kinds >> patterns[i].kind & 1)
@@ -378,7 +382,7 @@ void generator_turn(struct generator *generator, uint64_t *next_ns)
         begin_turn(generator); /* Time has passed. */
     bool is_active = generator->now_ns < generator->end_ns;
     note_exits(generator);
-    for (size_t i = 0; i < pattern_count && !generator->has_started; i++)
+    for (size_t i = 0; i < generator->pattern_count && !generator->has_started; i++)
         if (patterns[i].trigger == PATTERN_START && generator->weights[i])
             patterns[i].inject(generator, 0);
     generator->has_started = true;

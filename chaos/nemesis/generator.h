@@ -31,7 +31,8 @@ struct generator {
     const struct experiment_nemesis *options;
     struct random_stream random;
     size_t node_count;
-    uint64_t end_ns; /* when the quiet time begins */
+    size_t pattern_count; /* Unused disk patterns are left out, so they do not change a seed. */
+    uint64_t end_ns;      /* when the quiet time begins */
 
     /* The seed draws these once. */
     uint64_t gap_ns, length_ns;     /* the mean time between faults, and their greatest length */

@@ -21,6 +21,10 @@ struct nemesis_node {
     uint64_t signalled_ns;
     size_t clock_record;
     struct clock_shift clock;
+    enum disk_fault_kind disk; /* the lasting fault that the step of disk_record has set */
+    size_t disk_record;
+    bool had_disk_error; /* An earlier fault has failed an operation since the node's last start. */
+    bool is_damaged;     /* One of its files was corrupted or truncated. */
     uint64_t minority_ns; /* when it was last known to be without a majority */
 };
 
@@ -90,6 +94,19 @@ void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock
 int nemesis_start_commands(struct nemesis *nemesis, size_t record, int leader, struct error *error);
 /* Notes the commands that have ended. At the `last` look, those that have not count as failed. */
 void nemesis_poll_commands(struct nemesis *nemesis, bool last);
+
+/* ---- disks.c --------------------------------------------------------------------------------- */
+
+/* Replaces the lasting disk fault of a node for the step of a record. */
+int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t node,
+                     const struct disk_fault *fault, struct error *error);
+/* Corrupts or truncates a file of a node for the step of a record. */
+int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t node,
+                        struct disk_fault fault, struct error *error);
+/* Settles the proof of the node's lasting disk fault, if it has one, and forgets the fault. */
+void nemesis_settle_disk(struct nemesis *nemesis, size_t node);
+/* Returns whether an injected error or damaged file gives the node a good reason to exit. */
+bool nemesis_disk_has_failed(const struct nemesis *nemesis, size_t node);
 
 /* ---- network.c ------------------------------------------------------------------------------- */
 

@@ -116,6 +116,8 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
     if (nemesis->finished)
         return;
     nemesis_derive_cuts(nemesis);
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        nemesis->state.faults += nemesis->nodes[i].disk != DISK_HEALTHY;
     periods_change(&nemesis->periods, at_ns, &nemesis->state);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         if (nemesis->side[i] == CHECK_SIDE_MINORITY)
@@ -155,11 +157,17 @@ void nemesis_note_exits(struct nemesis *nemesis)
     struct cluster_exit exit;
     while (nemesis->cluster->poll_exit && nemesis->cluster->poll_exit(nemesis->context, &exit)) {
         size_t node = exit.node;
-        struct nemesis_exit found = {exit.at_ns, node, .excused = is_excused(nemesis, &exit)};
-        snprintf(found.what, sizeof(found.what), "%s", exit.what);
+        bool disk_failed = nemesis_disk_has_failed(nemesis, node);
+        struct nemesis_exit found = {exit.at_ns, node,
+                                     .excused = disk_failed || is_excused(nemesis, &exit)};
+        snprintf(found.what, sizeof(found.what), "%.*s%s", NEMESIS_EXIT_TEXT_MAX - 32, exit.what,
+                 disk_failed ? " (after a disk fault)" : "");
         if (!exit.node_survives) {
-            if (nemesis->state.restarting[node])
-                nemesis_set_proof(nemesis, nemesis->nodes[node].process_record, NEMESIS_UNPROVED,
+            size_t record = nemesis->nodes[node].process_record;
+            /* Refusing to start is a correct response to a failed disk. */
+            if (nemesis->state.restarting[node] &&
+                (!disk_failed || nemesis->records[record].proof != NEMESIS_UNPROVED))
+                nemesis_set_proof(nemesis, record, disk_failed ? NEMESIS_PROVED : NEMESIS_UNPROVED,
                                   found.what);
             periods_state_exit(&nemesis->state, node, nemesis->side[node], found.excused);
             nemesis_state_changed(nemesis, nemesis_now(nemesis));
@@ -277,6 +285,8 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
         code = nemesis_stage_end(nemesis, false, "", error);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         nemesis_note_clock(nemesis, i, &(struct clock_rule){0});
+        if (code == 0 && nemesis->nodes[i].disk)
+            code = nemesis_set_disk(nemesis, 0, i, &(struct disk_fault){0}, error);
         if (nemesis->state.restarting[i])
             nemesis_set_proof(nemesis, nemesis->nodes[i].process_record, NEMESIS_UNPROVED,
                               "the node did not respond before the run ended");

@@ -231,6 +231,127 @@ static void shift_clock(struct generator *generator, size_t node)
     generator_add(generator, step, victims, victims, 0);
 }
 
+/* ---- disks ----------------------------------------------------------------------------------- */
+
+static const struct experiment_step *cut_power(struct generator *generator, node_set victims,
+                                               uint64_t length_ns)
+{
+    struct experiment_step step = {
+        .action = EXPERIMENT_POWER_OFF,
+        .for_ns = length_ns,
+        .disk = {DISK_POWER_OFF, .torn = generator_chance(generator, 50)}};
+    return generator_add(generator, step, victims, victims, 0);
+}
+
+/* The node is back before the others notice, and may have forgotten a vote or an entry. */
+static void lose_power_briefly(struct generator *generator, size_t node)
+{
+    cut_power(generator, generator_victims(generator, node, 1, generator->healthy),
+              generator_duration(generator, 0, generator->options->interval_ns / 25));
+}
+
+/* No replica can make up for what the others forget if all lose power. That includes the nodes that
+ * are paused, down or still starting. */
+static void lose_power(struct generator *generator, size_t node)
+{
+    bool all = generator_chance(generator, generator->needs_proof ? 80 : 40);
+    size_t count = all ? generator->node_count : draw_count(generator);
+    node_set candidates = all ? generator->all : generator->healthy;
+    cut_power(generator, generator_victims(generator, node, count, candidates),
+              generator_duration(generator, generator->length_ns / 16, generator->length_ns / 2));
+}
+
+static void interrupt_recovery(struct generator *generator, size_t node)
+{
+    cut_power(generator, select_bit(node), generator->options->interval_ns / 2);
+}
+
+/* The second power loss comes while the node recovers from the first, or soon afterwards. */
+static void lose_power_twice(struct generator *generator, size_t node)
+{
+    uint64_t interval_ns = generator->options->interval_ns;
+    const struct experiment_step *step = cut_power(
+        generator, generator_victims(generator, node, 1, generator->healthy & select_bit(node)),
+        interval_ns / 2);
+    if (!step)
+        return;
+    generator->nodes[node].plan = interrupt_recovery;
+    generator->nodes[node].plan_ns =
+        step->at_ns + step->for_ns + generator_duration(generator, interval_ns / 50, interval_ns);
+}
+
+/* The nodes that have the newest writes lose power just as the others are let back in. */
+static void lose_power_in_partition(struct generator *generator, size_t node)
+{
+    node_set laggards =
+        generator_victims(generator, node, (generator->node_count - 1) / 2, generator->all);
+    struct experiment_step cut = {.action = EXPERIMENT_CUT, .for_ns = draw_length_ns(generator)};
+    const struct experiment_step *step =
+        generator->options->kinds >> NEMESIS_PARTITION & 1 && !generator->needs_proof
+            ? add_link(generator, cut, laggards, generator->all & ~laggards, 0)
+            : NULL;
+    if (!step)
+        lose_power(generator, node);
+    for (size_t i = 0; step && i < generator->node_count; i++) {
+        if (select_has(laggards, i) || generator_chance(generator, 25))
+            continue;
+        generator->nodes[i].plan = lose_power_briefly;
+        generator->nodes[i].plan_ns = step->at_ns + step->for_ns * 9 / 10 / NS_PER_MS * NS_PER_MS;
+    }
+}
+
+static void add_disk_fault(struct generator *generator, size_t node, struct disk_fault fault)
+{
+    struct experiment_step step = {
+        .action = EXPERIMENT_DISK, .for_ns = draw_length_ns(generator), .disk = fault};
+    node_set candidates = generator->healthy;
+    for (size_t i = 0; i < generator->node_count; i++)
+        candidates &= generator->nemesis->nodes[i].disk ? ~select_bit(i) : generator->all;
+    node_set victims = generator_victims(generator, node, draw_count(generator), candidates);
+    generator_add(generator, step, victims, victims, 0);
+}
+
+/* Most servers read their files only when they start, so a slow read is rare. */
+static void slow_disk(struct generator *generator, size_t node)
+{
+    static const enum disk_fault_kind kinds[] = {DISK_SLOW_FSYNC, DISK_SLOW_WRITE, DISK_SLOW_FSYNC,
+                                                 DISK_SLOW_READ};
+    uint64_t interval_ns = generator->options->interval_ns;
+    struct disk_fault fault = {
+        .kind = kinds[generator_below(generator, generator->needs_proof ? 2 : 4)]};
+    fault.delay_ns = generator_duration(generator, interval_ns / 25, interval_ns * 2);
+    add_disk_fault(generator, node, fault);
+}
+
+static void fill_disk(struct generator *generator, size_t node)
+{
+    add_disk_fault(generator, node, (struct disk_fault){.kind = DISK_FULL});
+}
+
+static void fail_disk(struct generator *generator, size_t node)
+{
+    bool writes = generator_chance(generator, 50);
+    add_disk_fault(generator, node,
+                   (struct disk_fault){.kind = writes ? DISK_WRITE_ERROR : DISK_FSYNC_ERROR});
+}
+
+/* No system can survive damage to every copy, so a run damages only a minority, or one node. */
+static void damage_file(struct generator *generator, size_t node)
+{
+    node_set damaged = 0;
+    for (size_t i = 0; i < generator->node_count; i++)
+        damaged |= generator->nemesis->nodes[i].is_damaged ? select_bit(i) : 0;
+    bool may_spread = !damaged || select_size(damaged) < (generator->node_count - 1) / 2;
+    node_set victim = generator_victims(
+        generator, node, 1, generator->healthy & (may_spread ? generator->all : damaged));
+    struct experiment_step kill = {.action = EXPERIMENT_KILL, .for_ns = draw_length_ns(generator)};
+    struct experiment_step damage = {.action = EXPERIMENT_DISK};
+    damage.disk.kind = generator_chance(generator, 50) ? DISK_CORRUPT : DISK_TRUNCATE;
+    if (generator_add(generator, kill, victim, victim, 0))
+        generator_add(generator, damage, victim, victim, 0);
+}
+
+/* The rows of the disk faults come last, in the order of their kinds. */
 const struct pattern patterns[] = {
     {NEMESIS_DELAY, PATTERN_START, 60, slow_network},
     {NEMESIS_PARTITION, PATTERN_TIMER, 85, cut_off},
@@ -250,6 +371,16 @@ const struct pattern patterns[] = {
     {NEMESIS_DELAY, PATTERN_ELECTED, 20, delay_links},
     {NEMESIS_KILL, PATTERN_VOTED, 35, crash_briefly},
     {NEMESIS_DELAY, PATTERN_VOTED, 15, delay_links},
+    {NEMESIS_POWER_OFF, PATTERN_TIMER, 60, lose_power},
+    {NEMESIS_POWER_OFF, PATTERN_TIMER, 30, lose_power_briefly},
+    {NEMESIS_POWER_OFF, PATTERN_TIMER, 30, lose_power_twice},
+    {NEMESIS_POWER_OFF, PATTERN_TIMER, 30, lose_power_in_partition},
+    {NEMESIS_POWER_OFF, PATTERN_ELECTED, 15, lose_power_briefly},
+    {NEMESIS_POWER_OFF, PATTERN_VOTED, 20, lose_power_briefly},
+    {NEMESIS_SLOW_DISK, PATTERN_TIMER, 60, slow_disk},
+    {NEMESIS_DISK_FULL, PATTERN_TIMER, 60, fill_disk},
+    {NEMESIS_DISK_ERROR, PATTERN_TIMER, 60, fail_disk},
+    {NEMESIS_CORRUPTION, PATTERN_TIMER, 60, damage_file},
 };
 const size_t pattern_count = sizeof(patterns) / sizeof(patterns[0]);
 _Static_assert(sizeof(patterns) / sizeof(patterns[0]) <= PATTERNS_MAX, "raise PATTERNS_MAX");

@@ -18,7 +18,8 @@ struct replay {
 static bool is_signal(enum experiment_action action)
 {
     return action == EXPERIMENT_KILL || action == EXPERIMENT_STOP || action == EXPERIMENT_PAUSE ||
-           action == EXPERIMENT_RESUME || action == EXPERIMENT_RESTART;
+           action == EXPERIMENT_RESUME || action == EXPERIMENT_RESTART ||
+           action == EXPERIMENT_POWER_OFF;
 }
 
 /* The end of a `for` comes first in its instant. That makes no difference to an end that came first
@@ -39,7 +40,7 @@ static bool merge_network_end(struct replay *replay, size_t end)
     struct experiment_step *steps = replay->steps;
     bool merges = may_come_first(replay, end);
     for (size_t i = 0; i < end; i++)
-        merges &= steps[i].action != EXPERIMENT_CLOCK || !step_is_ended_by(&steps[i], &steps[end]);
+        merges &= !step_is_setting(steps[i].action) || !step_is_ended_by(&steps[i], &steps[end]);
     for (size_t i = 0; i < end; i++) {
         if (replay->is_over[i] || !step_changes_network(steps[i].action) ||
             !step_is_ended_by(&steps[i], &steps[end]))

@@ -29,12 +29,11 @@ static size_t first_of(node_set nodes)
     return select_size(~nodes & (nodes - 1));
 }
 
-/* In resume and restart, a word means the nodes that it meant before, if it has been used. */
+/* In steps such as restart, a word means the nodes that it meant before, if it has been used. */
 static node_set recall(const struct experiment_step *step, const struct select_memory *memory,
                        enum experiment_selector_kind kind)
 {
-    bool undoes = step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART;
-    return undoes && kind != EXPERIMENT_NODE_NAMED && kind != EXPERIMENT_NODE_ALL
+    return step_recalls_nodes(step) && kind != EXPERIMENT_NODE_NAMED && kind != EXPERIMENT_NODE_ALL
                ? memory->meant[kind]
                : 0;
 }
@@ -253,6 +252,9 @@ static void find_eligible(struct resolver *resolver)
     if (action == EXPERIMENT_KILL) {
         resolver->eligible = view->running | view->paused;
         resolver->state = " that are running or paused";
+    } else if (disk_fault_damages(resolver->step->disk.kind)) {
+        resolver->eligible &= ~(view->running | view->paused);
+        resolver->state = " that are down";
     } else if (action == EXPERIMENT_RESUME) {
         resolver->eligible = view->paused;
         resolver->state = " that are paused";

@@ -58,8 +58,7 @@ static bool selects_same_nodes(const struct experiment_step *end,
 
 static bool ends(const struct experiment_step *end, const struct experiment_step *fault)
 {
-    if (!step_ends_fault(end) || step_ends_fault(fault) || end->command.count ||
-        fault->action == EXPERIMENT_RUN)
+    if (!step_ends_fault(end) || !step_lasts(fault) || end->command.count)
         return false;
     if (step_changes_network(end->action))
         return step_is_ended_by(fault, end);

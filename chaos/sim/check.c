@@ -60,6 +60,8 @@ static int check_step(const struct sim_system *system, const struct experiment_s
     bool is_fault = step->action == EXPERIMENT_FAULT;
     if (step->action == EXPERIMENT_RUN)
         why = "the simulator starts no programs";
+    else if (step->action == EXPERIMENT_POWER_OFF || step->action == EXPERIMENT_DISK)
+        why = "the simulated disks have no such fault";
     else if (step->command.count && !is_program(step->command.items[0], system->program))
         why = "the simulator can change a node's arguments, but not its program";
     else if (is_fault && !ruleset_fault_acts_on(fault->type, RULESET_UDP))

@@ -9,7 +9,8 @@ WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register
     examples/common examples/apkv/core examples/raftkv/core examples/raftkv/node
 WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c,$(wildcard $(WASM_DIRECTORIES:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c date error log option plain random text units) \
-    $(patsubst %,chaos/history/%.c,history reads txn) chaos/web/wasm/exports.c chaos/web/wasm/sort.c
+    $(patsubst %,chaos/history/%.c,history reads txn) chaos/disk/fault.c \
+    chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
 WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto
 OBJECTS += $(WASM_OBJECTS) $(BUILD)/obj/chaos/web/wasm/examples.o

@@ -171,6 +171,9 @@ class Reference(unittest.TestCase):
             (step('stop: {?: 1}'), 'stop', steps['stop']),
             (step('restart: {?: 1}'), 'restart', steps['restart']),
             (step('run: {?: 1}'), 'run', steps['run']),
+            (step('power-off: {?: 1}'), 'power-off', steps['power-off']),
+            (step('disk: {?: 1}'), 'disk', steps['disk']),
+            (cluster('disk: {?: 1}'), 'Disk options', DEFINITIONS['cluster']['properties']['disk']),
         ]:
             with self.subTest(heading):
                 # The parser knows 'txn' only to say that it needs a program.
@@ -194,6 +197,11 @@ class Reference(unittest.TestCase):
         self.assert_same(choices('nemesis: {faults: [?]}'), first_column('Kinds of random faults'),
                          DEFINITIONS['faultKind']['enum'])
         self.assert_accepted(f'cluster: {SECTIONS["cluster"]}\nnemesis: random')
+
+    def test_kinds_of_disk_faults(self):
+        self.assert_same(choices(step('disk: {node: n1, fault: ?}')),
+                         first_column('Kinds of disk faults'),
+                         DEFINITIONS['step']['properties']['disk']['properties']['fault']['enum'])
 
     def test_workloads(self):
         schema = DEFINITIONS['workload']

@@ -51,9 +51,20 @@ static void impossible_steps_are_refused(void **state)
         {"run: \"x {address}\"", "this command runs on the host"},
         {"run: \"x {address.leader}\"", "need the key 'leader'"},
         {"run: \"x | y\"", "sh"},
+        {"power-off: {node: n1, delay: 1s}", "delay"},
+        {"power-off: {node: n1, torn: maybe}", "true or false"},
+        {"power-off: {node: n1, path: /var/log}", "relative to the node's directory"},
+        {"disk: n1", "map"},
+        {"disk: {node: n1, fault: slow}", "write one of slow-read"},
+        {"disk: {node: n1, fault: power-off}", "write power-off: NODES"},
+        {"disk: {node: n1, fault: slow-read}", "needs a delay"},
+        {"disk: {node: n1, fault: full, delay: 1s}", "'full' does not take 'delay'"},
+        {"disk: {node: n1, fault: truncate, bytes: 0}", "at least 1"},
+        {"disk: {node: n1, fault: corrupt}, for: 1s", "remove 'for'"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
         assert_step_refused(started, cases[i][0], cases[i][1]);
+    assert_step_refused(adopted, "power-off: a", "an adopted node can't have disk faults");
     assert_step_refused(adopted, "stop: a", "an adopted node can't be stopped");
     assert_step_refused(adopted, "restart: {node: a, command: x}", "can't be changed");
     assert_step_refused(adopted, "run: {node: a, command: x}", "on an adopted node");
@@ -74,8 +85,8 @@ static void read_corpus(const char *name, struct experiment *experiment)
 static void every_step_is_written_and_read_back(void **state)
 {
     (void)state;
-    static const char *const names[] = {"every-step", "node-sets"};
-    for (size_t i = 0; i < 2; i++) {
+    static const char *const names[] = {"every-step", "node-sets", "disks"};
+    for (size_t i = 0; i < 3; i++) {
         struct experiment experiment;
         read_corpus(names[i], &experiment);
         assert_true(timeline_round_trips(&experiment));

@@ -8,6 +8,7 @@
 #include "chaos/check/coverage.h"
 #include "chaos/experiment/step.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/nemesis/replay.h"
 #include "proxy/base/monotonic.h"
 
 enum { NODES = 3, START_MS = 1000 };
@@ -20,8 +21,11 @@ struct fake {
     uint64_t stall_at_ms, stall_ms; /* The wait that ends at this time lasts longer. */
     uint64_t signalled_ms[NODES];
     enum cluster_node_state states[NODES];
-    bool idle;      /* No fault meets any traffic. */
-    bool generates; /* Each tick may add a step. */
+    bool idle;        /* No fault meets any traffic. */
+    bool generates;   /* Each tick may add a step. */
+    uint64_t exit_ms; /* The first node aborts at this time, unless it is 0. */
+    uint64_t seed;
+    const char *more; /* further sections of the experiment */
     struct cluster_operations operations;
     struct experiment experiment;
     struct nemesis *nemesis;
@@ -46,7 +50,7 @@ static int wait_until(void *context, uint64_t until_ns, struct error *error)
     struct fake *fake = context;
     (void)error;
     assert_compare(until_ns, >, now(fake));
-    fake->now_ms = until_ns / NS_PER_MS - START_MS;
+    fake->now_ms = (until_ns + NS_PER_MS - 1) / NS_PER_MS - START_MS;
     fake->now_ms += fake->now_ms == fake->stall_at_ms ? fake->stall_ms : 0;
     return 0;
 }
@@ -96,6 +100,35 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
     (void)first;
     text_append(evidence, "evidence of the clock");
     return node_state(context, node) == CLUSTER_RUNNING;
+}
+
+static int set_disk(void *context, size_t node, const struct disk_fault *fault,
+                    struct text *evidence, struct error *error)
+{
+    (void)error;
+    text_append(begin_call(context), " %s n%zu", disk_fault_name(fault->kind), node + 1);
+    if (disk_fault_lasts(fault->kind) || ((struct fake *)context)->idle)
+        return 0;
+    assert_compare(fault->seed, >, 0);
+    text_append(evidence, "damage to n%zu", node + 1);
+    return 1;
+}
+
+/* The last node never uses its disk. */
+static uint64_t count_disk(void *context, size_t node)
+{
+    return ((struct fake *)context)->idle ? 0 : NODES - 1 - node;
+}
+
+static bool poll_exit(void *context, struct cluster_exit *exit)
+{
+    struct fake *fake = context;
+    if (!fake->exit_ms || fake->now_ms < fake->exit_ms)
+        return false;
+    *exit = (struct cluster_exit){.at_ns = now(fake), .status = -1, .what = "aborted"};
+    fake->states[0] = CLUSTER_DOWN;
+    fake->exit_ms = 0;
+    return true;
 }
 
 static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
@@ -155,8 +188,8 @@ static int parse(struct fake *fake, const char *timeline)
                 "name: test\nduration: 10s\nexpect: [linearizable]\n"
                 "workload: {kind: register, clients: 3, rate: 10}\n"
                 "cluster: {nodes: 3, command: [raftkv], ports: {client: 6379}, leader: "
-                "'role:leader', ready: {within: 5s}}\ntimeline: [%s]\n",
-                timeline);
+                "'role:leader', ready: {within: 5s}}\ntimeline: [%s]\n%s",
+                timeline, fake->more ? fake->more : "");
     int code = experiment_parse(text.data, text.length, "test", &fake->experiment, &fake->error);
     text_free(&text);
     return code;
@@ -173,6 +206,9 @@ static int play(struct fake *fake, const char *timeline)
                                                        .measure = measure,
                                                        .set_clock = set_clock,
                                                        .uses_clock = uses_clock,
+                                                       .set_disk = set_disk,
+                                                       .count_disk = count_disk,
+                                                       .poll_exit = poll_exit,
                                                        .signal = send_signal,
                                                        .confirm = confirm};
     for (size_t i = 0; i < NODES; i++)
@@ -182,6 +218,7 @@ static int play(struct fake *fake, const char *timeline)
     fake->nemesis = nemesis_create(
         &(struct nemesis_setup){.experiment = &fake->experiment,
                                 .cluster = {.operations = &fake->operations, .context = fake},
+                                .seed = fake->seed,
                                 .start_ns = now(fake),
                                 .events = {.context = fake, .on_tick = generate}});
     int code = nemesis_play(fake->nemesis, &fake->error);
@@ -393,10 +430,146 @@ static void a_wrong_length_is_refused(void **state)
     }
 }
 
+/* ---- disks ----------------------------------------------------------------------------------- */
+
+static void disk_faults_begin_and_end(void **state)
+{
+    (void)state;
+    expect_calls((struct fake){0},
+                 "{at: 1s, kill: n1}, {at: 2s, power-off: all, for: 1s},"
+                 "{at: 4s, disk: {node: 'n1,n2', fault: full}, for: 2s},"
+                 "{at: 5s, disk: {node: n2, fault: write-error}}, {at: 7s, clear: all},"
+                 "{at: 8s, disk: {node: leader, fault: fsync-error}}",
+                 "1000 kill n1; 2000 power-off n1 n2 n3; 3000 restart n1 n2 n3; 4000 full n1; "
+                 "4000 full n2; 5000 write-error n2; 6000 none n1; 7000 none n2; "
+                 "8000 fsync-error n3; 10000 none n3",
+                 10000);
+    expect_calls((struct fake){.confirm_ms = 40},
+                 "{at: 1s, kill: leader, for: 1s}, {at: 1s, disk: {node: leader, fault: corrupt}}",
+                 "1000 kill n3; 1040 corrupt n3; 2000 restart n3", 10000);
+}
+
+static void expect_proof(struct fake fake, const char *timeline, enum nemesis_proof proof,
+                         const char *evidence)
+{
+    size_t count, i = 0;
+    assert_int_equal(play(&fake, timeline), 0);
+    const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+    while (records[i].step->action != EXPERIMENT_DISK)
+        i++;
+    assert_int_equal(records[i].proof, proof);
+    assert_string_equal(records[i].evidence, evidence);
+    forget(&fake);
+}
+
+static void a_disk_fault_has_to_touch_something(void **state)
+{
+    (void)state;
+    const char *damage = "{at: 1s, kill: n1}, {at: 1s, disk: {node: all, fault: truncate}}";
+    expect_proof((struct fake){0}, "{at: 1s, disk: {node: all, fault: slow-read, delay: 1s}}",
+                 NEMESIS_PROVED,
+                 "2 operations of n1 were delayed; 1 operation of n2 was delayed; "
+                 "0 operations of n3 were delayed");
+    expect_proof((struct fake){0}, "{at: 1s, disk: {node: n3, fault: full}, for: 1s}",
+                 NEMESIS_UNPROVED, "0 operations of n3 failed");
+    expect_proof((struct fake){0}, damage, NEMESIS_PROVED, "damage to n1");
+    expect_proof((struct fake){.idle = true}, damage, NEMESIS_UNPROVED,
+                 "n1 has no matching file with any content");
+    struct fake fake = {0};
+    assert_int_equal(play(&fake, "{at: 1s, disk: {node: n1, fault: corrupt}}"), -EINVAL);
+    assert_non_null(strstr(fake.error.message, "kill or stop it first"));
+    forget(&fake);
+}
+
+static void a_cluster_is_disturbed_during_a_disk_fault(void **state)
+{
+    (void)state;
+    struct fake fake = {0};
+    assert_int_equal(play(&fake, "{at: 1s, disk: {node: n1, fault: full}, for: 2s}"), 0);
+    const struct periods *periods = nemesis_periods(fake.nemesis);
+    assert_int_equal(periods->count, 3);
+    assert_true(periods->items[1].faulty && !periods->items[1].undisturbed);
+    assert_true(!periods->items[2].faulty && periods->items[2].undisturbed);
+    forget(&fake);
+}
+
+static void only_a_failed_disk_excuses_an_exit(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *timeline;
+        bool idle, excused;
+    } cases[] = {
+        {"{at: 1s, disk: {node: n1, fault: full}}", false, true},
+        {"{at: 1s, disk: {node: n1, fault: full}}", true, false},
+        {"{at: 1s, disk: {node: n2, fault: full}}", false, false},
+        {"{at: 1s, disk: {node: n1, fault: fsync-error}, for: 1s}", false, true},
+        {"{at: 1s, disk: {node: n1, fault: full}, for: 1s}, {at: 3s, restart: n1}", false, false},
+        {"{at: 1s, disk: {node: n1, fault: slow-fsync, delay: 1s}}", false, false},
+        {"{at: 1s, power-off: {node: n1, torn: true}, for: 1s}", false, false},
+        {"{at: 1s, kill: n1, for: 1s}, {at: 1s, disk: {node: n1, fault: corrupt}}", false, true},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fake fake = {.idle = cases[i].idle, .exit_ms = 5000};
+        assert_int_equal(play(&fake, cases[i].timeline), 0);
+        if ((nemesis_check_exits(fake.nemesis, &fake.error) == 0) != cases[i].excused)
+            fail_msg("%s", cases[i].timeline);
+        forget(&fake);
+    }
+}
+
+/* Appends the steps of the run's replay.yaml as the items of a YAML list. */
+static void append_replay(const struct fake *fake, struct text *out)
+{
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(fake->nemesis, &count);
+    struct experiment replay = fake->experiment;
+    replay_timeline(records, count, START_MS * NS_PER_MS, true, &replay);
+    for (size_t i = 0; i < replay.step_count; i++) {
+        text_append(out, "%s", i ? ", " : "");
+        step_format(&replay.steps[i], out);
+    }
+    free(replay.steps);
+}
+
+/* The replay has another seed, so it also shows that the steps keep their own seeds. */
+static void random_disk_faults_are_replayed_exactly(void **state)
+{
+    (void)state;
+    unsigned missing = 0;
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        struct fake again = {0};
+        struct fake fake = {.seed = seed,
+                            .more = "nemesis: {interval: 200ms, quiet: 1s, faults: [partition, "
+                                    "power-off, slow-disk, disk-full, disk-error, corruption]}"};
+        struct text first = {0}, second = {0};
+        size_t count;
+        if (play(&fake, "") < 0)
+            fail_msg("seed %u: %s", (unsigned)seed, fake.error.message);
+        const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+        missing |= nemesis_count_kinds(&fake.experiment.nemesis, records, count).missing;
+        append_replay(&fake, &first);
+        assert_int_equal(play(&again, text_get(&first)), 0);
+        append_replay(&again, &second);
+        assert_string_equal(text_get(&second), text_get(&first));
+        assert_string_equal(text_get(&again.calls), text_get(&fake.calls));
+        text_free(&first);
+        text_free(&second);
+        forget(&fake);
+        forget(&again);
+    }
+    assert_int_equal(missing, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_fault_ends_by_itself),
+        cmocka_unit_test(disk_faults_begin_and_end),
+        cmocka_unit_test(a_disk_fault_has_to_touch_something),
+        cmocka_unit_test(a_cluster_is_disturbed_during_a_disk_fault),
+        cmocka_unit_test(only_a_failed_disk_excuses_an_exit),
+        cmocka_unit_test(random_disk_faults_are_replayed_exactly),
         cmocka_unit_test(an_end_is_a_record_of_its_own),
         cmocka_unit_test(an_end_leaves_later_faults_alone),
         cmocka_unit_test(steps_of_one_instant_happen_together),

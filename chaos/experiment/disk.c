@@ -1,0 +1,67 @@
+/* Reads the steps `power-off` and `disk`, and the cluster's key `disk`. */
+#include <string.h>
+
+#include "chaos/experiment/reader.h"
+#include "chaos/experiment/step.h"
+#include "proxy/base/units.h"
+
+int reader_require_disks(const struct reader *reader, const struct document_node *node)
+{
+    if (reader_adopts(reader))
+        return reader_refuse(reader, node,
+                             "an adopted node can't have disk faults, because its files are "
+                             "already open: let sever start the cluster");
+    reader->experiment->cluster.has_disks = true;
+    return 0;
+}
+
+int reader_read_disk_options(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const keys[] = {"names", "memory"}, *const rules[] = {"ext4", "posix"};
+    struct disk_options *options = &reader->experiment->cluster.disk;
+    const struct document_node *node;
+    struct error cause = {0};
+    const char *text;
+    unsigned rule = 0;
+    int result = reader_check_map(reader, map, "disk", keys, 2, 0);
+    if (!result && (node = document_get(map, "names")))
+        result = reader_one_of(reader, node, "names", rules, 2, &rule);
+    options->strict_names = rule == 1;
+    if (!result && (node = document_get(map, "memory"))) {
+        result = reader_line(reader, node, "memory", UNITS_TEXT_MAX, &text);
+        if (!result && units_parse_size(text, &options->memory_bytes, &cause))
+            return reader_refuse_as(reader, node, &cause);
+        if (!result && options->memory_bytes < 1 << 20)
+            return reader_refuse(reader, node, "memory must be at least 1MiB");
+    }
+    return result ? result : reader_require_disks(reader, map);
+}
+
+int reader_read_disk(const struct reader *reader, const struct document_node *value,
+                     struct experiment_step *step)
+{
+    static const char *const power_keys[] = {"node", "torn", "seed", "path"};
+    static const char *const disk_keys[] = {"node", "fault", "delay", "bytes", "seed", "path"};
+    bool is_power = step->action == EXPERIMENT_POWER_OFF;
+    struct error cause = {0};
+    step->disk.kind = is_power ? DISK_POWER_OFF : DISK_HEALTHY;
+    int result = reader_require_disks(reader, value);
+    if (!result && is_power && value->kind != DOCUMENT_MAP)
+        return reader_read_nodes(reader, value, step);
+    if (!result)
+        result = is_power ? reader_check_map(reader, value, "power-off", power_keys, 4, 1)
+                          : reader_check_map(reader, value, "disk", disk_keys, 6, 2);
+    for (size_t i = 0; !result && i < value->count; i += 2) {
+        const char *key = value->items[i]->text, *text;
+        if (strcmp(key, "node") == 0)
+            continue;
+        result = reader_line(reader, value->items[i + 1], key, READER_ARGUMENT_MAX, &text);
+        if (!result && disk_fault_set(&step->disk, key, text, &cause))
+            return reader_refuse_as(reader, value->items[i + 1], &cause);
+    }
+    if (!result && !is_power && step->disk.kind == DISK_POWER_OFF)
+        return reader_refuse(reader, value, "a power loss is a step: write power-off: NODES");
+    if (!result && disk_fault_check(&step->disk, &cause))
+        return reader_refuse_as(reader, value, &cause);
+    return result ? result : reader_read_nodes(reader, document_get(value, "node"), step);
+}

@@ -1,0 +1,82 @@
+/* Sets and ends the disk faults of nodes, and settles their proofs. A step is proved if it has had
+ * an effect on any of its nodes. A power loss is a signal, and is played in actions.c. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "chaos/nemesis/internal.h"
+
+/* Adds one node's evidence. The step stays pending while another node may still prove it. */
+static void add_evidence(struct nemesis *nemesis, size_t record, bool has_effect, bool is_last,
+                         const struct text *evidence)
+{
+    enum nemesis_proof proof = is_last ? NEMESIS_UNPROVED : NEMESIS_PENDING;
+    has_effect |= nemesis->records[record].proof == NEMESIS_PROVED;
+    nemesis_add_evidence(nemesis, record, has_effect ? NEMESIS_PROVED : proof, text_get(evidence));
+}
+
+bool nemesis_disk_has_failed(const struct nemesis *nemesis, size_t index)
+{
+    const struct nemesis_node *node = &nemesis->nodes[index];
+    return node->is_damaged || node->had_disk_error ||
+           (node->disk && !disk_fault_is_slow(node->disk) &&
+            nemesis->cluster->count_disk(nemesis->context, index) > 0);
+}
+
+void nemesis_settle_disk(struct nemesis *nemesis, size_t index)
+{
+    struct nemesis_node *node = &nemesis->nodes[index];
+    if (!node->disk)
+        return;
+    uint64_t count = nemesis->cluster->count_disk(nemesis->context, index);
+    bool is_slow = disk_fault_is_slow(node->disk), is_last = true;
+    struct text evidence = {0};
+    text_append(&evidence, "%" PRIu64 " operation%s of %s %s", count, count == 1 ? "" : "s",
+                nemesis->setup.experiment->cluster.nodes[index],
+                !is_slow     ? "failed"
+                : count == 1 ? "was delayed"
+                             : "were delayed");
+    node->had_disk_error |= count && !is_slow;
+    node->disk = DISK_HEALTHY;
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        is_last &= !nemesis->nodes[i].disk || nemesis->nodes[i].disk_record != node->disk_record;
+    add_evidence(nemesis, node->disk_record, count > 0, is_last, &evidence);
+    text_free(&evidence);
+}
+
+int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t index,
+                     const struct disk_fault *fault, struct error *error)
+{
+    struct text unused = {0};
+    uint64_t asked_ns = nemesis_now(nemesis);
+    nemesis_settle_disk(nemesis, index);
+    int code = nemesis->cluster->set_disk(nemesis->context, index, fault, &unused, error);
+    text_free(&unused);
+    if (code < 0)
+        return code;
+    nemesis->nodes[index].disk = fault->kind;
+    nemesis->nodes[index].disk_record = record;
+    if (fault->kind)
+        nemesis->records[record].proof = NEMESIS_PENDING;
+    nemesis_state_changed(nemesis, fault->kind ? nemesis_now(nemesis) : asked_ns);
+    return 0;
+}
+
+int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t index,
+                        struct disk_fault fault, struct error *error)
+{
+    const char *name = nemesis->setup.experiment->cluster.nodes[index];
+    struct text evidence = {0};
+    if (nemesis->cluster->state(nemesis->context, index) != CLUSTER_DOWN)
+        return error_set(error, -EINVAL,
+                         "%s is not down, so its files can't be damaged: kill or stop it first",
+                         name);
+    fault.seed += index;
+    int code = nemesis->cluster->set_disk(nemesis->context, index, &fault, &evidence, error);
+    if (code == 0 && !evidence.length)
+        text_append(&evidence, "%s has no matching file with any content", name);
+    if (code >= 0)
+        add_evidence(nemesis, record, code > 0, true, &evidence);
+    nemesis->nodes[index].is_damaged |= code > 0;
+    text_free(&evidence);
+    return code < 0 ? code : 0;
+}
