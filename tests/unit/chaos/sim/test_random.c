@@ -95,7 +95,7 @@ static void every_listed_kind_has_an_effect_before_the_quiet_time(void **state)
             if (record->proof == NEMESIS_PROVED && !record->is_automatic)
                 proved |= 1U << nemesis_kind_of(record->step);
         }
-        assert_int_equal(proved, (1U << NEMESIS_KINDS) - 1);
+        assert_int_equal(proved, (1U << NEMESIS_POWER_OFF) - 1);
         forget(&played);
     }
 }
@@ -198,7 +198,7 @@ static void an_unsupported_kind_is_refused_only_if_it_is_listed(void **state)
         assert_int_equal(nemesis_check_kinds(&experiment, refuse_loss, NULL, NULL),
                          i ? -EOPNOTSUPP : 0);
         assert_int_equal(experiment.nemesis.kinds,
-                         (1U << NEMESIS_KINDS) - 1 - (1U << NEMESIS_LOSS));
+                         (1U << NEMESIS_POWER_OFF) - 1 - (1U << NEMESIS_LOSS));
         experiment_free(&experiment);
     }
 }
