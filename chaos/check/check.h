@@ -76,6 +76,7 @@ enum check_exit {
     CHECK_EXIT_NONE,       /* the node is running, or the timeline has stopped it */
     CHECK_EXIT_SHUTDOWN,   /* it exited by itself without a majority, with an accepted status */
     CHECK_EXIT_UNEXPECTED, /* it crashed, or it exited although it had a majority */
+    CHECK_EXIT_DISK, /* it exited after a disk fault, and counts like a node that a step killed */
 };
 struct check_period { /* between two changes of the ruleset or of the set of live nodes */
     uint64_t begin_ns, end_ns;

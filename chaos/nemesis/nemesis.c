@@ -151,6 +151,23 @@ static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit 
            nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->status);
 }
 
+static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *exit,
+                           bool disk_failed)
+{
+    size_t node = exit->node, record = nemesis->nodes[node].process_record;
+    if (nemesis->state.restarting[node]) {
+        /* Refusing to start is a correct response to a failed disk. */
+        if (!disk_failed)
+            nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, exit->what);
+        else if (nemesis->records[record].proof == NEMESIS_PENDING)
+            nemesis_set_proof(nemesis, record, NEMESIS_PROVED, exit->what);
+    }
+    periods_state_exit(&nemesis->state, node, nemesis->side[node], exit->excused);
+    if (disk_failed)
+        nemesis->state.exit[node] = CHECK_EXIT_DISK;
+    nemesis_state_changed(nemesis, nemesis_now(nemesis));
+}
+
 void nemesis_note_exits(struct nemesis *nemesis)
 {
     const struct nemesis_events *events = &nemesis->setup.events;
@@ -162,16 +179,8 @@ void nemesis_note_exits(struct nemesis *nemesis)
                                      .excused = disk_failed || is_excused(nemesis, &exit)};
         snprintf(found.what, sizeof(found.what), "%.*s%s", NEMESIS_EXIT_TEXT_MAX - 32, exit.what,
                  disk_failed ? " (after a disk fault)" : "");
-        if (!exit.node_survives) {
-            size_t record = nemesis->nodes[node].process_record;
-            /* Refusing to start is a correct response to a failed disk. */
-            if (nemesis->state.restarting[node] &&
-                (!disk_failed || nemesis->records[record].proof != NEMESIS_UNPROVED))
-                nemesis_set_proof(nemesis, record, disk_failed ? NEMESIS_PROVED : NEMESIS_UNPROVED,
-                                  found.what);
-            periods_state_exit(&nemesis->state, node, nemesis->side[node], found.excused);
-            nemesis_state_changed(nemesis, nemesis_now(nemesis));
-        }
+        if (!exit.node_survives)
+            note_node_down(nemesis, &found, disk_failed);
         nemesis->exits = memory_resize(nemesis->exits, nemesis->exit_count + 1, sizeof(found));
         nemesis->exits[nemesis->exit_count++] = found;
         if (events->on_exit)

@@ -233,6 +233,19 @@ static void shift_clock(struct generator *generator, size_t node)
 
 /* ---- disks ----------------------------------------------------------------------------------- */
 
+/* Returns the healthy nodes, and those that a random fault has paused, killed or restarted.
+ * The others have crashed, or belong to the experiment's own timeline. */
+static node_set find_available(const struct generator *generator)
+{
+    const struct nemesis *nemesis = generator->nemesis;
+    node_set nodes = generator->healthy;
+    for (size_t i = 0; i < generator->node_count && nemesis->played; i++)
+        if (nemesis->state.exit[i] == CHECK_EXIT_NONE &&
+            nemesis->records[nemesis->nodes[i].process_record].owned_step)
+            nodes |= select_bit(i);
+    return nodes;
+}
+
 static const struct experiment_step *cut_power(struct generator *generator, node_set victims,
                                                uint64_t length_ns)
 {
@@ -256,14 +269,15 @@ static void lose_power(struct generator *generator, size_t node)
 {
     bool all = generator_chance(generator, generator->needs_proof ? 80 : 40);
     size_t count = all ? generator->node_count : draw_count(generator);
-    node_set candidates = all ? generator->all : generator->healthy;
+    node_set candidates = all ? find_available(generator) : generator->healthy;
     cut_power(generator, generator_victims(generator, node, count, candidates),
               generator_duration(generator, generator->length_ns / 16, generator->length_ns / 2));
 }
 
 static void interrupt_recovery(struct generator *generator, size_t node)
 {
-    cut_power(generator, select_bit(node), generator->options->interval_ns / 2);
+    cut_power(generator, select_bit(node) & find_available(generator),
+              generator->options->interval_ns / 2);
 }
 
 /* The second power loss comes while the node recovers from the first, or soon afterwards. */
@@ -293,7 +307,7 @@ static void lose_power_in_partition(struct generator *generator, size_t node)
     if (!step)
         lose_power(generator, node);
     for (size_t i = 0; step && i < generator->node_count; i++) {
-        if (select_has(laggards, i) || generator_chance(generator, 25))
+        if (!select_has(generator->healthy & ~laggards, i) || generator_chance(generator, 25))
             continue;
         generator->nodes[i].plan = lose_power_briefly;
         generator->nodes[i].plan_ns = step->at_ns + step->for_ns * 9 / 10 / NS_PER_MS * NS_PER_MS;

@@ -17,12 +17,14 @@ const char *nemesis_proof_word(const struct nemesis_record *record)
     return action == EXPERIMENT_RUN || action == EXPERIMENT_STOP ? "FAILED" : "NO EFFECT";
 }
 
-/* The listed kinds are required. Without a list, partitions and kills show that faults reach the
- * network and the processes. A split shows nothing, because it may have stopped only clients. */
+/* The listed kinds are required. Without a list, partitions, kills and power losses show that
+ * faults reach the network, the processes and the files. A split shows nothing, because it may have
+ * stopped only clients. */
 struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *options,
                                          const struct nemesis_record *records, size_t count)
 {
-    unsigned usual = options->kinds & (1U << NEMESIS_PARTITION | 1U << NEMESIS_KILL);
+    unsigned usual =
+        options->kinds & (1U << NEMESIS_PARTITION | 1U << NEMESIS_KILL | 1U << NEMESIS_POWER_OFF);
     struct nemesis_tally tally = {.missing = options->kinds};
     if (usual && !options->kinds_are_listed)
         tally.missing = usual;

@@ -514,6 +514,9 @@ static void only_a_failed_disk_excuses_an_exit(void **state)
         assert_int_equal(play(&fake, cases[i].timeline), 0);
         if ((nemesis_check_exits(fake.nemesis, &fake.error) == 0) != cases[i].excused)
             fail_msg("%s", cases[i].timeline);
+        /* The other nodes owe no recovery while this one is down. */
+        const struct periods *periods = nemesis_periods(fake.nemesis);
+        assert_true(periods->items[periods->count - 1].faulty);
         forget(&fake);
     }
 }
@@ -561,6 +564,16 @@ static void random_disk_faults_are_replayed_exactly(void **state)
     assert_int_equal(missing, 0);
 }
 
+static void a_random_power_loss_leaves_the_nodes_of_the_timeline_alone(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct fake fake = {.seed = seed, .more = "nemesis: {quiet: 1s, faults: [power-off]}"};
+        assert_int_equal(play(&fake, "{at: 1s, pause: n1}, {at: 8s, resume: n1}"), 0);
+        forget(&fake);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -570,6 +583,7 @@ int main(void)
         cmocka_unit_test(a_cluster_is_disturbed_during_a_disk_fault),
         cmocka_unit_test(only_a_failed_disk_excuses_an_exit),
         cmocka_unit_test(random_disk_faults_are_replayed_exactly),
+        cmocka_unit_test(a_random_power_loss_leaves_the_nodes_of_the_timeline_alone),
         cmocka_unit_test(an_end_is_a_record_of_its_own),
         cmocka_unit_test(an_end_leaves_later_faults_alone),
         cmocka_unit_test(steps_of_one_instant_happen_together),

@@ -80,6 +80,23 @@ static size_t minimize(struct shrinker *shrinker, bool (*fails)(const struct exp
     return tried;
 }
 
+static void only_lasting_disk_faults_get_an_end(void **state)
+{
+    (void)state;
+    struct fixture fixture = create("- {at: 1s, power-off: {node: n1, torn: true, seed: 5}}\n"
+                                    "- {at: 1s, disk: {node: n1, fault: corrupt}}\n"
+                                    "- {at: 2s, restart: n1}\n"
+                                    "- {at: 3s, disk: {node: n1, fault: full}}\n"
+                                    "- {at: 3s, disk: {node: n2, fault: write-error}}\n"
+                                    "- {at: 4s, disk: {node: n1, fault: none}}\n"
+                                    "- {at: 6s, clear: all}\n",
+                                    NULL, 0);
+    expect_timeline(&fixture, "{at: 1s, power-off: {node: \"n1\", torn: true, seed: 5}, for: 1s}\n"
+                              "{at: 1s, disk: {node: \"n1\", fault: corrupt}}\n"
+                              "{at: 3s, disk: {node: \"n1\", fault: full}, for: 1s}\n"
+                              "{at: 3s, disk: {node: \"n2\", fault: write-error}, for: 3s}\n");
+}
+
 static void separate_ends_join_their_faults(void **state)
 {
     (void)state;
@@ -216,6 +233,7 @@ static void a_fault_keeps_its_minimum_length(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_lasting_disk_faults_get_an_end),
         cmocka_unit_test(separate_ends_join_their_faults),
         cmocka_unit_test(two_faults_remain_of_a_hundred),
         cmocka_unit_test(a_failure_may_need_no_fault),
