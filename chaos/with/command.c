@@ -70,24 +70,31 @@ static int supervise(pid_t command, pid_t parent, const sigset_t *all)
     return 0;
 }
 
-/* The guard leaves the process group, so that it survives a SIGKILL for the whole group. */
+/* The guard leaves the process group, so that it survives a SIGKILL for the whole group. The
+ * command stays in the group, and starts only when the guard has closed the pipe `left`. */
 static _Noreturn void guard(const struct with_command *command, char **arguments, pid_t node,
                             pid_t parent, const sigset_t *mask, int report)
 {
     sigset_t all;
     pid_t self = getpid();
-    int status = W_EXITCODE(CANNOT_RUN, 0);
+    int status = W_EXITCODE(CANNOT_RUN, 0), left[2] = {-1, -1};
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_PDEATHSIG, SIGCHLD);
-    pid_t child = fork();
-    if (child == 0)
+    pid_t child = pipe2(left, O_CLOEXEC) == 0 ? fork() : -1;
+    if (child == 0) {
+        kernel_close(&left[1]);
+        if (read(left[0], &(char){0}, 1) != 0)
+            _exit(CANNOT_RUN);
         execute(command, arguments, node, self, mask);
-    setpgid(0, 0);
+    }
     if (child < 0)
         dprintf(STDERR_FILENO, "sever: can't start a process: %s\n", strerror(errno));
-    else
+    setpgid(0, 0);
+    kernel_close(&left[0]);
+    kernel_close(&left[1]);
+    if (child > 0)
         status = supervise(child, parent, &all);
     proc_kill_children(KILL_PATIENCE_NS);
     _exit(write(report, &status, sizeof(status)) < 0);
