@@ -139,6 +139,19 @@ function print_clocks(    i, n, target) {
             cell("clocks", target[i], "redis_request_ns", "%d", 1), \
             cell("clocks", target[i], "redis_above_native_permille", "%+.1f", 0.1)
 }
+function disk_row(title, kind) {
+    printf "%-36s %9s %11s %7s\n", title, cell("disks", kind, "ext4_us", "%.1f", 1), \
+        cell("disks", kind, "fuse_us", "%.1f", 1), cell("disks", kind, "ratio", "%.2f", 1)
+}
+function print_disks() {
+    printf "\n%-36s %9s %11s %7s\n", "CPU time for 100 bytes, us", "ext4", "sever-disk", "ratio"
+    disk_row("append and fdatasync", "append")
+    disk_row("overwrite and fdatasync", "overwrite")
+    disk_row("append without a sync", "unsynced")
+}
+function disk_goal(kind) {
+    if (has("disks", kind, "ratio")) goal("synced " kind ", CPU time relative to ext4", median("disks", kind, "ratio"), 1, 1.2, "%.2f")
+}
 function clock_goal(target) {
     if (has("clocks", target, "reading_ns") && has("clocks", "native", "reading_ns"))
         goal("clock reading, " target ", ns above native", \
@@ -222,7 +235,9 @@ END {
     if (any_simulation) print_simulation()
     if (any_maelstrom) print_maelstrom()
     if (has("clocks", "native", "reading_ns")) print_clocks()
+    if (has("disks", "append", "ratio") || has("disks", "append", "failed")) print_disks()
     print_goals()
+    disk_goal("append"); disk_goal("overwrite")
     clock_goal("replaced"); clock_goal("replaced, drift")
     print_lab_goals()
     if (json != "") write_json()

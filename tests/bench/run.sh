@@ -6,7 +6,7 @@
 # Environment:
 #   BENCH_ROUNDS=3 BENCH_SECONDS=2       how often, and for how long each time
 #   BENCH_ONLY=throughput,rtt,...        sections: throughput streams rtt connections datagrams
-#                                        delay split memory checkers simulation maelstrom clocks
+#                                        delay split memory checkers simulation maelstrom clocks disks
 #                                        labs, or of it: lab-throughput lab-rtt lab-packets lab-delay
 #                                        lab-loss lab-rate lab-64 lab-adopted
 #   BENCH_WORKERS=N                      threads of severd and HAProxy, processes of nginx [the cores]
@@ -200,6 +200,16 @@ measure_maelstrom() { # start: a whole test of 1 ms; messages: how many a second
     fi
 }
 
+measure_disks() {
+    local kind metric value
+    printf 'bench: %-11s round %d  %s\n' disks "$round" "$1" >&2
+    if "$build/bench/disk" "$work" "$build/bin/sever-disk" >"$work/measured"; then
+        while read -r kind metric value; do record disks "$kind" "$metric" "$value"; done <"$work/measured"
+    else
+        record disks append failed 1
+    fi
+}
+
 record_quantiles() { # TARGET NAME: of the sorted numbers in the file of that name
     local p50 p99
     read -r p50 p99 < <(awk '{ v[NR] = $1 } END { if (NR) print v[int((NR * 50 + 99) / 100)], v[int((NR * 99 + 99) / 100)] }' \
@@ -234,6 +244,7 @@ targets_of() { # SECTION: one a line, of those that have a port
     clocks) printf '%s\n' "${clock_targets[@]}"; return ;;
     checkers) checkers_targets; return ;;
     simulation) printf '%s\n' split-brain/three.yaml apkv/split.yaml; return ;;
+    disks) echo sever-disk; return ;;
     maelstrom) printf '%s\n' start messages; return ;;
     esac
     for target in "${list[@]}"; do
@@ -271,8 +282,8 @@ only=,${BENCH_ONLY:-},
 only=${only//,labs,/,$(IFS=,; echo "${lab_sections[*]}"),}
 only=${only#,} only=${only%,}
 for section in ${only//,/ }; do
-    [[ " ${sections[*]} checkers simulation maelstrom clocks ${lab_sections[*]} " == *" $section "* ]] || {
-        echo "bench: BENCH_ONLY: '$section' is none of: ${sections[*]} checkers simulation maelstrom clocks labs ${lab_sections[*]}" >&2
+    [[ " ${sections[*]} checkers simulation maelstrom clocks disks ${lab_sections[*]} " == *" $section "* ]] || {
+        echo "bench: BENCH_ONLY: '$section' is none of: ${sections[*]} checkers simulation maelstrom clocks disks labs ${lab_sections[*]}" >&2
         exit 2
     }
 done
@@ -287,7 +298,7 @@ port['bare sleep']=$sink # it has none, and is measured
 for peer in "${!absent[@]}"; do record note "$peer" absent 1; done
 for target in "${!refused[@]}"; do record note "$target" refused 1; done
 for target in "${!asked[@]}"; do record asked "$target" asked "${asked[$target]}"; done
-for section in "${sections[@]}" checkers simulation maelstrom clocks "${lab_sections[@]}"; do
+for section in "${sections[@]}" checkers simulation maelstrom clocks disks "${lab_sections[@]}"; do
     ! is_wanted "$section" || run_section "$section"
 done
 machine="$(uname -sr), $(nproc) cores, $(cat /proc/sys/net/ipv4/tcp_congestion_control), load before ${load%% *}"
