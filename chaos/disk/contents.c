@@ -177,6 +177,7 @@ int disk_write(struct disk *disk, struct disk_file *file, const void *bytes, siz
         code =
             write_page(disk, file, bytes ? (const char *)bytes + done : NULL, part, offset + done);
         disk->counters.written_bytes += part;
+        file->written_bytes += part;
     }
     return code;
 }

@@ -40,6 +40,7 @@ static int lose_contents(struct disk *disk, struct disk_file *file, const struct
 {
     if (!selects(disk, fault, file))
         return disk_write_back(disk, file);
+    effect->counters.written_bytes += fault->path[0] ? file->written_bytes : 0;
     int64_t lost = file->links ? (int64_t)file->size : 0, torn = 0;
     if (file->durable_links && fault->torn)
         torn = disk_tear(disk, file, random_key_fold(fault->seed, file->number));
@@ -53,8 +54,10 @@ static int lose_contents(struct disk *disk, struct disk_file *file, const struct
 
 static int power_off(struct disk *disk, const struct disk_fault *fault, struct disk_effect *effect)
 {
-    if (fault->path[0])
+    if (fault->path[0]) {
         disk_commit_names(disk, NULL);
+        effect->counters.written_bytes = 0;
+    }
     disk_mark_survivors(disk);
     int code = 0;
     for (size_t i = 0; i < disk->file_count; i++) {
@@ -120,6 +123,7 @@ static int damage(struct disk *disk, const struct disk_fault *fault, struct disk
         code = invert(disk, file, offset, offset + bytes);
         disk->fault.kind = active;
         disk->counters = effect->counters;
+        file->written_bytes -= bytes;
     }
     add_loss(disk, file, bytes, effect);
     effect->files[0].offset = offset;

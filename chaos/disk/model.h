@@ -32,6 +32,7 @@ struct disk_file {
     uint64_t durable_size;
     uint64_t valid_size;    /* The medium's bytes from here on were truncated, and read as zeros. */
     uint64_t reserved_size; /* Writes below this offset succeed on a full disk. */
+    uint64_t written_bytes; /* The program has written these since the last power loss. */
     uint32_t links, durable_links;
     uint64_t parent; /* The number of the directory in which the file got its latest name. */
     char *name;
@@ -72,10 +73,12 @@ struct disk {
 
 /* What a fault did. It contains no pointers, so it can be sent as it is. */
 struct disk_effect {
-    struct disk_counters counters; /* They are those from before the fault. */
-    uint64_t bytes, file_count;    /* These are the totals of what was lost or damaged. */
-    uint64_t names;                /* A power loss has undone so many changes of names. */
-    uint64_t torn_sectors;         /* So many unsynced sectors have survived. */
+    /* They are those from before the fault. If a power loss has a path pattern, written_bytes
+     * counts only the matching files, so that a wrong pattern does not look like a safe program. */
+    struct disk_counters counters;
+    uint64_t bytes, file_count; /* These are the totals of what was lost or damaged. */
+    uint64_t names;             /* A power loss has undone so many changes of names. */
+    uint64_t torn_sectors;      /* So many unsynced sectors have survived. */
     struct disk_loss {
         char path[DISK_PATH_MAX];
         uint64_t bytes, offset; /* Only a corruption or a truncation has an offset. */

@@ -247,7 +247,7 @@ uint64_t disk_revert_names(struct disk *disk)
         if (!file || !file->durable_links)
             continue;
         file->links = file->durable_links;
-        file->holds = 0;
+        file->holds = file->written_bytes = 0;
         for (size_t k = 0; k < file->entry_count; k++) {
             undone += file->entries[k].file != file->entries[k].durable;
             file->entries[k].file = file->entries[k].durable;

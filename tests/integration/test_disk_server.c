@@ -306,6 +306,21 @@ static void a_directory_that_is_in_use_is_refused(void **state)
     assert_string_equal(get("host/.sever-disk/2"), "data");
 }
 
+static void a_full_host_fails_the_server(void **state)
+{
+    (void)state;
+    need_fuse();
+    OK(mount("small", "host", "tmpfs", 0, "size=1"));
+    start("ext4");
+    int first = put("disk/first", "x", O_DSYNC), second = put("disk/second", "x", O_DSYNC);
+    OK(unlink("disk/second"));
+    int status = disk_mount_stop(&disk);
+    OK(umount("host"));
+    assert_int_equal(first, 0);
+    assert_int_equal(second, ENOSPC);
+    assert_int_equal(WEXITSTATUS(status), 1);
+}
+
 int main(void)
 {
     char built[PATH_MAX];
@@ -324,6 +339,7 @@ int main(void)
         TEST(errors_and_damage_reach_the_program),
         TEST(a_slow_operation_stalls_no_other),
         TEST(a_directory_that_is_in_use_is_refused),
+        TEST(a_full_host_fails_the_server),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

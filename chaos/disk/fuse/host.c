@@ -21,6 +21,7 @@ static struct {
 } open_files[OPEN_MAX];
 static char **imported; /* These paths are in the order of their import. */
 static size_t imported_count;
+static int failure;               /* An error of the host must not pass for an injected one. */
 static struct hash_table numbers; /* It maps the host's inode numbers to the disk's. */
 
 /* The result is valid until the next call. */
@@ -33,9 +34,9 @@ static const char *stored_path(uint64_t number)
 
 static int report(const char *action, const char *path)
 {
-    int code = errno;
-    fprintf(stderr, "sever-disk: cannot %s %s: %s\n", action, path, strerror(code));
-    return -code;
+    failure = -errno;
+    fprintf(stderr, "sever-disk: cannot %s %s: %s\n", action, path, strerror(-failure));
+    return failure;
 }
 
 static void close_slot(size_t slot)
@@ -105,7 +106,7 @@ static int import_name(struct disk *disk, struct disk_file *directory, const cha
     int code = disk_make(disk, directory, name, status.st_mode, &file);
     if (code)
         return code;
-    *number = (int64_t)file->number;
+    *number = S_ISDIR(status.st_mode) ? 0 : (int64_t)file->number;
     return import_file(disk, file, path.data);
 }
 
@@ -179,18 +180,17 @@ static bool export_leaf(const struct disk_file *file, const char *path)
     return !link(stored, path);
 }
 
-static int export_file(const struct disk_file *file, const char *path)
+static bool export_file(const struct disk_file *file, const char *path)
 {
     if (S_ISDIR(file->mode) ? mkdir(path, 0700) && errno != EEXIST : !export_leaf(file, path))
-        return report("create", path);
-    int code = 0;
+        return !report("create", path);
+    bool complete = true;
     for (size_t i = 0; i < file->entry_count; i++) {
         if (!file->entries[i].file)
             continue;
         struct text child = {0};
         text_append(&child, "%s/%s", path, file->entries[i].name);
-        int result = export_file(file->entries[i].file, child.data);
-        code = code ? code : result;
+        complete &= export_file(file->entries[i].file, child.data);
         text_free(&child);
     }
     /* An ordinary user cannot give files away, and then keeps them without set-ID bits. */
@@ -200,7 +200,7 @@ static int export_file(const struct disk_file *file, const char *path)
         chmod(path, file->mode & allowed);
     utimensat(AT_FDCWD, path, (struct timespec[]){status.st_atim, status.st_mtim},
               AT_SYMLINK_NOFOLLOW);
-    return code;
+    return complete;
 }
 
 int host_export(struct disk *disk)
@@ -211,10 +211,9 @@ int host_export(struct disk *disk)
         free(imported[imported_count]);
     }
     free(imported);
-    int code = export_file(disk->root, ".");
-    if (code)
+    if (!export_file(disk->root, "."))
         disk->medium = NULL; /* The stored files may be the only copies, so they stay. */
     disk_free(disk);
     rmdir(STORE);
-    return code;
+    return failure;
 }

@@ -17,7 +17,7 @@ int64_t server_nanoseconds(struct timespec moment);
 /* Creates a disk from the working directory. Prints the reason and returns NULL if it cannot. */
 struct disk *host_import(const struct disk_options *options);
 /* Replaces the imported files with the disk's, whose contents must be durable, and frees the disk.
- * Returns 0, or prints the reason and returns -errno. */
+ * Returns -errno if the host has failed at any time, which has been printed, and 0 otherwise. */
 int host_export(struct disk *disk);
 
 #endif

@@ -165,6 +165,10 @@ static void a_pattern_limits_a_fault(void **state)
     inject(.kind = DISK_POWER_OFF, .path = "*.wal");
     assert_int_equal(byte_at(log, 0), 'a');
     assert_int_equal(byte_at(other, 0), 'b');
+    assert_int_equal(effect.counters.written_bytes, 2);
+    fill(log, 'b', 1, 0);
+    inject(.kind = DISK_POWER_OFF, .path = "*.misspelled");
+    assert_effect(DISK_POWER_OFF, "lost no data after writing 0 bytes");
 }
 
 static void a_second_fsync_does_not_save_what_the_first_one_lost(void **state)
