@@ -80,7 +80,7 @@ static struct disk_entry *find_entry(const struct disk_file *directory, const ch
 {
     for (size_t i = 0; i < directory->entry_count; i++) {
         const char *other = directory->entries[i].name;
-        if (name ? other && !strcmp(other, name) : !other)
+        if (name && other ? !strcmp(other, name) : name == other)
             return &directory->entries[i];
     }
     return NULL;
