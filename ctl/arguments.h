@@ -67,6 +67,9 @@
     ROW(DURATION, duration, "--duration", "DURATION", "stop after this time")                      \
     ROW(SNAPLEN, snaplen, "--snaplen", "BYTES",                                                    \
         "keep this much of each packet, at least 14 bytes")                                        \
+    ROW(TORN, torn, "--torn", NULL, "let some sectors of unsynced writes survive")                 \
+    ROW(PATH, path, "--path", "PATTERN", "affect only matching files, such as '*.wal'")            \
+    ROW(SEED, seed, "--seed", "N", "choose the torn sectors or the damage by this seed")           \
     ROW(FORCE, force, "--force", NULL, "ignore the version number in the file")                    \
     ROW(ANYWAY, anyway, "--anyway", NULL, "run the program even if its clock can't be shifted")    \
     ROW(PRIVILEGED, privileged, "--privileged", NULL,                                              \

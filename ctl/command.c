@@ -203,6 +203,8 @@ static size_t first_value(const struct command *command, const struct arguments 
     size_t count = arguments->word_count, link = 1;
     if (command->run == run_clock)
         return 2;
+    if (command->run == run_disk)
+        return 3;
     if (command->run == run_faults && count > 1 && strcmp(words[1], "add") != 0)
         return 3;
     if (command->run == run_faults)

@@ -70,6 +70,9 @@ int run_clock(struct session *session, const struct arguments *arguments);
 int run_exec(struct session *session, const struct arguments *arguments);
 /* lab.c */
 int run_lab(struct session *session, const struct arguments *arguments);
+/* disks.c */
+int run_power_off(struct session *session, const struct arguments *arguments);
+int run_disk(struct session *session, const struct arguments *arguments);
 /* rulesets.c */
 int run_apply(struct session *session, const struct arguments *arguments);
 int run_save(struct session *session, const struct arguments *arguments);

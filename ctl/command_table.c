@@ -120,6 +120,28 @@ static const struct command others[] = {
          OPTION_LISTEN | OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST |
          OPTION_HOST_PORT | OPTION_OUT,
      0, ARGUMENTS_WORDS_MAX, run_lab},
+    {"power-off", "NODE...", "cut the power of nodes, so that unsynced writes are lost",
+     "This works in a cluster that sever wrap --disks has started. All processes of the nodes are "
+     "killed at once, and whatever they wrote below {dir} but did not sync is lost. The command "
+     "prints which files lost how many bytes. NODE can be all. A node stays down until severctl "
+     "lab restart NODE, or for the time of --for.",
+     "severctl power-off all --for 2s", OPTION_FOR | OPTION_TORN | OPTION_PATH | OPTION_SEED, 1,
+     RULESET_NODES_MAX, run_power_off},
+    {"disk", "[NODES FAULT [AMOUNT]]", "make disks slow, full or faulty, or damage a file",
+     "This works in a cluster that sever wrap --disks has started. NODES is all, or names with "
+     "commas between them. Without arguments, the command lists the active faults. A disk has one "
+     "lasting fault at a time.\n\n"
+     "  slow-read DELAY    delay each read\n"
+     "  slow-write DELAY   delay each write\n"
+     "  slow-fsync DELAY   delay each fsync\n"
+     "  full               fail with ENOSPC whatever needs more space\n"
+     "  write-error        fail each write with EIO\n"
+     "  fsync-error        fail each fsync with EIO\n"
+     "  none               end the active fault\n"
+     "  corrupt [BYTES]    invert bytes of one file of a stopped node\n"
+     "  truncate [BYTES]   remove the end of one file of a stopped node",
+     "severctl disk n1 slow-fsync 2s --for 10s", OPTION_FOR | OPTION_PATH | OPTION_SEED, 0, 3,
+     run_disk},
     {"adopt", "[[NODE=]WHAT...]", "turn running containers into nodes",
      "All packets of the containers then pass through severd, and partitions, faults and captures "
      "work as in a lab. The containers keep their addresses, names and ports. WHAT is a Docker or "

@@ -38,6 +38,7 @@ struct wrap {
     int abort_fd;
     int json_fd; /* With --json, this is the original standard output. */
     struct wrap_record record;
+    struct wrap_disks disks;
     struct real_cluster *cluster;
     bool
         begun; /* the first node, or what severd says of its own end: the directory has something */
@@ -127,6 +128,10 @@ static void print_hints(const struct wrap *wrap)
     print_hint("show the active faults", "status");
     print_hint("show which nodes are running", "lab status");
     print_hint("start a node that has exited", "lab restart %s", first);
+    if (wrap->experiment.cluster.has_disks) {
+        print_hint("lose what is not synced", "power-off %s --for 2s", first);
+        print_hint("delay each fsync", "disk %s slow-fsync 1s", first);
+    }
     print_hint("list TCP connections", "lab connections");
     print_hint("run a command inside the lab", "lab exec %s -- COMMAND",
                wrap->options.clients ? "client-1" : first);
@@ -364,6 +369,7 @@ static int bring_up(struct wrap *wrap, struct error *error)
         .control_port = wrap->options.page_port,
         .progress = print_progress,
     };
+    wrap->experiment.cluster.has_disks |= wrap->options.disks;
     wrap->experiment.workload.clients = wrap->options.clients;
     printf("Starting a lab with %zu node%s and %u client%s. Its files are in %s.\n",
            wrap->experiment.cluster.node_count, wrap->experiment.cluster.node_count == 1 ? "" : "s",
@@ -373,6 +379,8 @@ static int bring_up(struct wrap *wrap, struct error *error)
     wrap->begun = code == -ECHILD;
     if (code == 0)
         code = publish_all(wrap, error);
+    if (code == 0 && wrap->experiment.cluster.has_disks)
+        code = wrap_disks_listen(&wrap->disks, wrap->directory_fd, error);
     wrap->begun |= code == 0;
     if (code == 0)
         code = cluster_start_nodes(
@@ -395,7 +403,8 @@ static enum report_outcome perform(struct wrap *wrap)
     else
         outcome =
             wrap_watch(wrap->cluster, wrap->options.page_port ? &wrap->experiment.cluster : NULL,
-                       wrap->abort_fd);
+                       &wrap->disks, wrap->abort_fd);
+    wrap_disks_close(&wrap->disks, wrap->directory_fd);
     wrap_record_remove(&wrap->record);
     if (outcome != REPORT_PASS && wrap->begun)
         directory_print_if_closed(wrap->absolute, wrap->experiment.cluster.user);
@@ -410,7 +419,7 @@ static enum report_outcome perform(struct wrap *wrap)
 
 int wrap_command(int argc, char **argv)
 {
-    struct wrap wrap = {0};
+    struct wrap wrap = {.disks.listener = -1};
     struct error error = {0};
     enum report_outcome outcome = REPORT_CANNOT_RUN;
     int code = wrap_parse_options(&wrap_command_line, argc, argv, &wrap.options, &error);

@@ -63,6 +63,9 @@ static const struct option_row lab_options[] = {
      "The lab's subnets. The default is 10.77.0.0/24,fd77::/64. Write 10.77.0.0/24,none for IPv4 "
      "only.",
      option_read_nonempty, AT(subnet)},
+    {"--disks", NULL,
+     "Put each node's {dir} on a FUSE file system, for severctl power-off and severctl disk.",
+     option_read_flag, AT(disks)},
     {"--page", "PORT", "Serve a web UI for injecting faults on 127.0.0.1:PORT.",
      option_read_integer, AT(page_port), .minimum = 1, .maximum = UINT16_MAX},
     {"--out", "DIR",
@@ -78,7 +81,7 @@ static const struct option_row lab_options[] = {
 const struct command_line wrap_command_line = {
     .usage = "usage: sever wrap [OPTION]... -- COMMAND...\n"
              "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
-             "                  [--json] [-- ARGUMENT...]\n\n"
+             "                  [--disks] [--json] [-- ARGUMENT...]\n\n"
              "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
              "and all traffic between nodes passes through severd. From another terminal, use\n"
              "severctl to inject partitions, latency and packet loss. Ctrl-C stops everything.\n"

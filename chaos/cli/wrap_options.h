@@ -25,7 +25,7 @@ struct wrap_options {                        /* points into argv */
     size_t private_count;
     const char *peers, *subnet, *user, *out; /* NULL: not given */
     const char *once;                        /* for the shell; NULL: nothing */
-    bool privileged, one_by_one, json;
+    bool privileged, one_by_one, json, disks;
     unsigned clients;
     unsigned page_port; /* 0: no page */
     const char *client; /* --client of `sever init` */

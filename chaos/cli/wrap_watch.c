@@ -37,9 +37,8 @@ static size_t count_running(const struct real_cluster *cluster)
     return count;
 }
 
-/* `failure` says why a restart failed, or is empty. */
-static int report_process(struct real_cluster *cluster, size_t node, bool leads,
-                          const char *failure, struct error *error)
+int wrap_report_process(struct real_cluster *cluster, size_t node, bool leads, const char *failure,
+                        struct error *error)
 {
     struct wire_process process = {.pid = cluster_node_pid(cluster, node), .leader = leads};
     char path[RULESET_NAME_MAX + 32];
@@ -61,7 +60,7 @@ int wrap_report_processes(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;
     for (size_t i = 0; code == 0 && i < cluster_node_count(cluster); i++)
-        code = report_process(cluster, i, false, "", error);
+        code = wrap_report_process(cluster, i, false, "", error);
     return code;
 }
 
@@ -73,7 +72,7 @@ static size_t report_exits(struct real_cluster *cluster)
     size_t count = 0;
     for (int node; (node = cluster_poll_exit(cluster, what, sizeof(what))) >= 0; count++) {
         const char *name = cluster_node_name(cluster, (size_t)node);
-        bool reported = report_process(cluster, (size_t)node, false, "", NULL) == 0;
+        bool reported = wrap_report_process(cluster, (size_t)node, false, "", NULL) == 0;
         printf("%s %s\n", name, what);
         if (reported && count_running(cluster) > 0)
             printf("  To start it again, run: severctl lab restart %s\n", name);
@@ -113,7 +112,7 @@ static void restart_requested(struct real_cluster *cluster)
             printf("%s was restarted (pid %d)\n", name, (int)cluster_node_pid(cluster, i));
         else
             command_print_line(stdout, "%s could not be restarted: %s", name, failure.message);
-        report_process(cluster, i, false, code == 0 ? "" : failure.message, NULL);
+        wrap_report_process(cluster, i, false, code == 0 ? "" : failure.message, NULL);
     }
     json_decref(response);
 }
@@ -194,17 +193,18 @@ static void report_leaders(struct real_cluster *cluster, struct leaders *leaders
             atomic_store(&leaders->leads[i], false);
         bool leads = !is_down && atomic_load(&leaders->leads[i]);
         if (!is_down && leads != leaders->reported[i])
-            report_process(cluster, i, leads, "", NULL);
+            wrap_report_process(cluster, i, leads, "", NULL);
         leaders->reported[i] = leads;
     }
 }
 
 static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, struct survey *survey,
-                                 struct leaders *leaders)
+                                 struct leaders *leaders, struct wrap_disks *disks)
 {
     struct error error = {0};
     for (;;) {
-        struct pollfd wait = {.fd = abort_fd, .events = POLLIN};
+        struct pollfd wait[] = {{.fd = abort_fd, .events = POLLIN},
+                                {.fd = disks->listener, .events = POLLIN}};
         bool partitioned = false, exited = report_exits(cluster) > 0;
         fflush(stdout);
         int code = exited ? get_partitions(cluster, &partitioned, &error)
@@ -223,16 +223,18 @@ static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, str
                 "and then severctl lab restart NODE for each node.\n");
         }
         report_leaders(cluster, leaders);
+        wrap_disks_serve(disks, cluster);
         restart_requested(cluster);
         survey_when_due(cluster, survey);
         fflush(stdout);
-        if (poll(&wait, 1, WATCH_PAUSE_MS) == 1)
+        if (poll(wait, 2, WATCH_PAUSE_MS) > 0 && wait[0].revents)
             return REPORT_PASS;
     }
 }
 
 enum report_outcome wrap_watch(struct real_cluster *cluster,
-                               const struct experiment_cluster *section, int abort_fd)
+                               const struct experiment_cluster *section, struct wrap_disks *disks,
+                               int abort_fd)
 {
     uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
     struct survey survey = {.last_ns = monotonic_now_ns(), .pause_ns = NS_PER_S / 2};
@@ -242,7 +244,7 @@ enum report_outcome wrap_watch(struct real_cluster *cluster,
     if (section && section->leader_line &&
         observer_start(cluster, section->system, note_role, &leaders, &observer, &error) < 0)
         command_print_line(stdout, "warning: the web UI can't show the leader: %s", error.message);
-    enum report_outcome outcome = watch(cluster, abort_fd, &survey, &leaders);
+    enum report_outcome outcome = watch(cluster, abort_fd, &survey, &leaders, disks);
     if (observer)
         observer_stop(observer);
     text_clear(&survey.warnings);

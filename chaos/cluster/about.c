@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/process/log_tail.h"
@@ -51,7 +52,7 @@ int cluster_check_severd(struct real_cluster *cluster, struct error *error)
 {
     char status[64];
     if (process_poll(&cluster->severd))
-        return 0;
+        return cluster_check_disks(cluster, error);
     struct text tail = {0};
     cluster_append_log_tail(cluster, cluster->severd_log, &tail);
     error_set(error, -ECHILD, "severd ended by itself, %s%s",

@@ -151,6 +151,11 @@ static void end_severd(struct real_cluster *cluster)
 int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
                    struct error *error)
 {
+    if (setup->experiment->cluster.has_disks &&
+        setup->experiment->cluster.network != EXPERIMENT_LAB)
+        return error_set_at(error, -EOPNOTSUPP, "cluster.network",
+                            "power loss and disk faults need a mount namespace for each node: "
+                            "write 'network: lab'");
     struct real_cluster *cluster = memory_allocate_zeroed(1, sizeof(*cluster));
     cluster->experiment = setup->experiment;
     cluster->directory = memory_copy_text(setup->directory);

@@ -154,7 +154,7 @@ void cluster_end_nodes(struct real_cluster *cluster);
  * while the node's command kept running, because it is one of several or was restarted. This needs
  * Linux 6.15, and a process that has lived for a second. */
 int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size);
-/* -ECHILD when severd has ended. */
+/* Fails with -ECHILD if severd has ended, and with -EIO if the server of a disk has. */
 int cluster_check_severd(struct real_cluster *cluster, struct error *error);
 /* Looks for traffic that goes around severd: a node's process that reaches another node's private
  * address, from whatever address, or that dials a route from an address that is not its own.

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 
 #include "chaos/cluster/commands.h"
+#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/rules.h"
 #include "proxy/base/array.h"
@@ -79,6 +80,10 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     if (node < 0)
         node = cluster_poll_exit(cluster, exit->what, sizeof(exit->what));
     if (node < 0)
+        return false;
+    /* A node is not to blame if the server of its disk no longer responds. `check` reports that. */
+    cluster_count_disk(cluster, (size_t)node);
+    if (cluster_check_disks(cluster, NULL) < 0)
         return false;
     int status = cluster_node_status(cluster, (size_t)node);
     exit->node = (size_t)node;
@@ -161,6 +166,17 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
            cluster_reads_clock(cluster_of(context), node, &step->except, evidence);
 }
 
+static int set_disk(void *context, size_t node, const struct disk_fault *fault,
+                    struct text *evidence, struct error *error)
+{
+    return cluster_set_disk(cluster_of(context), node, fault, evidence, error);
+}
+
+static uint64_t count_disk(void *context, size_t node)
+{
+    return cluster_count_disk(cluster_of(context), node);
+}
+
 static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
                        struct error *error)
 {
@@ -200,6 +216,8 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .measure = measure,
         .set_clock = set_clock,
         .uses_clock = uses_clock,
+        .set_disk = set_disk,
+        .count_disk = count_disk,
         .signal = send_signal,
         .confirm = confirm,
         .start_command = start_command,

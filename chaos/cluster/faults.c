@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/cluster/commands.h"
+#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/stop.h"
@@ -118,6 +119,10 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
                    const bool *nodes, struct error *error)
 {
     int code = 0;
+    if (step->action == EXPERIMENT_POWER_OFF) {
+        cluster_begin_power_off(cluster, nodes);
+        return 0;
+    }
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = nodes[i] ? signal_node(cluster, step, i, error) : 0;
     return code;
@@ -132,6 +137,12 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
         code = cluster_confirm_stop(cluster, i, step->within_ns, outcome);
         return code < 0 ? code
                         : require_silence(cluster, i, still_serves(cluster, i), "stopped", error);
+    }
+    if (step->action == EXPERIMENT_POWER_OFF) {
+        code = cluster_complete_power_off(cluster, i, &step->disk, outcome, error);
+        return code < 0
+                   ? code
+                   : require_silence(cluster, i, still_serves(cluster, i), "powered off", error);
     }
     if (!node->silence_test.cluster)
         code = cluster->network->nodes->complete(cluster, i, step->action, error);

@@ -44,7 +44,22 @@ struct cluster_silence_test {
     atomic_bool done;
 };
 
+struct cluster_disk {
+    struct text path; /* This leads to the mount from outside the node. It is empty without one. */
+    struct text log_path;
+    pid_t server; /* This is 0 while there is none, and `socket` is not open then. */
+    int socket;
+    bool has_failed; /* A server has ended unexpectedly, with the wait status `status`. */
+    int status;
+    uint64_t installed_bytes; /* The init command has written these to this server. */
+    /* The rest outlives a power loss. */
+    struct disk_fault fault;
+    uint64_t affected_before;
+    bool was_written;
+};
+
 struct cluster_node {
+    struct cluster_disk disk;
     struct cluster_silence_test silence_test;
     bool dying; /* It was running when it was sent SIGKILL, and has not been awaited yet. */
     struct process process;
@@ -176,7 +191,7 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    const char *log_name, char ***arguments, char **log,
                                    struct error *error);
 /* visits: when it ends, what runs in the node goes on, also what has lost its parent. */
-int cluster_launch_beside(const struct real_cluster *cluster, const struct cluster_node *node,
+int cluster_launch_beside(const struct real_cluster *cluster, struct cluster_node *node,
                           char *const *arguments, const char *log_path, bool visits,
                           struct process *process, struct error *error);
 int cluster_launch_also(struct real_cluster *cluster, size_t node, struct error *error);

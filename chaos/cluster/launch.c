@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/text_file.h"
@@ -166,7 +167,7 @@ void cluster_launch_free(struct cluster_node *node)
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-int cluster_launch_beside(const struct real_cluster *cluster, const struct cluster_node *node,
+int cluster_launch_beside(const struct real_cluster *cluster, struct cluster_node *node,
                           char *const *arguments, const char *log_path, bool visits,
                           struct process *process, struct error *error)
 {
@@ -180,6 +181,7 @@ int cluster_launch_beside(const struct real_cluster *cluster, const struct clust
                                   .group = cluster->group,
                                   .home = node->home,
                                   .clock = node->clock,
+                                  .disk = {node->disk.path.data, cluster_hurry_disk, &node->disk},
                                   .visits = visits,
                                   .privileged = cluster->experiment->cluster.privileged};
     return process_start(&setup, process, error);

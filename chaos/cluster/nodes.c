@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/commands.h"
+#include "chaos/cluster/disks.h"
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/nodes.h"
@@ -131,7 +132,8 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
         template_add_word(&node->arguments, memory_copy_text(cluster->extra_arguments[k]));
     add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
     environment_inherit(cluster->user ? described->user : NULL, &node->environment);
-    return cluster_launch_prepare(cluster, i, error);
+    code = cluster_launch_prepare(cluster, i, error);
+    return code < 0 ? code : cluster_mount_disk(cluster, i, error);
 }
 
 static int prepare_all(struct real_cluster *cluster, struct error *error)
@@ -161,6 +163,7 @@ void cluster_free_nodes(struct real_cluster *cluster)
         free(node->directory);
         free(node->log_path);
     }
+    cluster_free_disks(cluster);
 }
 
 /* Responses to earlier requests no longer describe the node. */
@@ -175,18 +178,8 @@ void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
 int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
-    char own[PATH_MAX];
-    struct process_setup setup = {.arguments = node->arguments,
-                                  .environment = node->environment,
-                                  .directory = node->directory,
-                                  .log_path = node->log_path,
-                                  .own_log_path = cluster_own_path(cluster, node->log_path, own),
-                                  .user = cluster->user,
-                                  .group = cluster->group,
-                                  .home = node->home,
-                                  .clock = node->clock,
-                                  .privileged = cluster->experiment->cluster.privileged};
-    int code = process_start(&setup, &node->process, error);
+    int code = cluster_launch_beside(cluster, node, node->arguments, node->log_path, false,
+                                     &node->process, error);
     if (code == 0)
         code = cluster_launch_also(cluster, i, error);
     if (code == 0)

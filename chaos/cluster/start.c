@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/placeholders.h"
@@ -61,7 +62,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
                   "{within: 60s} (its log: %s)",
                   cluster_node_name(cluster, i), node->init_log);
     }
-    return code;
+    return code == 0 && node->disk.server ? cluster_settle_disk(cluster, i, error) : code;
 }
 
 /* Again when it fails: what it asks for may take until the nodes know each other. */

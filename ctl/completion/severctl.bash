@@ -56,6 +56,8 @@ _severctl_words() { # COMMAND
     heal) _severctl_names partitions name ;;
     clock) printf '%s\n' drift freeze strobe every step after slew reset; _severctl_names nodes name ;;
     lab) printf '%s\n' up add remove restart exec port status connections down; _severctl_names nodes name ;;
+    power-off) echo all; _severctl_names nodes name ;;
+    disk) printf '%s\n' all slow-{read,write,fsync} full {write,fsync}-error none corrupt truncate; _severctl_names nodes name ;;
     '' | help) _severctl_section Commands | cut -d' ' -f1 ;;
     links | release | capture | cut | split | isolate | exec) _severctl_names nodes name ;;
     loss) printf '%s\n' gilbert-elliott markov every; _severctl_names nodes name ;;

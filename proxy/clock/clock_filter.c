@@ -19,6 +19,13 @@
 
 #include "proxy/clock/clock_machine.h"
 
+/* Reporting sync and syncfs needs none of the tracer's processor-specific code. */
+#ifdef __aarch64__
+#define NATIVE_ARCHITECTURE AUDIT_ARCH_AARCH64
+#else
+#define NATIVE_ARCHITECTURE MACHINE_ARCHITECTURE
+#endif
+
 enum { WAIT_KILLABLE_RECV = 1 << 5 }; /* Linux 5.19: once it is read, no signal ends the call */
 enum { CALL_FUTEX_WAITV = 449, CALL_FUTEX_WAIT = 455 };
 
@@ -36,7 +43,12 @@ static const struct wait {
     {SYS_mq_timedsend, 0, 0, 0, 4},
     {SYS_mq_timedreceive, 0, 0, 0, 4},
 };
-enum { WAITS = sizeof(waits) / sizeof(waits[0]), HEAD_LENGTH = 7, WAIT_LENGTH = 14 };
+enum {
+    WAITS = sizeof(waits) / sizeof(waits[0]),
+    SYNC_LENGTH = 7,
+    HEAD_LENGTH = 10,
+    WAIT_LENGTH = 14
+};
 
 /* Half of a field of 64 bits, in little-endian order; and how much to skip if it is so, if not. */
 #define LOAD(field, bytes)                                                                         \
@@ -68,7 +80,7 @@ static void put_wait(struct sock_filter *code, const struct wait *wait)
 static bool is_supported_from(const char *release)
 {
     struct utsname kernel;
-    return MACHINE_ARCHITECTURE != 0 && uname(&kernel) == 0 &&
+    return NATIVE_ARCHITECTURE != 0 && uname(&kernel) == 0 &&
            strverscmp(kernel.release, release) >= 0;
 }
 
@@ -77,13 +89,16 @@ bool clock_filter_holds_calls(void)
     return is_supported_from("5.19");
 }
 
-int clock_filter_install(void)
+int clock_filter_install(unsigned parts)
 {
     struct sock_filter code[HEAD_LENGTH + WAITS * WAIT_LENGTH + 1] = {
         LOAD(arch, 0),
-        EQUALS(MACHINE_ARCHITECTURE, 1, 0),
+        EQUALS(NATIVE_ARCHITECTURE, 1, 0),
         RETURN(SECCOMP_RET_ALLOW),
         LOAD(nr, 0),
+        EQUALS(SYS_sync, 1, 0),
+        EQUALS(SYS_syncfs, 0, 1),
+        RETURN(parts & CLOCK_FILTER_SYNC ? SECCOMP_RET_USER_NOTIF : SECCOMP_RET_ALLOW),
         EQUALS(SYS_execve, 1, 0),
         EQUALS(SYS_execveat, 0, 1),
         RETURN(SECCOMP_RET_USER_NOTIF),
@@ -92,6 +107,10 @@ int clock_filter_install(void)
     struct sock_fprog program = {.len = sizeof(code) / sizeof(code[0]), .filter = code};
     const unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
     if (!is_supported_from("5.9")) /* before, the listener never learns that nobody is left */
+        return -ENOSYS;
+    if (!(parts & CLOCK_FILTER_CLOCK))
+        code[SYNC_LENGTH] = (struct sock_filter)RETURN(SECCOMP_RET_ALLOW);
+    else if (MACHINE_ARCHITECTURE == 0)
         return -ENOSYS;
     for (size_t i = 0; i < WAITS; i++)
         put_wait(&code[HEAD_LENGTH + i * WAIT_LENGTH], &waits[i]);

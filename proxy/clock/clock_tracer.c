@@ -110,23 +110,26 @@ static void take_name(void)
 }
 
 /* The filter's descriptor, or -1. */
-static int await_joiner(int channel)
+static int await_joiner(int channel, bool has_clock, bool has_disk)
 {
     send_message(channel, 0, -1);
     struct message hello = receive_message(channel);
-    int code = hello.code ? hello.code : clock_worker_try(hello.sender);
-    return send_message(channel, code, -1) || code ? -1 : receive_message(channel).fd;
+    int code = hello.code ? hello.code : has_clock ? clock_worker_try(hello.sender) : -ECANCELED;
+    return send_message(channel, code, -1) || (code && !has_disk) ? -1
+                                                                  : receive_message(channel).fd;
 }
 
 /* With the channel as its only descriptor, 0. */
-static _Noreturn void trace(const char *page)
+static _Noreturn void trace(const char *page, const char *disk)
 {
-    struct clock_worker worker = {.anyway = clock_tracer_is_asked_for()};
+    struct clock_worker worker = {.anyway = clock_tracer_is_asked_for(), .disk = disk};
     struct image_orders *orders = &worker.orders;
-    snprintf(orders->page, sizeof(orders->page), "%s", page); /* it may lie in the command line */
+    if (page) /* it may lie in the command line */
+        snprintf(orders->page, sizeof(orders->page), "%s", page);
     clock_program_find_library(orders->library, sizeof(orders->library));
     take_name();
-    worker.listener = clock_worker_prepare(&worker) ? await_joiner(STDIN_FILENO) : -1;
+    worker.listener =
+        clock_worker_prepare(&worker) ? await_joiner(STDIN_FILENO, page != NULL, disk != NULL) : -1;
     while (worker.listener >= 0) {
         int status;
         pid_t child = fork_with(SIGCHLD);
@@ -140,21 +143,24 @@ static _Noreturn void trace(const char *page)
 
 /* ---- the launcher's side --------------------------------------------------------------------- */
 
-static _Noreturn void detach_tracer(int channel, const char *page, bool stays_child)
+static _Noreturn void detach_tracer(int channel, const char *page, const char *disk,
+                                    bool stays_child)
 {
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     if (setsid() > 0 && chdir("/") == 0 && dup2(channel, STDIN_FILENO) == STDIN_FILENO &&
         kernel_close_from(STDIN_FILENO + 1) == 0 && (stays_child || fork() == 0))
-        trace(page);
+        trace(page, disk);
     _exit(0);
 }
 
-int clock_tracer_start(const char *page)
+int clock_tracer_start_with_disk(const char *page, const char *disk)
 {
     int ends[2];
     if (is_chosen("library"))
+        page = NULL;
+    if (!page && !disk)
         return -ECANCELED;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends))
         return -errno;
@@ -164,11 +170,16 @@ int clock_tracer_start(const char *page)
     bool stays_child = getpid() == 1;
     pid_t child = stays_child ? fork_with(0) : fork();
     if (child == 0)
-        detach_tracer(ends[1], page, stays_child);
+        detach_tracer(ends[1], page, disk, stays_child);
     close(ends[1]);
     if (child > 0 && !stays_child) /* without a child the join finds nobody */
         (void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
     return ends[0];
+}
+
+int clock_tracer_start(const char *page)
+{
+    return clock_tracer_start_with_disk(page, NULL);
 }
 
 /* If so, a tracer already exists, and the image finds its page in the environment. */
@@ -180,28 +191,46 @@ static bool has_image(void)
 
 static int install_filter(bool insist)
 {
-    int listener = clock_filter_install();
+    int listener = clock_filter_install(CLOCK_FILTER_CLOCK);
     if (listener == -EACCES && insist && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0)
-        listener = clock_filter_install();
+        listener = clock_filter_install(CLOCK_FILTER_CLOCK);
     return listener;
+}
+
+/* Returns 0 if the tracer can attach to this process, and -errno otherwise. */
+static int greet(int tracer)
+{
+    pid_t pid = receive_message(tracer).sender;
+    if (pid > 0)
+        prctl(PR_SET_PTRACER, (long)pid, 0L, 0L, 0L);
+    int code = send_message(tracer, 0, -1);
+    return code ? code : receive_message(tracer).code;
+}
+
+static int hand_over(int tracer, int listener)
+{
+    int code = send_message(tracer, 0, listener);
+    if (listener < 0)
+        return listener;
+    close(listener);
+    return code;
 }
 
 int clock_tracer_join(int tracer, bool insist)
 {
     if (tracer < 0 || has_image())
         return tracer < 0 ? tracer : 0;
-    pid_t pid = receive_message(tracer).sender;
-    if (pid > 0)
-        prctl(PR_SET_PTRACER, (long)pid, 0L, 0L, 0L);
-    int code = send_message(tracer, 0, -1);
-    if (code || (code = receive_message(tracer).code))
-        return code;
-    int listener = install_filter(insist || clock_tracer_is_asked_for());
-    code = send_message(tracer, 0, listener);
-    if (listener < 0)
-        return listener;
-    close(listener);
-    return code;
+    int code = greet(tracer);
+    return code ? code : hand_over(tracer, install_filter(insist || clock_tracer_is_asked_for()));
+}
+
+int clock_tracer_join_with_disk(int tracer)
+{
+    if (tracer < 0)
+        return tracer;
+    int listener =
+        greet(tracer) ? -1 : clock_filter_install(CLOCK_FILTER_CLOCK | CLOCK_FILTER_SYNC);
+    return hand_over(tracer, listener < 0 ? clock_filter_install(CLOCK_FILTER_SYNC) : listener);
 }
 
 /* In a child, whose exit code says what has failed: a profile may kill who tries. */

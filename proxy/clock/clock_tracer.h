@@ -31,6 +31,12 @@ int clock_tracer_start(const char *page);
  * Returns 0 or -errno, and returns a negative `tracer` unchanged. */
 int clock_tracer_join(int tracer, bool insist);
 
+/* These work like the two functions above, but the tracer also carries out sync and syncfs for the
+ * disk that is mounted at `disk` (sync_trap.h). `page` may be NULL. The join needs CAP_SYS_ADMIN,
+ * and fails only if those two calls can't be reported. */
+int clock_tracer_start_with_disk(const char *page, const char *disk);
+int clock_tracer_join_with_disk(int tracer);
+
 /* Whether a join that insists can work here: 0, or -errno with the reason. */
 int clock_tracer_try(struct error *error);
 

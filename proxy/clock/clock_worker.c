@@ -21,12 +21,14 @@
 #include <sys/mman.h>
 #include <sys/ptrace.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/clock_inject.h"
 #include "proxy/clock/clock_process.h"
+#include "proxy/clock/sync_trap.h"
 
 enum { THREAD_IDS = 1 << 22 }; /* the kernel's PID_MAX_LIMIT */
 
@@ -196,7 +198,9 @@ static void take_call(struct clock_worker *self)
     memset(self->call, 0, sizeof(*self->call));
     if (ioctl(self->listener, SECCOMP_IOCTL_NOTIF_RECV, self->call))
         return;
-    if (clock_filter_is_wait(self->call->data.nr))
+    if (self->call->data.nr == SYS_sync || self->call->data.nr == SYS_syncfs)
+        sync_trap_answer(self->listener, self->call, self->disk);
+    else if (clock_filter_is_wait(self->call->data.nr))
         take_wait(self, (pid_t)self->call->pid);
     else
         take_exec(self, (pid_t)self->call->pid);

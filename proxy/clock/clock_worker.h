@@ -11,7 +11,8 @@
 struct clock_worker {
     int listener; /* of the filter */
     struct image_orders orders;
-    bool anyway; /* a program that needs the library and can't have it is shifted, too */
+    bool anyway;      /* a program that needs the library and can't have it is shifted, too */
+    const char *disk; /* where the node's disk is mounted, or NULL */
 
     /* Its own. */
     int signals;

@@ -6,6 +6,7 @@
 
 #include "proxy/daemon/doctor_probes.h"
 #include "proxy/lab/advice.h"
+#include "proxy/wire/lab_disk.h"
 
 struct check {
     const char *name;
@@ -77,6 +78,8 @@ static const struct check checks[] = {
      "labs queue large packets in sockets, which is the faster method",
      "labs queue large packets in ring buffers, which is slower",
      "run sysctl -w net.core.rmem_max=1048576, or start severd as root"},
+    {"disk faults", false, doctor_disks, "sever can inject power loss and disk faults",
+     "sever refuses experiments that have power loss or disk faults", LAB_DISK_ADVICE},
     {"sch_netem", false, doctor_netem, "severd does not use it", "", ""},
     {"adopt by eBPF", false, doctor_adopt_ebpf,
      "containers with any Ethernet device can be adopted",

@@ -6,6 +6,7 @@
  * would make every page of the workers' pools fault again. It therefore writes its result directly
  * into the parent's memory, and makes only system calls. */
 #include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/mount.h>
@@ -18,8 +19,11 @@
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 
+#include "proxy/clock/clock_filter.h"
 #include "proxy/daemon/doctor_probes.h"
 #include "proxy/io/child.h"
+#include "proxy/lab/namespaces.h"
+#include "proxy/wire/lab_disk.h"
 
 /* "Make a pair of veth devices, call them what you like." */
 struct veth_request {
@@ -140,6 +144,35 @@ bool doctor_veth(const struct doctor *doctor, char *found)
 bool doctor_packet(const struct doctor *doctor, char *found)
 {
     return report_lab(&doctor->lab, found, doctor->lab.packet);
+}
+
+/* The context is the text that describes the outcome. The mount ends with the namespace. */
+static int try_disk(void *context)
+{
+    const char **what = context;
+    struct error ignored = {0};
+    bool user_namespace;
+    int result = namespaces_enter(&user_namespace, &ignored);
+    if (result)
+        return result;
+    *what = LAB_DISK_DEVICE " can't be opened";
+    int device = open(LAB_DISK_DEVICE, O_RDWR | O_CLOEXEC);
+    if (device < 0)
+        return -errno;
+    *what = "FUSE can't be mounted";
+    if ((result = lab_disk_mount(device, "/dev")))
+        return result;
+    *what = "seccomp can't report sync calls, which needs Linux 5.9";
+    result = clock_filter_install(CLOCK_FILTER_SYNC);
+    return result < 0 ? result : 0;
+}
+
+bool doctor_disks(const struct doctor *doctor, char *found)
+{
+    const char *what = "not tested, because it needs namespaces";
+    (void)doctor;
+    int result = child_call(0, try_disk, &what);
+    return doctor_report(found, result ? what : "FUSE can be mounted", result);
 }
 
 /* Only looked for: trying it could load a module into the kernel for nothing. */

@@ -60,6 +60,7 @@ int doctor_lab_refusal(const struct lab_outcome *lab, doctor_probe probe);
 bool doctor_namespaces(const struct doctor *doctor, char *found);
 bool doctor_veth(const struct doctor *doctor, char *found);
 bool doctor_packet(const struct doctor *doctor, char *found);
+bool doctor_disks(const struct doctor *doctor, char *found);
 bool doctor_netem(const struct doctor *doctor, char *found);
 
 #endif

@@ -257,8 +257,11 @@ static void __attribute__((noreturn)) entrant_main(const struct process_setup *s
     pid_t pid = code < 0 ? -1 : fork_for_parent();
     errno = code < 0 ? -code : errno;
     if (pid == 0) {
-        clock_tracer_join(shared->tracer, setup->clock.insist);
-        code = lab_entry_limit(setup->privileged);
+        if (setup->disk.path)
+            code = clock_tracer_join_with_disk(shared->tracer);
+        else
+            clock_tracer_join(shared->tracer, setup->clock.insist);
+        code = code ? code : lab_entry_limit(setup->privileged);
         errno = -code;
         if (code == 0)
             child_main(setup, 0, log_fd, report_fd);
@@ -341,7 +344,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
             munmap(shared, sizeof(*shared));
         return error_set(error, code, "can't create a pipe: %s", strerror(-code));
     }
-    shared->tracer = setup->clock.page ? clock_tracer_start(setup->clock.page) : -1;
+    shared->tracer = clock_tracer_start_with_disk(setup->clock.page, setup->disk.path);
     pid_t parent = getpid();
     pid_t reaper = fork();
     if (reaper == 0)
@@ -359,6 +362,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
             .home = setup->home,
             .home_fd = setup->home > 0 ? kernel_open_process(setup->home) : -1,
             .running = true,
+            .disk = setup->disk,
             .shared = shared,
         };
     } else {
@@ -392,8 +396,10 @@ bool process_poll(struct process *process)
     return process->running;
 }
 
-static void pause_briefly(void)
+static void pause_briefly(const struct process *process)
 {
+    if (process->disk.path)
+        process->disk.hurry(process->disk.context);
     poll(NULL, 0, POLL_PAUSE_MS);
 }
 
@@ -412,6 +418,8 @@ void process_kill(struct process *process)
 {
     if (process->running)
         kill(process->reaper, SIGUSR1);
+    while (process->disk.path && process_poll(process))
+        pause_briefly(process);
     while (process->running) {
         int status;
         if (waitpid(process->reaper, &status, 0) == process->reaper)
@@ -427,7 +435,7 @@ void process_end(struct process *process, uint64_t patience_ns)
     uint64_t deadline_ns = monotonic_now_ns() + patience_ns;
     process_ask_to_end(process);
     while (process_poll(process) && monotonic_now_ns() < deadline_ns)
-        pause_briefly();
+        pause_briefly(process);
     process_kill(process);
 }
 
@@ -470,7 +478,7 @@ static int push_all(const struct process *process, bool stopped, uint64_t patien
             return error_set(error, -ETIMEDOUT, "%zu of its %zu processes %s paused", wrong, *count,
                              stopped ? "are not" : "are still");
         if (wrong)
-            pause_briefly();
+            pause_briefly(process);
     }
     return 0;
 }

@@ -19,6 +19,14 @@
  * before starting any process. */
 int process_init(int keep_fd, struct error *error);
 
+/* The node's disk, if the process has one. A process can't obey a signal while that disk delays one
+ * of its operations, so every wait for a signal's effect calls `hurry` repeatedly. */
+struct process_disk {
+    const char *path; /* sync and syncfs flush the disk that is mounted here, unless it is NULL. */
+    void (*hurry)(void *context);
+    void *context;
+};
+
 struct process_shared;
 struct process {
     pid_t pid;      /* 0: never started, or killed. Also its group's id */
@@ -28,6 +36,7 @@ struct process {
     bool running;   /* it, or something that it started */
     int status;     /* wait status of pid, once it does not run */
     bool went_back; /* it ended well and left something running, as what goes to the background */
+    struct process_disk disk;
     struct process_shared *shared; /* This is private, and shared with the reaper. */
 };
 
@@ -51,6 +60,7 @@ struct process_setup {
     int input;       /* its standard input; 0: nothing to read */
     int output;      /* its standard output; 0: the log */
     struct process_clock clock;
+    struct process_disk disk;
 };
 
 /* Starts it; a failed exec is reported here, not found out later. */

@@ -1,0 +1,289 @@
+/* Theory of operation. Each node has a server, sever-disk (chaos/disk/control.h), which runs
+ * outside the node and so sees the directory that the mount covers. A power loss ends the server.
+ * A new server and a new mount then take over, so nothing survives in the kernel's caches.
+ *
+ * The mount ends with the node's namespace, whoever is killed. The server has no reaper, because it
+ * must write its files back even if sever is killed. It ends when its socket closes. */
+#include "chaos/cluster/disks.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/nodes.h"
+#include "chaos/cluster/process/log_file.h"
+#include "chaos/disk/control.h"
+#include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
+#include "proxy/clock/clock_filter.h"
+#include "proxy/clock/sync_trap.h"
+#include "proxy/wire/lab_disk.h"
+#include "proxy/wire/lab_entry.h"
+
+_Static_assert(SYNC_TRAP_IOCTL == DISK_IOCTL_SYNC, "the server must know the request");
+
+enum { PATIENCE_MS = 30000 };
+
+/* Returns the server's wait status. One that does not end within the time is killed. */
+static int end_server(struct cluster_disk *disk, int patience_ms)
+{
+    int status = 0;
+    shutdown(disk->socket, SHUT_WR);
+    if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){.fd = disk->socket}, 1, patience_ms)) != 1)
+        kill(disk->server, SIGKILL);
+    (void)TEMP_FAILURE_RETRY(waitpid(disk->server, &status, 0));
+    kernel_close(&disk->socket);
+    disk->server = 0;
+    return status;
+}
+
+/* Sends the request unless it is NULL, and waits for the response. A server that fails to give one
+ * is ended, and cluster_check_disks reports that. */
+static bool ask(struct cluster_disk *disk, const struct disk_request *request,
+                struct disk_response *response)
+{
+    struct pollfd wait = {.fd = disk->socket, .events = POLLIN};
+    if (!disk->server)
+        return false;
+    if (request)
+        send(disk->socket, request, sizeof(*request), MSG_NOSIGNAL);
+    if (TEMP_FAILURE_RETRY(poll(&wait, 1, PATIENCE_MS)) == 1 &&
+        recv(disk->socket, response, sizeof(*response), 0) == sizeof(*response))
+        return true;
+    disk->status = end_server(disk, 0);
+    disk->has_failed = true;
+    return false;
+}
+
+int cluster_check_disks(struct real_cluster *cluster, struct error *error)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_disk *disk = &cluster->nodes[i].disk;
+        struct text tail = {0};
+        char status[64];
+        if (disk->server && poll(&(struct pollfd){.fd = disk->socket}, 1, 0) == 1)
+            ask(disk, NULL, &(struct disk_response){0});
+        if (!disk->has_failed)
+            continue;
+        cluster_append_log_tail(cluster, text_get(&disk->log_path), &tail);
+        error_set(error, -EIO, "sever-disk, which serves the disk of %s, failed: %s%s",
+                  cluster_node_name(cluster, i),
+                  process_describe_status(disk->status, status, sizeof(status)), text_get(&tail));
+        text_free(&tail);
+        return -EIO;
+    }
+    return 0;
+}
+
+static int inject(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
+                  struct disk_response *response, struct error *error)
+{
+    struct disk_request request = {.command = DISK_INJECT, .fault = *fault};
+    if (!ask(&cluster->nodes[i].disk, &request, response) && cluster_check_disks(cluster, error))
+        return -EIO;
+    if (response->code == 0 && cluster->nodes[i].disk.server)
+        return 0;
+    return error_set(error, -EIO, "%s could not be applied to the disk of %s: %s",
+                     disk_fault_name(fault->kind), cluster_node_name(cluster, i),
+                     strerror(response->code ? -response->code : ENOTCONN));
+}
+
+/* ---- mounting -------------------------------------------------------------------------------- */
+
+/* A child replaces the previous mount. It also tries the filter that every process will need. */
+static int mount_in_node(const struct cluster_node *node, int device, bool again)
+{
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) {
+        int code = chdir("/") < 0 ? -errno : lab_entry_enter(node->home, NULL);
+        if (code == 0 && again)
+            umount2(node->directory, MNT_DETACH);
+        code = code ? code : lab_disk_mount(device, node->directory);
+        code = code ? code : clock_filter_install(CLOCK_FILTER_SYNC);
+        _exit(code < 0 ? -code : 0);
+    }
+    if (child < 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)
+        return -errno;
+    return WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
+}
+
+static int start_server(struct real_cluster *cluster, struct cluster_node *node,
+                        const char *program, int device)
+{
+    const struct disk_options *options = &cluster->experiment->cluster.disk;
+    char memory[24], own[PATH_MAX];
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return -errno;
+    int log = log_file_open(cluster_own_path(cluster, text_get(&node->disk.log_path), own));
+    snprintf(memory, sizeof(memory), "%llu", (unsigned long long)options->memory_bytes);
+    cluster_own_path(cluster, node->directory, own);
+    pid_t pid = log < 0 ? -1 : fork();
+    if (pid == 0) {
+        if (setsid() > 0 && chdir(own) == 0 && dup2(device, 0) == 0 && dup2(ends[1], 1) == 1 &&
+            dup2(log, 2) == 2 && kernel_close_from(3) == 0)
+            execl(program, program, options->strict_names ? "posix" : "ext4", memory, (char *)NULL);
+        _exit(127);
+    }
+    int code = pid < 0 ? -errno : 0;
+    kernel_close(&log);
+    close(ends[1]);
+    if (code < 0)
+        kernel_close(&ends[0]);
+    node->disk.socket = ends[0];
+    node->disk.server = code < 0 ? 0 : pid;
+    return code;
+}
+
+int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    struct disk_response response = {0};
+    bool again = node->disk.path.length > 0;
+    if (!cluster->experiment->cluster.has_disks)
+        return 0;
+    if (!again) {
+        text_append(&node->disk.path, "/proc/%d/root%s", (int)node->home, node->directory);
+        text_append(&node->disk.log_path, "%s/%s/disk.log", cluster->directory,
+                    cluster_node_name(cluster, i));
+    }
+    int device = open(LAB_DISK_DEVICE, O_RDWR | O_CLOEXEC);
+    int code = device < 0 ? -errno : mount_in_node(node, device, again);
+    if (code < 0)
+        error_set(error, code,
+                  "power loss and disk faults need FUSE, but %s (%s): " LAB_DISK_ADVICE
+                  "; severctl doctor tests this",
+                  device < 0 ? LAB_DISK_DEVICE " can't be opened" : "it can't be mounted",
+                  strerror(-code));
+    char *program = code < 0 ? NULL : process_find_program("sever-disk", error);
+    if (program && (code = start_server(cluster, node, program, device)) < 0)
+        error_set(error, code, "can't start %s: %s", program, strerror(-code));
+    code = code || program ? code : -ENOENT;
+    kernel_close(&device);
+    free(program);
+    if (code == 0)
+        ask(&node->disk, NULL, &response);
+    return code < 0 ? code : inject(cluster, i, &node->disk.fault, &response, error);
+}
+
+int cluster_settle_disk(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    struct disk_response response = {0};
+    int code = sync_trap_flush(text_get(&node->disk.path));
+    ask(&node->disk, &(struct disk_request){.command = DISK_COUNT}, &response);
+    node->disk.installed_bytes = response.effect.counters.written_bytes;
+    return code < 0
+               ? error_set_at(error, code, node->directory, "can't be synced: %s", strerror(-code))
+               : 0;
+}
+
+void cluster_free_disks(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_disk *disk = &cluster->nodes[i].disk;
+        if (disk->server)
+            end_server(disk, PATIENCE_MS);
+        text_free(&disk->path);
+        text_free(&disk->log_path);
+    }
+}
+
+/* ---- faults ---------------------------------------------------------------------------------- */
+
+void cluster_hurry_disk(void *disk)
+{
+    ask(disk, &(struct disk_request){.command = DISK_HURRY}, &(struct disk_response){0});
+}
+
+int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
+                     struct text *evidence, struct error *error)
+{
+    struct disk_response response = {0};
+    int code = inject(cluster, i, fault, &response, error);
+    if (code == 0 && disk_fault_lasts(fault->kind)) {
+        cluster->nodes[i].disk.fault = *fault;
+        cluster->nodes[i].disk.affected_before = 0;
+    }
+    if (code < 0 || disk_fault_lasts(fault->kind) || response.effect.file_count == 0)
+        return code;
+    text_append(evidence, "%s ", cluster_node_name(cluster, i));
+    disk_effect_format(&response.effect, fault->kind, evidence);
+    return 1;
+}
+
+uint64_t cluster_count_disk(struct real_cluster *cluster, size_t i)
+{
+    struct disk_response response = {0};
+    ask(&cluster->nodes[i].disk, &(struct disk_request){.command = DISK_COUNT}, &response);
+    return cluster->nodes[i].disk.affected_before + response.effect.counters.affected;
+}
+
+/* Finding the processes takes much longer than killing them, so all are found first. The reapers
+ * then kill whatever was forked in between. */
+void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes)
+{
+    struct proc_tree tree;
+    pid_t *roots = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct cluster_node *node = &cluster->nodes[i];
+        if (!nodes[i] || !node->process.running)
+            continue;
+        ARRAY_APPEND(roots, count, node->process.reaper);
+        ARRAY_APPEND(roots, count, node->home);
+        for (size_t k = 0; k < node->also_count; k++)
+            ARRAY_APPEND(roots, count,
+                         node->also[k].process.running ? node->also[k].process.reaper : 0);
+    }
+    proc_read_tree(roots, count, &tree);
+    for (size_t k = 0; k < tree.count; k++)
+        kill(tree.items[k].stat.pid, SIGKILL);
+    proc_tree_free(&tree);
+    free(roots);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (nodes[i] && nodes_started.begin(cluster, i, EXPERIMENT_KILL, NULL) == 0)
+            cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
+    }
+}
+
+/* An exiting process hands over the pages that it changed through a mapping, so that they count as
+ * lost. The disk therefore loses power last, unless the wait would complete a delayed fsync. */
+int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
+                               const struct disk_fault *fault, struct cluster_outcome *outcome,
+                               struct error *error)
+{
+    struct cluster_disk *disk = &cluster->nodes[i].disk;
+    struct disk_response response = {0};
+    struct disk_fault own = *fault;
+    bool disk_first = disk->fault.kind == DISK_SLOW_FSYNC;
+    own.seed += i;
+    int code = disk_first ? 0 : nodes_started.complete(cluster, i, EXPERIMENT_KILL, error);
+    if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
+        return code;
+    disk->status = end_server(disk, PATIENCE_MS);
+    disk->has_failed = disk->status != 0;
+    disk->affected_before += response.effect.counters.affected;
+    response.effect.counters.written_bytes -= disk->installed_bytes;
+    disk->installed_bytes = 0;
+    disk->was_written |= response.effect.counters.written_bytes > 0;
+    outcome->failed = !disk->was_written;
+    text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
+    disk_effect_format(&response.effect, DISK_POWER_OFF, &outcome->evidence);
+    if (outcome->failed)
+        text_append(&outcome->evidence, " (the node must keep its data in {dir})");
+    code = disk_first ? nodes_started.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
+    code = code < 0 ? code : cluster_check_disks(cluster, error);
+    return code < 0 ? code : cluster_mount_disk(cluster, i, error);
+}

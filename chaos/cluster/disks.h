@@ -1,0 +1,32 @@
+/* The disks of real nodes. Each is a FUSE file system over the node's directory, which only the
+ * node's mount namespace has. Only the thread that created the cluster may call these functions. */
+#ifndef SEVER_CHAOS_CLUSTER_DISKS_H
+#define SEVER_CHAOS_CLUSTER_DISKS_H
+
+#include "chaos/cluster/cluster.h"
+
+/* Starts the node's server and mounts it, if the experiment has disks. */
+int cluster_mount_disk(struct real_cluster *cluster, size_t node, struct error *error);
+/* Makes what the init command has installed durable. It does not count as the node's writing. */
+int cluster_settle_disk(struct real_cluster *cluster, size_t node, struct error *error);
+/* Lets all servers write their files back, and waits until they have ended. */
+void cluster_free_disks(struct real_cluster *cluster);
+/* Fails with -EIO if a server has ended, because nothing that its node does can be trusted then. */
+int cluster_check_disks(struct real_cluster *cluster, struct error *error);
+/* Completes the delayed operations of a struct cluster_disk, which may keep a process from
+ * obeying a signal. */
+void cluster_hurry_disk(void *disk);
+
+/* These implement `set_disk` and `count_disk` of chaos/nemesis/cluster.h. */
+int cluster_set_disk(struct real_cluster *cluster, size_t node, const struct disk_fault *fault,
+                     struct text *evidence, struct error *error);
+uint64_t cluster_count_disk(struct real_cluster *cluster, size_t node);
+
+/* Sends SIGKILL to every process of these nodes at the same moment. */
+void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes);
+/* Waits for the node's processes, discards what they had not synced, and mounts what is left. */
+int cluster_complete_power_off(struct real_cluster *cluster, size_t node,
+                               const struct disk_fault *fault, struct cluster_outcome *outcome,
+                               struct error *error);
+
+#endif

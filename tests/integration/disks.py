@@ -1,0 +1,206 @@
+"""The cases of test_disks.c. The first argument names one, and the second is a directory."""
+import contextlib
+import json
+import os
+import select
+import shutil
+import signal
+import stat
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+CAPTURE = {'stdout': subprocess.PIPE, 'stderr': subprocess.STDOUT, 'text': True}
+USER = {}  # These arguments of subprocess choose who runs Sever.
+
+EXPERIMENT = '''
+name: disks
+duration: 1500ms
+cluster:
+  nodes: 1
+  network: %(network)s
+  user: nobody
+  files: [template]
+  init: [sh, -c, 'echo init > installed']
+  command:
+    - sh
+    - -c
+    - '%(script)s; exec raftkv --id n1 --bind {address} --peers n1={address}:1 --data %(data)s'
+  ports: {client: 6379}
+  ready: {within: 30s}
+workload: {kind: register, clients: 1}
+timeline:
+  - {at: 300ms, power-off: all, for: 100ms}
+  - {at: 600ms, run: {node: n1, command: [sh, -c, '%(check)s']}}
+expect: [linearizable, no node crashes]
+'''
+
+
+def run(*words, status=0, otherwise=None):
+    done = subprocess.run(words, **CAPTURE, **USER)
+    assert done.returncode in (status, otherwise), done.stdout
+    return done.stdout
+
+
+def experiment(out, **changes):
+    Path('template').write_text('{name}\n')
+    values = {'network': 'lab', 'script': 'true', 'data': '{dir}', 'check': 'true'}
+    Path('disks.yaml').write_text(EXPERIMENT % (values | changes))
+    return 'sever', 'run', 'disks.yaml', '--out', out
+
+
+def await_true(condition):
+    while not condition():
+        time.sleep(0.01)
+
+
+def descendants(pid):
+    """Returns the name of each process below this one, by its PID."""
+    found = {}
+    for children in Path(f'/proc/{pid}/task').glob('*/children'):
+        with contextlib.suppress(OSError):
+            for child in children.read_text().split():
+                found[int(child)] = Path(f'/proc/{child}/comm').read_text().strip()
+                found |= descendants(child)
+    return found
+
+
+def kill_one(processes, name):
+    os.kill(min(pid for pid in processes if processes[pid] == name), signal.SIGKILL)
+
+
+@contextlib.contextmanager
+def wrap(out, nodes):
+    """Each node runs the scripts that `on` gives it."""
+    for name in nodes:
+        os.mkfifo(f'{out}.{name}')
+    pipe = f'{os.getcwd()}/{out}.{{name}}'
+    loop = f'while :; do sh {pipe} >{pipe}.part 2>&1; mv {pipe}.part {pipe}.out; done'
+    words = ['sever', 'wrap', '--json', '--disks', '--nodes', ','.join(nodes), '--clients', '0',
+             '--out', out, '--', 'sh', '-c', loop]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, **USER) as process:
+        try:
+            os.environ['SEVER_URL'] = json.loads(process.stdout.readline())['url']
+            yield process
+        finally:
+            process.terminate()
+
+
+def on(node, script):
+    output = Path(f'{node}.out')
+    output.unlink(missing_ok=True)
+    Path(node).write_text(script)
+    await_true(output.exists)
+    return output.read_text()
+
+
+def a_run_loses_only_what_is_not_synced():
+    output = run(*experiment(
+        'out', script='test -e lost || echo unsynced > lost',
+        check='test -s template -a -s installed -a -e lost -a ! -s lost && echo late > late'),
+        otherwise=3)  # On a busy machine, no operation may be answered before the fault.
+    assert '9 bytes of lost' in output and 'run sh on n1: succeeded' in output, output
+    data = Path('out/n1/data')
+    assert [(data / name).read_text() for name in ('template', 'installed', 'lost', 'late')] == \
+        ['n1\n', 'init\n', '', 'late\n']
+    assert (data / 'late').owner() == 'nobody'
+    assert "write 'network: lab'" in run(*experiment('routes', network='routes'), status=2)
+
+
+def data_outside_the_disk_does_not_pass():
+    os.mkdir('elsewhere')
+    output = run(*experiment('out', data=os.path.abspath('elsewhere')), status=2)
+    assert 'NO EFFECT' in output and 'keep its data in {dir}' in output, output
+
+
+def a_dead_server_is_a_run_error():
+    words = experiment('out', check=f'touch {os.getcwd()}/reached; sleep 600')
+    with subprocess.Popen(words, **CAPTURE) as sever:
+        await_true(lambda: Path('reached').exists() or sever.poll() is not None)
+        kill_one(descendants(sever.pid), 'sever-disk')
+        output = sever.communicate()[0]
+    assert sever.returncode == 2 and 'the disk of n1, failed: killed by signal 9' in output, output
+
+
+def severctl_does_every_step():
+    with wrap('lab', ['a', 'b']):
+        on('lab.a', 'echo one > synced; sync; echo two > lost')
+        on('lab.b', 'echo one > synced; sync -f .; echo two >> synced')
+        assert 'a is running' in run('severctl', 'disk', 'a', 'truncate', status=1)
+        assert "no node 'c'" in run('severctl', 'power-off', 'a,c', status=1)
+        run('severctl', 'disk', 'b', 'full', '--path', '*.wal')
+        lost = json.loads(run('severctl', 'power-off', 'all', '--json'))['nodes']
+        assert '4 bytes of lost' in lost['a'] and '4 bytes of synced' in lost['b'], lost
+        run('severctl', 'disk', 'a', 'truncate', '2', '--path', 'synced')
+        assert 'no matching' in run('severctl', 'disk', 'a', 'corrupt', '--path', 'x', status=1)
+        run('severctl', 'lab', 'restart', 'a')
+        run('severctl', 'power-off', 'b', '--for', '10ms')
+        assert on('lab.a', 'cat synced; ls') == 'onsynced\n'
+        assert 'No space left' in on('lab.b', 'cp synced copy && cp synced copy.wal')
+        assert 'b has full' in run('severctl', 'disk')
+        run('severctl', 'disk', 'b', 'write-error', '--for', '10ms')
+        await_true(lambda: 'b has no disk fault' in run('severctl', 'disk'))
+        # The power loss does not wait for a delayed fsync, and does not complete it.
+        run('severctl', 'disk', 'a', 'slow-fsync', '10m')
+        Path('lab.a').write_text('echo three > waiting; sync waiting')
+        await_true(lambda: '(1 operation' in run('severctl', 'disk'))
+        assert '6 bytes of waiting' in run('severctl', 'power-off', 'a')
+
+
+def nothing_is_left_whoever_is_killed():
+    os.environ['SEVER_CLOCK'] = 'library'  # The filter for sync then stands alone.
+    for victim in 'sever', 'severd', 'sever-disk':
+        with wrap(victim, ['a']) as sever:
+            on(f'{victim}.a', 'echo one > file; sync; echo two >> file')
+            processes = descendants(sever.pid) | {sever.pid: 'wrap'}
+            handles = []
+            for pid in processes:
+                with contextlib.suppress(ProcessLookupError):
+                    handles.append(os.pidfd_open(pid))
+            kill_one(processes, 'wrap' if victim == 'sever' else victim)
+            assert sever.wait() == (-signal.SIGKILL if victim == 'sever' else 2)
+            assert all(select.select([handle], [], [], 30)[0] for handle in handles)
+        assert os.getcwd() not in Path('/proc/self/mountinfo').read_text()
+        if victim != 'sever-disk':
+            assert Path(victim, 'a/data/file').read_text() == 'one\ntwo\n'
+
+
+def an_ordinary_user_needs_only_the_device():
+    os.mkdir('devices')
+    run('mount', '-t', 'tmpfs', 'none', 'devices')
+    os.mknod('devices/fuse', stat.S_IFCHR | 0o600, os.stat('/dev/fuse').st_rdev)
+    run('mount', '--bind', 'devices/fuse', '/dev/fuse')
+    USER.update(user='nobody', group=65534, extra_groups=[])
+    if subprocess.run(['unshare', '-Urn', 'test', '-x', shutil.which('sever')], **USER).returncode:
+        sys.exit(77)
+
+    def doctor():
+        words = ['severd', '--workers', '1', '--ready-fd', '1', '--listen', 'unix:doctor.sock']
+        with subprocess.Popen(words, stdout=subprocess.PIPE, **USER) as severd:
+            severd.stdout.readline()
+            try:
+                return run('severctl', 'doctor', '--url', 'unix:doctor.sock')
+            finally:
+                severd.terminate()
+
+    assert "/dev/fuse can't be opened: Permission denied" in doctor()
+    assert 'chmod 666 /dev/fuse' in run(*experiment('refused'), status=2)
+    assert not Path('refused/n1/init.log').exists()
+    os.chmod('devices/fuse', 0o666)
+    assert 'FUSE can be mounted' in doctor()
+    os.environ['SEVER_CLOCK'] = 'library'
+    with wrap('lab', ['a']):
+        on('lab.a', 'echo one > file; sync; echo two >> file')
+        assert '4 bytes of file' in run('severctl', 'power-off', 'a', '--for', '10ms')
+        assert on('lab.a', 'cat file') == 'one\n'
+
+
+signal.signal(signal.SIGALRM, lambda *_: sys.exit('timed out'))
+signal.alarm(80)
+os.umask(0)
+os.chdir(sys.argv[2])
+os.chmod('.', 0o777)
+os.environ['XDG_RUNTIME_DIR'] = os.getcwd()
+run('ip', 'link', 'set', 'lo', 'up')
+globals()[sys.argv[1]]()
