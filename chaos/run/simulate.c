@@ -115,6 +115,7 @@ static int prepare(struct sim *sim, struct error *error)
         .argument_count = account->options.extra_count,
         .stop = signals_stop(),
     };
+    sim_add_default_faults(&account->experiment);
     if (code == 0)
         code = account_check(account, NULL, error);
     if (code == 0)

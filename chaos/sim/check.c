@@ -52,16 +52,26 @@ static int check_cluster(const struct experiment_cluster *cluster, struct error 
     return 0;
 }
 
-static int check_step(const struct sim_system *system, const struct experiment_step *step,
-                      struct error *error)
+/* Returns the reason, or NULL if the fault can be simulated. */
+static const char *refuse_disk_fault(const struct sim_system *system, enum disk_fault_kind kind)
 {
+    if (!system->disk_files)
+        return "only raftkv has files in the simulator";
+    if (disk_fault_is_slow(kind))
+        return "the operations of a simulated disk take no time";
+    return disk_fault_damages(kind) ? "the simulator assumes that synced data stays intact" : NULL;
+}
+
+static int check_step(const void *context, const struct experiment_step *step, struct error *error)
+{
+    const struct sim_system *system = context;
     const struct ruleset_fault *fault = &step->fault;
     const char *why = NULL;
     bool is_fault = step->action == EXPERIMENT_FAULT;
     if (step->action == EXPERIMENT_RUN)
         why = "the simulator starts no programs";
     else if (step->action == EXPERIMENT_POWER_OFF || step->action == EXPERIMENT_DISK)
-        why = "the simulated disks have no such fault";
+        why = refuse_disk_fault(system, step->disk.kind);
     else if (step->command.count && !is_program(step->command.items[0], system->program))
         why = "the simulator can change a node's arguments, but not its program";
     else if (is_fault && !ruleset_fault_acts_on(fault->type, RULESET_UDP))
@@ -87,5 +97,17 @@ int sim_check(const struct sim_setup *setup, struct error *error)
     int code = check_cluster(&experiment->cluster, error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
         code = check_step(systems[experiment->cluster.system], &experiment->steps[i], error);
-    return code;
+    if (code || !experiment->nemesis.is_random)
+        return code;
+    struct experiment listed = *experiment; /* No kind of fault may be dropped silently. */
+    listed.nemesis.kinds_are_listed = true;
+    return nemesis_check_kinds(&listed, check_step, systems[experiment->cluster.system], error);
+}
+
+void sim_add_default_faults(struct experiment *experiment)
+{
+    const struct sim_system *system = systems[experiment->cluster.system];
+    struct experiment_nemesis *nemesis = &experiment->nemesis;
+    if (nemesis->is_random && !nemesis->kinds_are_listed && system && system->disk_files)
+        nemesis->kinds |= 1U << NEMESIS_POWER_OFF;
 }

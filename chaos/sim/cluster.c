@@ -101,6 +101,8 @@ static int send_signal(void *context, const struct experiment_step *step, const 
             sim_node_pause(&world->nodes[i]);
         else if (step->action == EXPERIMENT_RESUME)
             sim_node_resume(&world->nodes[i]);
+        else if (step->action == EXPERIMENT_POWER_OFF)
+            sim_node_power_off(&world->nodes[i], &step->disk);
         else
             sim_node_kill(&world->nodes[i]);
         if (step->command.count)
@@ -118,10 +120,34 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
                                            [SIM_RUNNING] = "the node is running again",
                                            [SIM_PAUSED] = "the simulated node is paused"};
     const struct sim_world *world = context;
-    (void)step;
+    const struct sim_node *asked = &world->nodes[node];
     (void)error;
-    text_append(&outcome->evidence, "%s", evidence[world->nodes[node].state]);
+    if (step->action != EXPERIMENT_POWER_OFF) {
+        text_append(&outcome->evidence, "%s", evidence[asked->state]);
+        return 0;
+    }
+    if (asked->files->power != SIM_POWER_ON)
+        return -EAGAIN;
+    outcome->effect_ns = asked->power_lost_ns;
+    text_append(&outcome->evidence, "%s ", world->experiment->cluster.nodes[node]);
+    disk_effect_format(&asked->lost, DISK_POWER_OFF, &outcome->evidence);
     return 0;
+}
+
+/* sim_check admits only the faults that last and that the model applies by itself. */
+static int set_disk(void *context, size_t node, const struct disk_fault *fault,
+                    struct text *evidence, struct error *error)
+{
+    const struct sim_world *world = context;
+    struct disk_effect ignored;
+    (void)evidence, (void)error;
+    return disk_inject(world->nodes[node].files->model, fault, &ignored);
+}
+
+static uint64_t count_disk(void *context, size_t node)
+{
+    const struct sim_world *world = context;
+    return world->nodes[node].files->model->counters.affected;
 }
 
 static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
@@ -166,6 +192,8 @@ const struct cluster_operations sim_cluster_operations = {
     .measure = measure,
     .set_clock = set_clock,
     .uses_clock = uses_clock,
+    .set_disk = set_disk,
+    .count_disk = count_disk,
     .signal = send_signal,
     .confirm = confirm,
 };

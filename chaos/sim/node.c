@@ -3,6 +3,10 @@
  * messages and responses leave when the turn ends. While it is paused, its input waits as it would
  * in the kernel's buffers.
  *
+ * A turn takes no time, so a power loss at an arbitrary instant would never fall between a write
+ * and its sync. With torn writes, the node therefore falls silent at that instant, but takes input
+ * for up to 20 ms more, and stops when it begins its next sync.
+ *
  * A node that fails an assertion, or that never finishes its work, crashes like a real process. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +17,7 @@
 
 #define TURN_LEAST_NS (20 * NS_PER_US)
 #define TURN_SPREAD_NS (100 * NS_PER_US)
+#define SYNC_WAIT_NS (20 * NS_PER_MS)
 #define WALL_BEGIN_NS INT64_C(1700000000000000000) /* a day in November 2023 */
 
 enum { TURNS_AT_ONCE_MAX = 1000 };
@@ -127,6 +132,16 @@ static void end_by_itself(struct sim_node *node, int status)
     node->exited_ns = sim_now(node->world);
 }
 
+static void lose_power(void *object)
+{
+    struct sim_node *node = object;
+    sim_timer_set(&node->power_ends, SIM_NEVER);
+    sim_node_kill(node);
+    disk_inject(node->files->model, &node->power_loss, &node->lost);
+    node->world->has_news |= node->files->power != SIM_POWER_ON; /* The nemesis is waiting. */
+    node->files->power = SIM_POWER_ON;
+}
+
 static void take_turn(struct sim_node *node)
 {
     struct sim_world *world = node->world;
@@ -138,7 +153,10 @@ static void take_turn(struct sim_node *node)
     if (node->turns_at_once > TURNS_AT_ONCE_MAX)
         snprintf(node->failure, sizeof(node->failure), "is stuck in a busy loop");
     if (!call_node(call_turn, &call) || !call.survives) {
-        end_by_itself(node, node->failure[0] ? -1 : call.status);
+        if (node->files && node->files->power == SIM_POWER_OFF)
+            lose_power(node);
+        else
+            end_by_itself(node, node->failure[0] ? -1 : call.status);
         return;
     }
     world->result->invariants.turns += world->invariants.checking;
@@ -208,24 +226,31 @@ static void drop_mail(struct sim_node *node)
 
 /* ---- what it gives out ----------------------------------------------------------------------- */
 
+static bool has_power(const struct sim_node *node)
+{
+    return !node->files || node->files->power == SIM_POWER_ON;
+}
+
 static void outlet_send(void *context, size_t to, const char *label, const void *bytes,
                         size_t length)
 {
     struct sim_node *node = context;
-    sim_send(&node->world->network, node->index, to, label, bytes, length);
+    if (has_power(node))
+        sim_send(&node->world->network, node->index, to, label, bytes, length);
 }
 
 static void outlet_response(void *context, unsigned client, const void *bytes, size_t length)
 {
     struct sim_node *node = context;
-    node->world->answer(node->world, client, bytes, length);
+    if (has_power(node))
+        node->world->answer(node->world, client, bytes, length);
 }
 
 static void outlet_log(void *context, const char *line)
 {
     struct sim_node *node = context;
     const struct sim_setup *setup = node->world->setup;
-    if (setup->log)
+    if (setup->log && has_power(node))
         setup->log(setup->context, node->index, sim_now(node->world), line);
 }
 
@@ -286,6 +311,19 @@ void sim_node_kill(struct sim_node *node)
     sim_disconnect_all(&node->world->network, node->index);
     node->world->lose(node->world, node->index);
     show(node);
+}
+
+void sim_node_power_off(struct sim_node *node, const struct disk_fault *fault)
+{
+    node->power_lost_ns = sim_now(node->world);
+    node->power_loss = *fault;
+    node->power_loss.seed += node->index;
+    if (!fault->torn || node->state != SIM_RUNNING) {
+        lose_power(node);
+        return;
+    }
+    node->files->power = SIM_POWER_FAILING;
+    sim_timer_set(&node->power_ends, sim_now(node->world) + SYNC_WAIT_NS);
 }
 
 void sim_node_pause(struct sim_node *node)
@@ -362,7 +400,12 @@ int sim_nodes_create(struct sim_world *world, struct error *error)
         node->mail_end = &node->first_mail;
         sim_timer_init(&node->soon, &world->events, on_timer, node);
         sim_timer_init(&node->due, &world->events, on_timer, node);
+        sim_timer_init(&node->power_ends, &world->events, lose_power, node);
         node->disk = world->system->disk_create();
+        if (world->system->disk_files) {
+            node->files = world->system->disk_files(node->disk);
+            node->files->model->options = world->experiment->cluster.disk;
+        }
         code = sim_node_set_command(node, &world->experiment->cluster.launches[i].command, error);
     }
     return code;

@@ -1,4 +1,4 @@
-/* This file stores a simulated Raft node's durable state and loads it after a restart. */
+/* This file records the state that a simulated Raft node has stored. */
 #include "chaos/sim/raft_disk.h"
 
 #include <stdlib.h>
@@ -10,7 +10,14 @@ void *sim_raft_disk_create(void)
 {
     struct sim_raft_disk *disk = memory_allocate_zeroed(1, sizeof(*disk));
     disk->vote = RAFT_NONE;
+    disk->files.model =
+        disk_create(&(struct disk_options){.memory_bytes = DISK_MEMORY_DEFAULT}, NULL);
     return disk;
+}
+
+struct sim_disk *sim_raft_disk_files(void *context)
+{
+    return &((struct sim_raft_disk *)context)->files;
 }
 
 static void truncate_log(struct sim_raft_disk *disk, uint64_t first)
@@ -25,6 +32,7 @@ void sim_raft_disk_free(void *context)
 {
     struct sim_raft_disk *disk = context;
     truncate_log(disk, 1);
+    disk_free(disk->files.model);
     free(disk->entries);
     free(disk->stretches);
     free(disk);
@@ -41,13 +49,12 @@ static void append_entry(struct sim_raft_disk *disk, const struct raft_entry *en
     raft_payload_hold(disk->entries[disk->count++].payload);
 }
 
-int sim_raft_disk_load(const struct sim_raft_disk *disk, struct raft *raft)
+void sim_raft_disk_reset(struct sim_raft_disk *disk, const struct raft *raft)
 {
-    raft_load_hard_state(raft, disk->term, disk->vote);
-    int code = 0;
-    for (size_t i = 0; i < disk->count && !code; i++)
-        code = raft_load_entry(raft, i + 1, &disk->entries[i]);
-    return code;
+    struct raft_status status = raft_get_status(raft, 0);
+    const struct raft_actions all = {true, status.term, status.vote, .entries_first = 1};
+    sim_raft_disk_write(disk, raft, &all);
+    disk->attempted = (struct raft_status){0};
 }
 
 void sim_raft_disk_write(struct sim_raft_disk *disk, const struct raft *raft,

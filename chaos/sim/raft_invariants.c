@@ -359,7 +359,13 @@ void raft_monitor_start(struct raft_monitor *monitor)
     if (!monitor->invariants->shared)
         monitor->invariants->shared = memory_allocate_zeroed(1, sizeof(struct tree));
     monitor->before = raft_get_status(monitor->node->raft, monitor->node->now_ns);
-    check_disk(monitor, "recovery", "restarts without");
+    const struct raft_status *now = &monitor->before, *attempted = &monitor->disk->attempted;
+    if (now->term != attempted->term || now->vote != attempted->vote ||
+        now->last_index != attempted->last_index || now->last_term != attempted->last_term)
+        check_disk(monitor, "recovery", "restarts without");
+    /* The first turn checks every recovered entry. A lone node is exempt, because it stores an
+     * entry in the very turn that elects it, and the monitor may not have seen that turn end. */
+    monitor->stored = monitor->node->options->common.node_count > 1 ? 0 : now->last_index;
 }
 
 void raft_monitor_receive(struct raft_monitor *monitor, const struct raft_message *message)

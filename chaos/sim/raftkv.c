@@ -1,5 +1,5 @@
-/* This file runs the node of raftkv's server in virtual time, with a disk in memory. Nodes exchange
- * the frames of its wire protocol one at a time. */
+/* This file runs the node of raftkv's server in virtual time, with its store on a simulated disk.
+ * Nodes exchange the frames of its wire protocol one at a time. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include "chaos/sim/system.h"
 #include "examples/raftkv/node/client.h"
 #include "examples/raftkv/node/message.h"
+#include "examples/raftkv/node/storage.h"
 #include "proxy/base/random.h"
 
 /* ------------------------------------------------------------------ what the node asks for --- */
@@ -28,17 +29,31 @@ struct raftkv {
     struct sim_outlet outlet;
     size_t places[RAFT_NODES_MAX]; /* of the cluster's nodes, in the experiment */
     struct sim_raft_disk *disk;
+    struct storage storage;
+    bool disk_failed; /* An injected fault has made the store fail, so the node is right to exit. */
     struct raft_monitor monitor;
     struct connection *connections;
     struct bytes frame; /* the one that is being sent */
     int64_t wall_ns;
 };
 
+static bool is_injected(const struct raftkv *raftkv, int code)
+{
+    const struct sim_disk *files = &raftkv->disk->files;
+    return (code == -EIO || code == -ENOSPC) &&
+           (files->power == SIM_POWER_OFF || files->model->counters.affected > 0);
+}
+
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
 {
     struct raftkv *raftkv = context;
-    (void)error;
+    int code = storage_persist(&raftkv->storage, raft, actions, error);
+    if (code) {
+        raftkv->disk->attempted = raft_get_status(raft, raftkv->node.now_ns);
+        raftkv->disk_failed = is_injected(raftkv, code);
+        return code;
+    }
     sim_raft_disk_write(raftkv->disk, raft, actions);
     raft_monitor_sync(&raftkv->monitor);
     return 0;
@@ -158,6 +173,7 @@ static void stop(void *context)
         free(each);
     }
     node_close(&raftkv->node);
+    store_close(raftkv->storage.store);
     bytes_free(&raftkv->frame);
     free(raftkv);
 }
@@ -172,15 +188,27 @@ static int open_node(struct raftkv *raftkv, uint64_t seed, uint64_t now_ns, stru
         .seed = random_draw(seed, 0, 1),
         .process_id = 1,
     };
-    int code = node_open(&raftkv->node, &setup, now_ns, error);
-    if (code)
-        return code;
-    code = sim_raft_disk_load(raftkv->disk, raftkv->node.raft);
-    if (code == 0)
-        return 0;
-    sim_violate(raftkv->monitor.invariants, "recovery", raftkv->places[raftkv->options.self],
-                "can't load the log that it has stored");
-    return error_set(error, code, "the log on the node's disk is corrupt");
+    return node_open(&raftkv->node, &setup, now_ns, error);
+}
+
+/* If the store can't be opened, the node exits in its first turn. */
+static void recover(struct raftkv *raftkv, uint64_t seed)
+{
+    struct node *node = &raftkv->node;
+    struct error error = {0};
+    struct store_files files =
+        sim_disk_files(&raftkv->disk->files, (uint32_t)random_draw(seed, 0, 2));
+    int code = storage_open(&raftkv->storage, node, &files, &error);
+    if (code == 0) {
+        raft_monitor_start(&raftkv->monitor);
+        sim_raft_disk_reset(raftkv->disk, node->raft);
+        return;
+    }
+    raftkv->disk_failed = is_injected(raftkv, code);
+    if (!raftkv->disk_failed)
+        sim_violate(raftkv->monitor.invariants, "recovery", raftkv->places[raftkv->options.self],
+                    "can't load the log that it has stored");
+    node_fail(node, error.message);
 }
 
 static int start(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,
@@ -204,7 +232,7 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     }
     set_time(raftkv, time);
     node_start(&raftkv->node, time.now_ns);
-    raft_monitor_start(&raftkv->monitor);
+    recover(raftkv, setup->seed);
     *node = raftkv;
     return 0;
 }
@@ -223,8 +251,8 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     uint8_t peer = 0;
     while (peer < raftkv->options.common.node_count && raftkv->places[peer] != from)
         peer++;
-    if (peer == raftkv->options.common.node_count)
-        return; /* it has other peers */
+    if (peer == raftkv->options.common.node_count || node->ended)
+        return; /* It has other peers, or it could not start. */
     set_time(raftkv, time);
     if (frame_read(bytes, length, &frame, &used, &problem) == 1 &&
         !(problem = message_read_frame(&frame, &message))) {
@@ -315,12 +343,13 @@ static bool turn(void *context, struct sim_time time, int *status)
     struct node *node = &raftkv->node;
     unsigned rounds = 0;
     set_time(raftkv, time);
-    do {
+    for (bool again = !node->ended; again;) {
         node_turn(node);
         if (++rounds == ROUNDS_MAX)
             node_fail(node, "is stuck in a busy loop");
-    } while (!node->ended && (respond_clients(raftkv) || node_can_go_on(node)));
-    if (node->exit_code == NODE_EXIT_FAILED)
+        again = !node->ended && (respond_clients(raftkv) || node_can_go_on(node));
+    }
+    if (node->exit_code == NODE_EXIT_FAILED && !raftkv->disk_failed)
         sim_violate(raftkv->monitor.invariants, "no internal error",
                     raftkv->places[raftkv->options.self], "stops with an error: see its log");
     *status = node->exit_code;
@@ -409,5 +438,6 @@ const struct sim_system sim_raftkv = {
     .peek = peek,
     .disk_create = sim_raft_disk_create,
     .disk_free = sim_raft_disk_free,
+    .disk_files = sim_raft_disk_files,
     .finish = raft_monitor_finish,
 };

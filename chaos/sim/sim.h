@@ -60,6 +60,9 @@ struct sim_result {
 
 /* Whether this experiment can be played: what can't is refused with what to do instead. */
 int sim_check(const struct sim_setup *setup, struct error *error);
+/* Adds power losses to the default faults of a random nemesis if the system has simulated files.
+ * They cost nothing here, whereas real nodes would need FUSE. */
+void sim_add_default_faults(struct experiment *experiment);
 /* 0; -ECANCELED; another negative errno when a step could not be played, or the cluster did not get
  * ready: what is known by then is in *result. */
 int sim_run(const struct sim_setup *setup, struct sim_result *result, struct error *error);

@@ -90,6 +90,8 @@ struct sim_system {
     int64_t (*peek)(void *node, enum experiment_workload_kind kind, const char *key);
     void *(*disk_create)(void);
     void (*disk_free)(void *disk);
+    /* Returns the part of a disk that disk faults act on. Without it, they are refused. */
+    struct sim_disk *(*disk_files)(void *disk);
     /* Makes the last checks of a run, and frees invariants->shared. It may be NULL. */
     void (*finish)(struct sim_invariants *invariants, void *const *disks, size_t count);
 };

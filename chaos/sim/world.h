@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_SIM_WORLD_H
 #define SEVER_CHAOS_SIM_WORLD_H
 
+#include "chaos/sim/disk.h"
 #include "chaos/sim/events.h"
 #include "chaos/sim/network.h"
 #include "chaos/sim/sim.h"
@@ -24,6 +25,11 @@ struct sim_node {
     enum sim_node_state state;
     void *system; /* NULL while it is down */
     void *disk;
+    struct sim_disk *files;       /* This is NULL if the system supports no disk faults. */
+    struct disk_fault power_loss; /* This is the latest one, which may still be under way. */
+    struct disk_effect lost;      /* This is what that power loss did. */
+    uint64_t power_lost_ns;
+    struct sim_timer power_ends;
     char **arguments; /* its command line */
     size_t argument_count;
     uint64_t starts, turns;     /* so far; since it was started last */
@@ -104,6 +110,8 @@ int sim_node_start(struct sim_node *node, struct error *error);
 int sim_node_set_command(struct sim_node *node, const struct experiment_words *command,
                          struct error *error);
 void sim_node_kill(struct sim_node *node);
+/* The power loss is complete when node->files->power is SIM_POWER_ON again. */
+void sim_node_power_off(struct sim_node *node, const struct disk_fault *fault);
 void sim_node_pause(struct sim_node *node);
 void sim_node_resume(struct sim_node *node);
 /* At true time: offset and drift 0. */

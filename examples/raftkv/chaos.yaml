@@ -1,14 +1,15 @@
 # Random faults search for bugs in Raft.
 #
 # This file has no timeline. Each seed draws its own partitions, crashes, pauses, delays, packet
-# loss and clock shifts, and aims some of them at new leaders and at nodes that have just voted.
+# loss and clock shifts, and aims some of them at new leaders and at nodes that have just voted. In
+# simulation it also draws power losses, some of which tear a write.
 #
 # The lesson: consensus bugs need unlikely sequences of faults, which nobody thinks of in advance.
-# A search tries thousands of them. raftkv has 18 bugs that can be turned on (see raftkv --help):
+# A search tries thousands of them. raftkv has 20 bugs that can be turned on (see raftkv --help):
 #     sever sim examples/raftkv/chaos.yaml --time 10s                            # passes
 #     sever sim examples/raftkv/chaos.yaml --time 60s -- --bug commit-old-term   # fails
 #
-# `sever run` injects the same kinds of faults into real processes.
+# `sever run` injects the same kinds of faults into real processes, except for power losses.
 name: random faults
 duration: 12s
 cluster:

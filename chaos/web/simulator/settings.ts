@@ -24,6 +24,8 @@ const DEFECTS: Record<string, string | undefined> = {
   'early-read-index': 'A new leader serves reads before it has caught up',
   'no-check-quorum': 'A leader does not step down without a quorum',
   'no-pre-vote': 'A server that rejoins forces an election',
+  'ack-before-fsync': 'Writes are acknowledged before they are on the disk',
+  'torn-tail': 'A restarted server accepts a half-written record',
 };
 
 function field(id: string): HTMLInputElement {

@@ -5,11 +5,12 @@ WASM := $(BUILD)/wasm
 SIM_PAGE := $(BUILD)/share/sever/page.html
 
 # chaos/sim and all that it may use, but for what reads files, needs a kernel or checks strings.
-WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register experiment) proxy/fault \
-    examples/common examples/apkv/core examples/raftkv/core examples/raftkv/node
-WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c,$(wildcard $(WASM_DIRECTORIES:=/*.c))) \
+WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register disk experiment) proxy/fault \
+    examples/common examples/common/store examples/apkv/core examples/raftkv/core examples/raftkv/node
+WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c %/store/posix.c, \
+    $(wildcard $(WASM_DIRECTORIES:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c date error log option plain random text units) \
-    $(patsubst %,chaos/history/%.c,history reads txn) chaos/disk/fault.c \
+    $(patsubst %,chaos/history/%.c,history reads txn) \
     chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
 WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto

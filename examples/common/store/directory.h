@@ -3,20 +3,17 @@
 #ifndef COMMON_STORE_DIRECTORY_H
 #define COMMON_STORE_DIRECTORY_H
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "proxy/base/error.h"
+#include "examples/common/store/files.h"
 
 struct store_directory {
-    const char *path; /* for messages */
-    int fd;           /* -1: not open. Holds the lock */
-    bool identified;  /* its identity is there, and is the wanted one */
+    struct store_files files;
+    bool identified; /* It has an identity file, which names this node and cluster. */
     const char *node, *cluster;
 };
 
-/* Creates the directory if necessary, locks it, syncs it, and compares any identity in it with the
- * node and the cluster. After a failure, directory->fd may be open. */
+/* Sets the message "WHAT PATH: REASON" and returns the code. */
+int store_fail(struct error *error, int code, const char *what, const char *path);
+/* Syncs the directory, and compares any identity in it with the node and the cluster. */
 int directory_open(struct store_directory *directory, struct error *error);
 /* Writes the identity: the last step of making a store. */
 int directory_identify(struct store_directory *directory, struct error *error);

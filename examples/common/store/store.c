@@ -20,19 +20,13 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/random.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "examples/common/store/batch.h"
 #include "examples/common/store/directory.h"
 #include "examples/common/store/search.h"
 #include "proxy/base/crc32c.h"
-#include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 
 static const char log_magic[] = "raftkv log 2"; /* The file does not contain the NUL. */
@@ -46,41 +40,23 @@ enum {
 
 struct store {
     struct store_directory directory;
-    int log_fd;
+    const struct store_files *files; /* These are shortcuts into `directory`. */
+    const struct store_file_operations *io;
+    int log;       /* This is negative if the log is not open. */
+    bool unsynced; /* A batch has been written since the last sync. */
     char *path;    /* of the log, for messages */
     uint32_t salt; /* of this log's checksums, drawn when it was created */
     uint64_t sequence;
-    size_t end;          /* of the durable batches, in the file */
+    size_t end;          /* of the written batches, in the file */
     uint64_t last_index; /* of the entries written and added */
     struct text body;    /* the batch being collected, after room for its header */
 };
-
-static int fail(struct error *error, int code, const char *what, const char *path)
-{
-    return error_set(error, code, "%s %s: %s", what, path, strerror(-code));
-}
-
-static int write_at(int fd, const uint8_t *bytes, size_t length, size_t offset)
-{
-    while (length > 0) {
-        ssize_t wrote = pwrite(fd, bytes, length, (off_t)offset);
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        if (wrote < 0)
-            return -errno;
-        bytes += wrote;
-        offset += (size_t)wrote;
-        length -= (size_t)wrote;
-    }
-    return 0;
-}
 
 static int create_log(const struct store *store)
 {
     uint8_t header[FILE_HEADER_BYTES];
     memcpy(header, log_magic, MAGIC_BYTES);
-    if (getrandom(header + MAGIC_BYTES, SALT_BYTES, 0) != SALT_BYTES)
-        return -errno;
+    memcpy(header + MAGIC_BYTES, &store->files->salt, SALT_BYTES);
     uint32_t crc = crc32c(0, header, SALTED_BYTES);
     memcpy(header + SALTED_BYTES, &crc, sizeof(crc));
     return directory_create_file(&store->directory, "log", header, sizeof(header));
@@ -88,22 +64,22 @@ static int create_log(const struct store *store)
 
 static int open_log(struct store *store, struct error *error)
 {
-    const char *directory = store->directory.path;
-    store->log_fd = openat(store->directory.fd, "log", O_RDWR | O_CLOEXEC);
-    if (store->log_fd < 0 && errno == ENOENT && store->directory.identified)
+    const char *directory = store->files->path;
+    store->log = store->io->open(store->files, "log", false);
+    if (store->log == -ENOENT && store->directory.identified)
         return error_set(
             error, -ENOENT,
             "%s is missing, although %s/identity exists. Without its log, this node would forget "
             "what it has acknowledged. Restore the log or, if the node never ran, remove %s",
             store->path, directory, directory);
-    if (store->log_fd < 0 && errno == ENOENT) {
+    if (store->log == -ENOENT) {
         int code = create_log(store);
         if (code)
-            return fail(error, code, "can't create", store->path);
-        store->log_fd = openat(store->directory.fd, "log", O_RDWR | O_CLOEXEC);
+            return store_fail(error, code, "can't create", store->path);
+        store->log = store->io->open(store->files, "log", false);
     }
-    if (store->log_fd < 0)
-        return fail(error, -errno, "can't open", store->path);
+    if (store->log < 0)
+        return store_fail(error, store->log, "can't open", store->path);
     return 0;
 }
 
@@ -112,8 +88,11 @@ static int cut_tail(struct store *store, size_t at, size_t size, struct store_re
 {
     report->torn_at = at;
     report->torn_bytes = size - at;
-    if (ftruncate(store->log_fd, (off_t)at) || fsync(store->log_fd))
-        return fail(error, -errno, "can't truncate the torn write at the end of", store->path);
+    int code = store->io->truncate(store->files, store->log, at);
+    if (!code)
+        code = store->io->sync(store->files, store->log, false);
+    if (code)
+        return store_fail(error, code, "can't truncate the torn write at the end of", store->path);
     return 0;
 }
 
@@ -122,10 +101,26 @@ static int cut_tail(struct store *store, size_t at, size_t size, struct store_re
 static int make_durable(const struct store *store, const uint8_t *bytes, size_t last,
                         struct error *error)
 {
-    int code = write_at(store->log_fd, bytes + last, store->end - last, last);
-    if (!code && fsync(store->log_fd))
-        code = -errno;
-    return code ? fail(error, code, "can't sync", store->path) : 0;
+    int code = store->io->write(store->files, store->log, bytes + last, store->end - last, last);
+    if (!code)
+        code = store->io->sync(store->files, store->log, false);
+    return code ? store_fail(error, code, "can't sync", store->path) : 0;
+}
+
+/* This is raftkv's planted bug torn-tail. It reads the last batch into a zeroed buffer, and checks
+ * neither how many bytes it got nor their checksum. */
+static void accept_tail(struct store *store, const uint8_t *bytes, size_t length,
+                        const struct store_visitor *visitor)
+{
+    struct batch_header header;
+    if (length < BATCH_HEADER_BYTES || !batch_read_header(bytes, SIZE_MAX, store->salt, &header))
+        return;
+    uint8_t *body = memory_allocate_zeroed(header.body, 1);
+    length -= BATCH_HEADER_BYTES;
+    memcpy(body, bytes + BATCH_HEADER_BYTES, length < header.body ? length : header.body);
+    batch_play(body, header.body, visitor, &store->last_index);
+    store->sequence++;
+    free(body);
 }
 
 static int play_log(struct store *store, const uint8_t *bytes, size_t size,
@@ -151,6 +146,11 @@ static int play_log(struct store *store, const uint8_t *bytes, size_t size,
                                  "%s: offset %zu: batch %llu is damaged, but a valid one follows "
                                  "at offset %zu: acknowledged data is lost",
                                  store->path, at, (unsigned long long)store->sequence + 1, later);
+            if (visitor->accepts_torn_tail) {
+                accept_tail(store, bytes + at, size - at, visitor);
+                at = size;
+                break;
+            }
             int code = cut_tail(store, at, size, report, error);
             if (code)
                 return code;
@@ -175,22 +175,13 @@ static int play_log(struct store *store, const uint8_t *bytes, size_t size,
 static int read_log(struct store *store, const struct store_visitor *visitor,
                     struct store_report *report, struct error *error)
 {
-    struct stat status;
-    if (fstat(store->log_fd, &status))
-        return fail(error, -errno, "can't read", store->path);
-    size_t size = (size_t)status.st_size;
-    if (size == 0)
-        return play_log(store, NULL, 0, visitor, report, error);
-    void *bytes = mmap(NULL, size, PROT_READ, MAP_PRIVATE, store->log_fd, 0);
-    if (bytes == MAP_FAILED)
-        return fail(error, -errno, "can't read", store->path);
-    /* A disk that can't read would end this process by SIGBUS. Linux before 5.14: EINVAL */
-    int code = madvise(bytes, size, MADV_POPULATE_READ) && errno != EINVAL ? -EIO : 0;
+    uint8_t *bytes;
+    size_t size;
+    int code = store->io->map(store->files, store->log, &bytes, &size);
     if (code)
-        fail(error, code, "can't read", store->path);
-    else
-        code = play_log(store, bytes, size, visitor, report, error);
-    munmap(bytes, size);
+        return store_fail(error, code, "can't read", store->path);
+    code = play_log(store, bytes, size, visitor, report, error);
+    store->io->unmap(bytes, size);
     return code;
 }
 
@@ -203,23 +194,24 @@ static int identify(struct store *store, struct error *error)
     return error_set(error, -EPERM,
                      "%s/identity is missing, so the log's owner is unknown: restore it (three "
                      "lines: 'raftkv 1', 'node %s', 'cluster %s')",
-                     directory->path, directory->node, directory->cluster);
+                     store->files->path, directory->node, directory->cluster);
 }
 
-int store_open(const char *directory, const char *node, const char *cluster,
-               const struct store_visitor *visitor, struct store **store,
-               struct store_report *report, struct error *error)
+int store_open_in(const struct store_files *files, const char *node, const char *cluster,
+                  const struct store_visitor *visitor, struct store **store,
+                  struct store_report *report, struct error *error)
 {
     struct store_report ignored;
     struct store_report *found = report ? report : &ignored;
     memset(found, 0, sizeof(*found));
     struct store *opened = memory_allocate_zeroed(1, sizeof(*opened));
     struct text path = {0};
-    text_append(&path, "%s/log", directory);
+    text_append(&path, "%s/log", files->path);
     opened->path = path.data;
-    opened->directory =
-        (struct store_directory){.path = directory, .fd = -1, .node = node, .cluster = cluster};
-    opened->log_fd = -1;
+    opened->directory = (struct store_directory){.files = *files, .node = node, .cluster = cluster};
+    opened->files = &opened->directory.files;
+    opened->io = files->operations;
+    opened->log = -1;
     int code = directory_open(&opened->directory, error);
     if (!code)
         code = open_log(opened, error);
@@ -239,8 +231,9 @@ void store_close(struct store *store)
 {
     if (!store)
         return;
-    kernel_close(&store->log_fd);
-    kernel_close(&store->directory.fd); /* and the lock */
+    if (store->log >= 0)
+        store->io->close(store->files, store->log);
+    store->io->close(store->files, store->files->directory); /* This releases the lock. */
     free(store->path);
     text_free(&store->body);
     free(store);
@@ -276,7 +269,14 @@ void store_add_entry(struct store *store, uint64_t index, const struct store_ent
     store->last_index = index;
 }
 
-int store_sync(struct store *store, struct error *error)
+/* If the failed batch can't be removed, the next start writes it again. */
+static int fail_batch(const struct store *store, int code, size_t begin, struct error *error)
+{
+    store->io->truncate(store->files, store->log, begin);
+    return store_fail(error, code, "can't sync", store->path);
+}
+
+int store_write(struct store *store, struct error *error)
 {
     struct text *body = &store->body;
     if (body->length == 0)
@@ -286,16 +286,23 @@ int store_sync(struct store *store, struct error *error)
                          body->length);
     batch_make_header((uint8_t *)body->data, store->salt, store->sequence + 1,
                       body->data + BATCH_HEADER_BYTES, body->length - BATCH_HEADER_BYTES);
-    int code = write_at(store->log_fd, (const uint8_t *)body->data, body->length, store->end);
-    if (!code && fdatasync(store->log_fd))
-        code = -errno;
-    if (code) {
-        int cut = ftruncate(store->log_fd, (off_t)store->end);
-        (void)cut; /* if it can't be cut, the next start writes it anew */
-        return fail(error, code, "can't sync", store->path);
-    }
+    int code = store->io->write(store->files, store->log, body->data, body->length, store->end);
+    if (code)
+        return fail_batch(store, code, store->end, error);
+    store->unsynced = true;
     store->sequence++;
     store->end += body->length;
     text_clear(body);
     return 0;
+}
+
+int store_sync(struct store *store, struct error *error)
+{
+    size_t begin = store->end;
+    int code = store_write(store, error);
+    if (code || !store->unsynced)
+        return code;
+    store->unsynced = false;
+    code = store->io->sync(store->files, store->log, true);
+    return code ? fail_batch(store, code, begin, error) : 0;
 }

@@ -19,7 +19,7 @@
 
 #include <stdint.h>
 
-#include "proxy/base/error.h"
+#include "examples/common/store/files.h"
 
 enum { STORE_ENTRY_MAX = 4 << 20 };
 
@@ -38,6 +38,7 @@ struct store_visitor {
     int (*hard_state)(void *context, uint64_t term, uint8_t vote);
     /* Replaces whatever was there from index on. The payload is borrowed. */
     int (*entry)(void *context, uint64_t index, const struct store_entry *entry);
+    bool accepts_torn_tail; /* This turns on a planted bug. */
 };
 
 struct store_report {
@@ -54,6 +55,10 @@ struct store_report {
 int store_open(const char *directory, const char *node, const char *cluster,
                const struct store_visitor *visitor, struct store **store,
                struct store_report *report, struct error *error);
+/* Does the same in a directory that is already open. The store closes it, even if this fails. */
+int store_open_in(const struct store_files *files, const char *node, const char *cluster,
+                  const struct store_visitor *visitor, struct store **store,
+                  struct store_report *report, struct error *error);
 void store_close(struct store *store); /* what was not synced is lost. NULL is fine */
 
 /* Add to the batch in memory; nothing is written before store_sync. */
@@ -66,5 +71,7 @@ void store_add_entry(struct store *store, uint64_t index, const struct store_ent
 /* Writes the batch and waits until it is on the disk; nothing to do when it is empty. A negative
  * errno is final (see above). */
 int store_sync(struct store *store, struct error *error);
+/* Writes the batch without syncing it. Only a planted bug relies on that. */
+int store_write(struct store *store, struct error *error);
 
 #endif

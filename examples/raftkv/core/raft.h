@@ -62,6 +62,9 @@ enum raft_bug {
     RAFT_BUG_EARLY_READ_INDEX,    /* ReadIndex before an entry of the current term committed */
     RAFT_BUG_NO_CHECK_QUORUM,     /* an isolated leader goes on being leader */
     RAFT_BUG_NO_PRE_VOTE,         /* a rejoining node's term knocks out a healthy leader */
+    /* These two are in the node's storage.c, because the core has no disk. */
+    RAFT_BUG_ACK_BEFORE_FSYNC, /* The log is synced on a timer instead of before each response. */
+    RAFT_BUG_TORN_TAIL,        /* Recovery accepts a damaged last batch. */
     RAFT_BUG_COUNT
 };
 

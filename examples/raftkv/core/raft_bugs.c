@@ -23,6 +23,8 @@ static const char *const names[RAFT_BUG_COUNT] = {
     [RAFT_BUG_EARLY_READ_INDEX] = "early-read-index",
     [RAFT_BUG_NO_CHECK_QUORUM] = "no-check-quorum",
     [RAFT_BUG_NO_PRE_VOTE] = "no-pre-vote",
+    [RAFT_BUG_ACK_BEFORE_FSYNC] = "ack-before-fsync",
+    [RAFT_BUG_TORN_TAIL] = "torn-tail",
 };
 
 const char *raft_bug_name(unsigned bug)

@@ -2,8 +2,7 @@
  * time, and produces responses and messages. The server and the simulator both use it as
  * follows.
  *
- *   1. Call node_open. Load the persisted state into node->raft with raft_load_hard_state and
- *      raft_load_entry, and then call node_start.
+ *   1. Call node_open. Load the persisted state with storage_open, and then call node_start.
  *   2. Call node_set_time, and then node_receive for messages and client_take for commands.
  *   3. End the turn with node_turn, and call client_advance for each dirty client. Repeat this
  *      while a client or node_can_go_on asks for another turn.

@@ -7,35 +7,18 @@
 #include "examples/raftkv/server/server.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #include "proxy/base/monotonic.h"
 
-static_assert(RAFT_PAYLOAD_MAX == (int)STORE_ENTRY_MAX, "the store holds every Raft entry");
-
 /* ------------------------------------------------------------------ what the node asks for --- */
 
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
 {
-    struct store *store = ((struct server *)context)->store;
-    if (actions->hard_state)
-        store_add_hard_state(store, actions->term, actions->vote);
-    if (actions->entries_first) {
-        store_add_truncation(store, actions->entries_first);
-        uint64_t last = raft_last_index(raft);
-        for (uint64_t index = actions->entries_first; index <= last; index++) {
-            const struct raft_entry *entry = raft_get_entry(raft, index);
-            const struct raft_payload *payload = entry->payload;
-            store_add_entry(store, index,
-                            &(struct store_entry){entry->term, payload ? payload->bytes : NULL,
-                                                  payload ? payload->length : 0});
-        }
-    }
-    return store_sync(store, error);
+    return storage_persist(&((struct server *)context)->storage, raft, actions, error);
 }
 
 static bool send_message(void *context, const struct raft_message *message)
@@ -73,43 +56,11 @@ static void write_log(void *context, enum log_level level, const char *line)
 
 /* --------------------------------------------------------------------------------- opening --- */
 
-static int load_hard_state(void *context, uint64_t term, uint8_t vote)
-{
-    struct server *server = context;
-    raft_load_hard_state(server->node.raft, term, vote);
-    return 0;
-}
-
-static int load_entry(void *context, uint64_t index, const struct store_entry *stored)
-{
-    struct server *server = context;
-    struct raft_entry entry = {stored->term, RAFT_ENTRY_NOOP, NULL};
-    if (stored->bytes) {
-        entry.type = RAFT_ENTRY_COMMAND;
-        entry.payload = raft_payload_create(stored->bytes, stored->length);
-    }
-    int code = raft_load_entry(server->node.raft, index, &entry);
-    raft_payload_release(entry.payload);
-    return code;
-}
-
 static int open_store(struct server *server, struct error *error)
 {
-    const struct raftkv_options *options = server->options;
-    struct store_report report;
-    struct store_visitor visitor = {
-        .context = server, .hard_state = load_hard_state, .entry = load_entry};
-    int code = store_open(options->common.data_directory, options->common.id, server->node.cluster,
-                          &visitor, &server->store, &report, error);
-    if (code)
-        return code;
-    if (report.torn_at)
-        log_warn("%s: truncated a torn write at the end of the log: %" PRIu64
-                 " bytes at offset %" PRIu64,
-                 options->common.id, report.torn_bytes, report.torn_at);
-    log_info("%s: log read: %" PRIu64 " entries in %" PRIu64 " batches", options->common.id,
-             raft_last_index(server->node.raft), report.batches);
-    return 0;
+    struct store_files files;
+    int code = store_files_open(&files, server->options->common.data_directory, error);
+    return code ? code : storage_open(&server->storage, &server->node, &files, error);
 }
 
 /* The time of a turn is the node's, too. */
@@ -191,7 +142,7 @@ void server_close(struct server *server)
     connections_close(&server->clients);
     peers_close(&server->peers);
     node_close(&server->node);
-    store_close(server->store);
+    store_close(server->storage.store);
     if (server->loop)
         loop_destroy(server->loop);
     memset(server, 0, sizeof(*server));

@@ -6,8 +6,7 @@
 
 #include "examples/common/net/connection.h"
 #include "examples/common/net/peers.h"
-#include "examples/common/store/store.h"
-#include "examples/raftkv/node/node.h"
+#include "examples/raftkv/node/storage.h"
 
 enum {
     CLIENTS_MAX = 16384,       /* fewer when the limit of descriptors is low */
@@ -43,7 +42,7 @@ struct server {
     const struct raftkv_options *options;
     struct node node;
     struct loop *loop;
-    struct store *store;
+    struct storage storage;
     volatile sig_atomic_t stop; /* set by signals */
     struct connection_list clients;
     struct peers peers;

@@ -33,9 +33,10 @@ static const struct variant {
     const char *command, *rest;
 } variants[] = {
     {"backlog", 3, false, RAFTKV, SIM_CHAOS(SIM_FAULTS) BACKLOG},
-    {"five", 5, false, RAFTKV, SIM_CHAOS(SIM_FAULTS ", clock") EXPECT(", linearizable")},
+    {"five", 5, false, RAFTKV, SIM_CHAOS(SIM_FAULTS ", clock, power-off") EXPECT(", linearizable")},
     {"three-datagrams", 3, true, RAFTKV, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE EXPECT("")},
     {"five-datagrams", 5, true, RAFTKV, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE EXPECT("")},
+    {"disks", 3, false, RAFTKV, SIM_CHAOS("partition, power-off") EXPECT(", linearizable")},
     {"leases", 5, true, LEASES, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE DRIFT("25%") EXPECT("")},
     /* These clocks break the leases' assumption, so this last variant has to fail. */
     {"lease-skew", 5, true, LEASES, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE DRIFT("80%") EXPECT("")},
@@ -152,8 +153,11 @@ static void each_planted_bug_is_found(void **state)
 {
     (void)state;
     unsigned missed = !finds(&variants[0], "half-quorum");
-    for (unsigned bug = 0; bug < RAFT_BUG_COUNT; bug++)
-        missed += !finds(&variants[bug == RAFT_BUG_COMMIT_OLD_TERM ? 0 : 3], raft_bug_name(bug));
+    for (unsigned bug = 0; bug < RAFT_BUG_COUNT; bug++) {
+        bool needs_disk = bug == RAFT_BUG_ACK_BEFORE_FSYNC || bug == RAFT_BUG_TORN_TAIL;
+        size_t variant = needs_disk ? 4 : bug == RAFT_BUG_COMMIT_OLD_TERM ? 0 : 3;
+        missed += !finds(&variants[variant], raft_bug_name(bug));
+    }
     assert_int_equal(missed, 0);
 }
 

@@ -46,11 +46,12 @@ static void a_replay_has_the_same_history(void **state)
                            "  - {at: 1s, kill: leader}\n  - {at: 1.1s, isolate: leader}\n"
                            "  - {at: 1.5s, restart: all}\n  - {at: 3s, heal: all}\n"
                            "  - {at: 3s, pause: follower, for: 500ms}\n",
+        CLUSTER("3") LIGHT "nemesis: {quiet: 1s, faults: [partition, power-off, disk-error]}\n",
     };
-    for (uint64_t seed = 1; seed <= 24; seed++) {
+    for (uint64_t seed = 1; seed <= 32; seed++) {
         struct played played;
-        play(files[seed % 3], seed, &played);
-        free(assert_replays(files[seed % 3], &played, seed));
+        play(files[seed % 4], seed, &played);
+        free(assert_replays(files[seed % 4], &played, seed));
         forget(&played);
     }
 }
