@@ -304,7 +304,8 @@ static void note_exits(struct generator *generator)
     for (; generator->exit_count < nemesis->exit_count; generator->exit_count++) {
         const struct nemesis_exit *exit = &nemesis->exits[generator->exit_count];
         struct generator_node *node = &generator->nodes[exit->node];
-        node->plan = exit->excused ? restart_node : NULL;
+        /* A node that has found a damaged file would only exit again. */
+        node->plan = exit->excused && !nemesis->nodes[exit->node].is_damaged ? restart_node : NULL;
         uint64_t later_ns = generator->now_ns + generator->options->interval_ns;
         node->plan_ns = later_ns < generator->end_ns ? later_ns : generator->end_ns;
     }

@@ -574,6 +574,20 @@ static void a_random_power_loss_leaves_the_nodes_of_the_timeline_alone(void **st
     }
 }
 
+static void a_node_is_restarted_after_a_disk_error_but_not_after_damage(void **state)
+{
+    (void)state;
+    static const char *const timelines[] = {
+        "{at: 1s, disk: {node: n1, fault: full}, for: 1s}",
+        "{at: 1s, kill: n1, for: 1s}, {at: 1s, disk: {node: n1, fault: corrupt}}"};
+    for (size_t i = 0; i < 2; i++) {
+        struct fake fake = {.exit_ms = 3000, .more = "nemesis: {faults: [delay]}"};
+        assert_int_equal(play(&fake, timelines[i]), 0);
+        assert_int_equal(fake.states[0], i ? CLUSTER_DOWN : CLUSTER_RUNNING);
+        forget(&fake);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -584,6 +598,7 @@ int main(void)
         cmocka_unit_test(only_a_failed_disk_excuses_an_exit),
         cmocka_unit_test(random_disk_faults_are_replayed_exactly),
         cmocka_unit_test(a_random_power_loss_leaves_the_nodes_of_the_timeline_alone),
+        cmocka_unit_test(a_node_is_restarted_after_a_disk_error_but_not_after_damage),
         cmocka_unit_test(an_end_is_a_record_of_its_own),
         cmocka_unit_test(an_end_leaves_later_faults_alone),
         cmocka_unit_test(steps_of_one_instant_happen_together),
