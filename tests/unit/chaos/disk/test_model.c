@@ -136,6 +136,20 @@ static void a_held_file_outlives_its_name(void **state)
     assert_int_equal(disk->cached_bytes, 0);
 }
 
+static void a_removed_directory_frees_the_files_that_were_durable_in_it(void **state)
+{
+    (void)state;
+    begin(true);
+    struct disk_file *directory = make(disk->root, "old", DISK_DIRECTORY);
+    uint64_t number = make(directory, "file", DISK_REGULAR)->number;
+    disk_sync(disk, NULL);
+    disk_unlink(disk, directory, "file");
+    disk_unlink(disk, disk->root, "old");
+    assert_non_null(disk->files[number]);
+    disk_sync(disk, disk->root);
+    assert_null(disk->files[number]);
+}
+
 static void a_full_disk_refuses_only_what_needs_space(void **state)
 {
     (void)state;
@@ -249,6 +263,7 @@ int main(void)
         TEST(replacing_a_file_without_fsync_is_safe_only_on_ext4),
         TEST(a_moved_directory_survives_in_one_place),
         TEST(a_held_file_outlives_its_name),
+        TEST(a_removed_directory_frees_the_files_that_were_durable_in_it),
         TEST(a_full_disk_refuses_only_what_needs_space),
         TEST(a_pattern_limits_a_fault),
         TEST(a_second_fsync_does_not_save_what_the_first_one_lost),
