@@ -270,6 +270,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     bool disk_first = disk->fault.kind == DISK_SLOW_FSYNC;
     own.seed += i;
     int code = disk_first ? 0 : nodes_started.complete(cluster, i, EXPERIMENT_KILL, error);
+    outcome->effect_ns = monotonic_now_ns(); /* Writing a large tree back takes a while. */
     if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
         return code;
     disk->status = end_server(disk, PATIENCE_MS);
