@@ -17,6 +17,11 @@ static void run_case(void **state)
         skip();
     }
     child_needs("python3");
+    become_as_asked(&(void *){NULL});
+#ifdef __SANITIZE_THREAD__
+    if (strstr(*state, "ordinary_user"))
+        skip(); /* The sanitizer's thread keeps a process out of a user namespace. */
+#endif
     assert_int_equal(mkdir(path_of(directory, sizeof(directory), *state, ""), 0755), 0);
     const char *script = "exec unshare --net --mount python3 "
                          "\"$SEVER_SOURCE_DIR/tests/integration/disks.py\" \"$@\"";
