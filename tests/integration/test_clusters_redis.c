@@ -58,9 +58,40 @@ static void a_cluster_of_redis_loses_what_its_master_took_alone(void **state)
     run_example("redis/cluster.yaml", "cluster", NULL, PASS);
 }
 
+/* The power may fail right after a sync, and a busy machine may need longer for the restart. Such a
+ * run is repeated with more time, but a loss of writes ends the attempts at once. */
+static int cut_power(const char *setting, int expected)
+{
+    int code = -1;
+    for (int seconds = 2; seconds <= 32 && code != expected && code != FAIL; seconds *= 2) {
+        char duration[16], out[64];
+        struct child child;
+        snprintf(duration, sizeof(duration), "%ds", seconds);
+        snprintf(out, sizeof(out), "%s-%s", strchr(setting, '=') + 1, duration);
+        start_example(&child, "redis/power-loss.yaml", out,
+                      (const char *const[]){"--set", setting, "--duration", duration, NULL});
+        code = child_finish(&child, NULL);
+        if (code == FAIL)
+            expect_verdict(out, "no acknowledged write lost", "fail");
+    }
+    return code;
+}
+
+static void a_power_loss_loses_writes_unless_redis_syncs_each_one(void **state)
+{
+    if (access("/dev/fuse", R_OK | W_OK) != 0) {
+        print_message("skipped, because this needs permission to open /dev/fuse\n");
+        skip();
+    }
+    become_as_asked(state);
+    assert_int_equal(cut_power("appendfsync=everysec", FAIL), FAIL);
+    assert_int_equal(cut_power("appendfsync=always", PASS), PASS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_power_loss_loses_writes_unless_redis_syncs_each_one),
         cmocka_unit_test(redis_loses_writes_and_min_replicas_limits_the_loss),
         cmocka_unit_test(redis_is_read_though_its_master_stays_dead),
         cmocka_unit_test(a_cluster_of_redis_loses_what_its_master_took_alone),
