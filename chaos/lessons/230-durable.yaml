@@ -16,7 +16,7 @@ browser:
   seconds: 6
   scenario: >-
     These servers acknowledge a write as soon as a majority has written it to a file. To be faster,
-    they call fsync only every five seconds. At 2 s all three lose power, and then they restart.
+    they call fsync only every two minutes. At 2 s all three lose power, and then they restart.
   question: Are all acknowledged writes still there afterwards?
   outcome: first-expectation
   choices:

@@ -2,7 +2,7 @@
 #
 # Three servers keep a set, and clients add elements to it. At 2 s all three lose power at once, and
 # half a second later they start again. With the bug ack-before-fsync, a server acknowledges a write
-# as soon as it has written it to its log file, and calls fsync only every five seconds.
+# as soon as it has written it to its log file, and calls fsync only every two minutes.
 #
 # The lesson: a write stays in the operating system's memory until fsync puts it on the disk. That
 # memory survives the crash of a process, so the bug goes unnoticed if you change `power-off` to
@@ -15,6 +15,7 @@ seed: 1
 duration: 4s
 cluster:
   nodes: 3
+  network: lab              # each node has its own mount namespace for its disk
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
             --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}"]
   ports: {client: 6379, peer: 16379}

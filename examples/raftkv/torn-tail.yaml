@@ -2,12 +2,13 @@
 #
 # While n1 is down, its log loses its last bytes, as it does when the power fails during a write.
 # A correct server notices this by the record's checksum, removes the record, and gets the entries
-# from the leader again. With the bug torn-tail, it accepts the damaged record and appends new ones
-# behind it. Its second restart then finds damage in the middle of the log, and fails.
+# from the leader again. With the bug torn-tail, it accepts the damaged record, whose last bytes
+# read as zeros. The entry has the right index and term, so Raft never repairs it, and n1's copy of
+# the data differs from the others' for good.
 #
-# The lesson: recovery must expect a torn last record, and remove it before it writes anything else.
+# The lesson: recovery must verify the last record, because a power loss can interrupt its write.
 #     sever run examples/raftkv/torn-tail.yaml                      # passes
-#     sever run examples/raftkv/torn-tail.yaml -- --bug torn-tail   # n1 does not come back
+#     sever run examples/raftkv/torn-tail.yaml -- --bug torn-tail   # n1 returns damaged data
 #
 # This experiment needs real processes and FUSE. In simulation, chaos.yaml finds the same bug.
 name: a torn write at the end of the log
@@ -15,17 +16,17 @@ seed: 1
 duration: 4s
 cluster:
   nodes: 3
+  network: lab              # each node has its own mount namespace for its disk
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
             --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}"]
   ports: {client: 6379, peer: 16379}
   peers: "{name}={address}:{port.peer}"
   leader: "role:leader"
-workload: {kind: set, clients: 6, rate: 60}
+workload: {kind: kv, clients: 3, keys: 1, rate: 40, mix: {read: 1, append: 1}}
 timeline:
-  - {at: 500ms, kill: n1}
+  - {at: 1s, kill: n1}
   - {at: 1s, disk: {node: n1, fault: truncate, path: log, bytes: 3}}
-  - {at: 1500ms, restart: n1}
-  - {at: 3s, kill: n1, for: 100ms}
+  - {at: 2s, restart: n1}
 expect:
+  - linearizable
   - all nodes come back
-  - no acknowledged write lost

@@ -108,6 +108,13 @@ def a_run_loses_only_what_is_not_synced():
     assert "write 'network: lab'" in run(*experiment('routes', network='routes'), status=2)
 
 
+def unsynced_acknowledgements_are_lost():
+    examples = Path(os.environ['SEVER_SOURCE_DIR'], 'examples/raftkv')
+    output = run('sever', 'run', examples / 'power-loss.yaml', '--out', 'out',
+                 '--', '--bug', 'ack-before-fsync', status=1, otherwise=3)
+    assert 'bytes of log' in output and 'PASS     no acknowledged' not in output, output
+
+
 def data_outside_the_disk_does_not_pass():
     os.mkdir('elsewhere')
     output = run(*experiment('out', data=os.path.abspath('elsewhere')), status=2)

@@ -8,7 +8,7 @@
 
 static_assert(RAFT_PAYLOAD_MAX == (int)STORE_ENTRY_MAX, "the store holds every Raft entry");
 
-#define LAZY_SYNC_NS (5 * NS_PER_S)
+#define LAZY_SYNC_NS (120 * NS_PER_S)
 
 static bool has_bug(const struct node *node, enum raft_bug bug)
 {
