@@ -1,15 +1,16 @@
 # A server finds an incomplete record at the end of its log.
 #
-# While n1 is down, its log loses its last bytes, as it does when the power fails during a write.
+# While n3 is down, its log loses its last bytes, as it does when the power fails during a write.
 # A correct server notices this by the record's checksum, removes the record, and gets the entries
 # from the leader again. With the bug torn-tail, it accepts the damaged record, whose last bytes
-# read as zeros. The entry has the right index and term, so Raft never repairs it, and n1's copy of
+# read as zeros. The entry has the right index and term, so Raft never repairs it, and n3's copy of
 # the data differs from the others' for good.
 #
 # The lesson: recovery must verify the last record, because a power loss can interrupt its write.
 #     sever run examples/raftkv/torn-tail.yaml                      # passes
-#     sever run examples/raftkv/torn-tail.yaml -- --bug torn-tail   # n1 returns damaged data
+#     sever run examples/raftkv/torn-tail.yaml -- --bug torn-tail   # n3 returns damaged data
 #
+# The bug can go unnoticed if n3 happens to lead, because its last entry may then be replaced.
 # This experiment needs real processes and FUSE. In simulation, chaos.yaml finds the same bug.
 name: a torn write at the end of the log
 seed: 1
@@ -24,9 +25,9 @@ cluster:
   leader: "role:leader"
 workload: {kind: kv, clients: 3, keys: 1, rate: 40, mix: {read: 1, append: 1}}
 timeline:
-  - {at: 1s, kill: n1}
-  - {at: 1s, disk: {node: n1, fault: truncate, path: log, bytes: 3}}
-  - {at: 2s, restart: n1}
+  - {at: 1s, kill: n3}
+  - {at: 1s, disk: {node: n3, fault: truncate, path: log, bytes: 3}}
+  - {at: 2s, restart: n3}
 expect:
   - linearizable
   - all nodes come back
