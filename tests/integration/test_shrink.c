@@ -149,7 +149,7 @@ static void a_search_without_an_election_suggests_longer_faults(void **state)
     (void)state;
     write_experiment(
         "brief.yaml", head,
-        "duration: 400ms\nnemesis: {faults: [partition], interval: 10ms, quiet: 300ms}\n"
+        "duration: 700ms\nnemesis: {faults: [partition], interval: 20ms, quiet: 300ms}\n"
         "expect: [linearizable]\n");
     expect_script("sever sim brief.yaml --search 2", PASS, "raise the nemesis's 'interval'");
 }
