@@ -177,26 +177,20 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     return code < 0 ? code : inject(cluster, i, &node->disk.fault, &response, error);
 }
 
-int cluster_settle_disk(struct real_cluster *cluster, size_t i, struct error *error)
+static void await_server(struct cluster_disk *disk)
 {
-    struct cluster_node *node = &cluster->nodes[i];
-    struct disk_response response = {0};
-    int code = sync_trap_flush(text_get(&node->disk.path));
-    ask(&node->disk, &(struct disk_request){.command = DISK_COUNT}, &response);
-    node->disk.installed_bytes = response.effect.counters.written_bytes;
-    return code < 0
-               ? error_set_at(error, code, node->directory, "can't be synced: %s", strerror(-code))
-               : 0;
+    if (disk->server && (disk->status = end_server(disk, PATIENCE_MS)) != 0)
+        disk->has_failed = true;
 }
 
 void cluster_free_disks(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct cluster_disk *disk = &cluster->nodes[i].disk;
-        if (disk->server)
-            end_server(disk, PATIENCE_MS);
+        await_server(disk);
         text_free(&disk->path);
         text_free(&disk->log_path);
+        text_free(&disk->outside);
     }
 }
 
@@ -238,9 +232,11 @@ void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes)
     pid_t *roots = NULL;
     size_t count = 0;
     for (size_t i = 0; i < cluster->node_count; i++) {
-        const struct cluster_node *node = &cluster->nodes[i];
+        struct cluster_node *node = &cluster->nodes[i];
         if (!nodes[i] || !node->process.running)
             continue;
+        if (!node->disk.was_written) /* The search takes time, so later power losses omit it. */
+            cluster_find_outside_file(cluster, i, &node->disk.outside);
         ARRAY_APPEND(roots, count, node->process.reaper);
         ARRAY_APPEND(roots, count, node->home);
         for (size_t k = 0; k < node->also_count; k++)
@@ -258,6 +254,23 @@ void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes)
     }
 }
 
+/* A node that has synced nothing, and that writes to a file elsewhere, probably has only a log or a
+ * PID file on its disk. */
+static void judge_power_off(struct cluster_disk *disk, const struct disk_effect *effect,
+                            struct cluster_outcome *outcome)
+{
+    disk->was_written |= effect->counters.written_bytes > 0;
+    disk->was_synced |= effect->counters.syncs > 0;
+    bool unused = !disk->was_written || (disk->outside.length && !disk->was_synced);
+    outcome->failed = unused || effect->missed;
+    disk_effect_format(effect, DISK_POWER_OFF, &outcome->evidence);
+    if (disk->outside.length)
+        text_append(&outcome->evidence, "; %s is outside {dir} and can lose nothing",
+                    text_get(&disk->outside));
+    if (unused && !effect->missed)
+        text_append(&outcome->evidence, " (the node must keep its data in {dir})");
+}
+
 /* An exiting process hands over the pages that it changed through a mapping, so that they count as
  * lost. The disk therefore loses power last, unless the wait would complete a delayed fsync. */
 int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
@@ -273,17 +286,10 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     outcome->effect_ns = monotonic_now_ns(); /* Writing a large tree back takes a while. */
     if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
         return code;
-    disk->status = end_server(disk, PATIENCE_MS);
-    disk->has_failed = disk->status != 0;
+    await_server(disk);
     disk->affected_before += response.effect.counters.affected;
-    response.effect.counters.written_bytes -= disk->installed_bytes;
-    disk->installed_bytes = 0;
-    disk->was_written |= response.effect.counters.written_bytes > 0;
-    outcome->failed = !disk->was_written;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
-    disk_effect_format(&response.effect, DISK_POWER_OFF, &outcome->evidence);
-    if (outcome->failed)
-        text_append(&outcome->evidence, " (the node must keep its data in {dir})");
+    judge_power_off(disk, &response.effect, outcome);
     code = disk_first ? nodes_started.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
     code = code < 0 ? code : cluster_check_disks(cluster, error);
     return code < 0 ? code : cluster_mount_disk(cluster, i, error);

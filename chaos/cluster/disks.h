@@ -5,10 +5,9 @@
 
 #include "chaos/cluster/cluster.h"
 
-/* Starts the node's server and mounts it, if the experiment has disks. */
+/* Starts the node's server and mounts it, if the experiment has disks. What the directory holds
+ * at this moment is durable. */
 int cluster_mount_disk(struct real_cluster *cluster, size_t node, struct error *error);
-/* Makes what the init command has installed durable. It does not count as the node's writing. */
-int cluster_settle_disk(struct real_cluster *cluster, size_t node, struct error *error);
 /* Lets all servers write their files back, and waits until they have ended. */
 void cluster_free_disks(struct real_cluster *cluster);
 /* Fails with -EIO if a server has ended, because nothing that its node does can be trusted then. */

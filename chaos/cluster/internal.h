@@ -51,11 +51,11 @@ struct cluster_disk {
     int socket;
     bool has_failed; /* A server has ended unexpectedly, with the wait status `status`. */
     int status;
-    uint64_t installed_bytes; /* The init command has written these to this server. */
     /* The rest outlives a power loss. */
     struct disk_fault fault;
     uint64_t affected_before;
-    bool was_written;
+    bool was_written, was_synced;
+    struct text outside; /* The node writes to this file, which is not on its disk. */
 };
 
 struct cluster_node {
@@ -210,5 +210,8 @@ void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait
 /* A request to severd that is such a wait, and can be interrupted. */
 int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
                           const char *path, json_t *body, json_t **answer, struct error *error);
+
+/* Sets *path to a file outside the run's directory that the node has open for writing, if any. */
+void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, struct text *path);
 
 #endif

@@ -132,8 +132,7 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
         template_add_word(&node->arguments, memory_copy_text(cluster->extra_arguments[k]));
     add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
     environment_inherit(cluster->user ? described->user : NULL, &node->environment);
-    code = cluster_launch_prepare(cluster, i, error);
-    return code < 0 ? code : cluster_mount_disk(cluster, i, error);
+    return cluster_launch_prepare(cluster, i, error);
 }
 
 static int prepare_all(struct real_cluster *cluster, struct error *error)

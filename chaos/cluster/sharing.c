@@ -134,6 +134,21 @@ static void add_process_tree(struct survey *survey, const struct process *proces
     proc_tree_free(&tree);
 }
 
+static void add_node(struct survey *survey, const struct cluster_node *node)
+{
+    add_process_tree(survey, &node->process);
+    for (size_t k = 0; k < node->also_count; k++)
+        add_process_tree(survey, &node->also[k].process);
+}
+
+static void free_survey(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        free(survey->uses[i].path);
+    free(survey->uses);
+    free(survey->sockets);
+}
+
 static int compare_files(const struct use *a, const struct use *b)
 {
     return COMPARE(a->device, b->device) ?: COMPARE(a->inode, b->inode);
@@ -175,12 +190,8 @@ void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct tex
 {
     struct survey survey = {0};
     for (; !cluster->adopted && cluster->node_count > 1 && survey.node < cluster->node_count;
-         survey.node++) {
-        const struct cluster_node *node = &cluster->nodes[survey.node];
-        add_process_tree(&survey, &node->process);
-        for (size_t k = 0; k < node->also_count; k++)
-            add_process_tree(&survey, &node->also[k].process);
-    }
+         survey.node++)
+        add_node(&survey, &cluster->nodes[survey.node]);
     if (survey.count > 0)
         qsort(survey.uses, survey.count, sizeof(*survey.uses), compare_uses);
     size_t shared = 0;
@@ -189,8 +200,19 @@ void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct tex
             end++;
         shared += warn_if_shared(cluster, &survey.uses[first], end - first, warnings);
     }
-    for (size_t i = 0; i < survey.count; i++)
-        free(survey.uses[i].path);
-    free(survey.uses);
-    free(survey.sockets);
+    free_survey(&survey);
+}
+
+void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, struct text *path)
+{
+    struct survey survey = {0};
+    size_t length = strlen(cluster->directory);
+    add_node(&survey, &cluster->nodes[node]);
+    for (size_t i = 0; i < survey.count && !path->length; i++) {
+        const struct use *use = &survey.uses[i];
+        bool inside = !strncmp(use->path, cluster->directory, length) && use->path[length] == '/';
+        if (use->writes && !use->is_socket && !inside && strncmp(use->path, "/dev/", 5) != 0)
+            text_append(path, "%s", use->path);
+    }
+    free_survey(&survey);
 }

@@ -62,7 +62,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
                   "{within: 60s} (its log: %s)",
                   cluster_node_name(cluster, i), node->init_log);
     }
-    return code == 0 && node->disk.server ? cluster_settle_disk(cluster, i, error) : code;
+    return code;
 }
 
 /* Again when it fails: what it asks for may take until the nodes know each other. */
@@ -266,6 +266,7 @@ static int await_start(struct real_cluster *cluster, size_t node, uint64_t deadl
 static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, struct error *error)
 {
     int code = run_init(cluster, i, deadline_ns, error);
+    code = code < 0 ? code : cluster_mount_disk(cluster, i, error);
     return code < 0 ? code : cluster_start_node(cluster, i, error);
 }
 

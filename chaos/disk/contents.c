@@ -177,7 +177,7 @@ int disk_write(struct disk *disk, struct disk_file *file, const void *bytes, siz
         code =
             write_page(disk, file, bytes ? (const char *)bytes + done : NULL, part, offset + done);
         disk->counters.written_bytes += part;
-        file->written_bytes += part;
+        file->was_written = true;
     }
     return code;
 }
@@ -194,6 +194,8 @@ int disk_reserve(struct disk *disk, struct disk_file *file, uint64_t size)
 
 void disk_resize(struct disk *disk, struct disk_file *file, uint64_t size)
 {
+    if (size != file->size && !disk->options.strict_names)
+        disk_list_change(disk, file);
     if (size < file->size) {
         drop_pages(disk, file, size, false);
         struct disk_page *page = find_page(file, size);
@@ -215,6 +217,11 @@ int disk_sync(struct disk *disk, struct disk_file *file)
     }
     disk->counters.syncs++;
     int code = file ? disk_write_back(disk, file) : write_all_back(disk, false);
+    /* ext4 journals a new size like a name, and writes a file that was truncated and written again
+     * when it is closed (auto_da_alloc). Writing back every resized file covers both. */
+    for (size_t i = 0; !code && i < disk->changed_count && !disk->options.strict_names; i++)
+        if (disk->files[disk->changed[i]])
+            code = disk_write_back(disk, disk->files[disk->changed[i]]);
     if (!code)
         disk_commit_names(disk, disk->options.strict_names ? file : NULL);
     return code;

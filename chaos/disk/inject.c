@@ -40,7 +40,7 @@ static int lose_contents(struct disk *disk, struct disk_file *file, const struct
 {
     if (!selects(disk, fault, file))
         return disk_write_back(disk, file);
-    effect->counters.written_bytes += fault->path[0] ? file->written_bytes : 0;
+    effect->missed &= !file->was_written;
     int64_t lost = file->links ? (int64_t)file->size : 0, torn = 0;
     if (file->durable_links && fault->torn)
         torn = disk_tear(disk, file, random_key_fold(fault->seed, file->number));
@@ -54,10 +54,9 @@ static int lose_contents(struct disk *disk, struct disk_file *file, const struct
 
 static int power_off(struct disk *disk, const struct disk_fault *fault, struct disk_effect *effect)
 {
-    if (fault->path[0]) {
+    effect->missed = fault->path[0];
+    if (fault->path[0])
         disk_commit_names(disk, NULL);
-        effect->counters.written_bytes = 0;
-    }
     disk_mark_survivors(disk);
     int code = 0;
     for (size_t i = 0; i < disk->file_count; i++) {
@@ -119,11 +118,12 @@ static int damage(struct disk *disk, const struct disk_fault *fault, struct disk
         bytes = bytes ? bytes : 1 + random_below(random_next(&random), MINIMUM(used, 16));
         offset = MINIMUM(offset, file->size - bytes);
         enum disk_fault_kind active = disk->fault.kind;
+        bool was_written = file->was_written;
         disk->fault.kind = DISK_HEALTHY; /* This write is not the program's. */
         code = invert(disk, file, offset, offset + bytes);
         disk->fault.kind = active;
         disk->counters = effect->counters;
-        file->written_bytes -= bytes;
+        file->was_written = was_written;
     }
     add_loss(disk, file, bytes, effect);
     effect->files[0].offset = offset;
@@ -165,6 +165,8 @@ void disk_effect_format(const struct disk_effect *effect, enum disk_fault_kind k
                     effect->files[0].offset);
     else if (kind != DISK_POWER_OFF)
         text_append(out, "has no matching file that contains data");
+    else if (effect->missed)
+        text_append(out, "wrote to no file that matches the path");
     else if (!effect->file_count)
         append_count(out, "lost no data after writing ", effect->counters.written_bytes, "byte");
     if (effect->names)

@@ -6,6 +6,8 @@
 
 #define MINIMUM(a, b) ((a) < (b) ? (a) : (b))
 
+/* Adds the file to disk->changed, unless it is there. */
+void disk_list_change(struct disk *disk, struct disk_file *file);
 /* Makes the names of one directory durable, or those of all if `directory` is NULL. */
 void disk_commit_names(struct disk *disk, struct disk_file *directory);
 /* Recounts durable_links. It becomes 0 for the files that a power loss makes unreachable. */

@@ -32,13 +32,13 @@ struct disk_file {
     uint64_t durable_size;
     uint64_t valid_size;    /* The medium's bytes from here on were truncated, and read as zeros. */
     uint64_t reserved_size; /* Writes below this offset succeed on a full disk. */
-    uint64_t written_bytes; /* The program has written these since the last power loss. */
+    bool was_written;       /* The program has written to it since the last power loss. */
     uint32_t links, durable_links;
     uint64_t parent; /* The number of the directory in which the file got its latest name. */
     char *name;
     struct disk_entry *entries; /* An entry keeps its position for as long as it exists. */
     size_t entry_count;
-    bool names_changed;           /* It is listed in disk->changed. */
+    bool is_listed;               /* It is listed in disk->changed. */
     struct hash_table page_index; /* It maps a page's number to its position in `pages`. */
     struct disk_page **pages;
     char *memory; /* It holds the durable contents if the disk has no medium. */
@@ -66,16 +66,15 @@ struct disk {
     struct disk_file *root;
     struct disk_file **files; /* files[n] has the number n, or is NULL. */
     size_t file_count;
-    uint64_t *changed; /* These are the numbers of the directories with unsynced names. */
+    uint64_t *changed; /* These are the numbers of the files with unsynced names or resizes. */
     size_t changed_count;
     uint64_t cached_bytes;
 };
 
 /* What a fault did. It contains no pointers, so it can be sent as it is. */
 struct disk_effect {
-    /* They are those from before the fault. If a power loss has a path pattern, written_bytes
-     * counts only the matching files, so that a wrong pattern does not look like a safe program. */
-    struct disk_counters counters;
+    struct disk_counters counters; /* They are those from before the fault. */
+    bool missed; /* The pattern of a power loss matches no file that was written since the last. */
     uint64_t bytes, file_count; /* These are the totals of what was lost or damaged. */
     uint64_t names;             /* A power loss has undone so many changes of names. */
     uint64_t torn_sectors;      /* So many unsynced sectors have survived. */

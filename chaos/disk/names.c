@@ -105,6 +105,13 @@ static void update_entry(const struct disk_file *directory, struct disk_entry *e
     }
 }
 
+void disk_list_change(struct disk *disk, struct disk_file *file)
+{
+    if (!file->is_listed)
+        ARRAY_APPEND(disk->changed, disk->changed_count, file->number);
+    file->is_listed = true;
+}
+
 /* Makes the name refer to `file`, which may be NULL. */
 static void set_name(struct disk *disk, struct disk_file *directory, const char *name,
                      struct disk_file *file)
@@ -116,9 +123,7 @@ static void set_name(struct disk *disk, struct disk_file *directory, const char 
         entry = find_entry(directory, NULL);
         entry->name = memory_copy_text(name);
     }
-    if (!directory->names_changed)
-        ARRAY_APPEND(disk->changed, disk->changed_count, directory->number);
-    directory->names_changed = true;
+    disk_list_change(disk, directory);
     struct disk_file *old = entry->file;
     entry->file = file;
     update_entry(directory, entry);
@@ -195,7 +200,7 @@ void disk_commit_names(struct disk *disk, struct disk_file *directory)
     while (!directory && disk->changed_count) {
         struct disk_file *changed = disk->files[disk->changed[--disk->changed_count]];
         if (changed) {
-            changed->names_changed = false;
+            changed->is_listed = false;
             changed->holds++;
             disk_commit_names(disk, changed);
             disk_release(disk, changed, 1);
@@ -247,7 +252,8 @@ uint64_t disk_revert_names(struct disk *disk)
         if (!file || !file->durable_links)
             continue;
         file->links = file->durable_links;
-        file->holds = file->written_bytes = 0;
+        file->holds = 0;
+        file->was_written = false;
         for (size_t k = 0; k < file->entry_count; k++) {
             undone += file->entries[k].file != file->entries[k].durable;
             file->entries[k].file = file->entries[k].durable;
@@ -257,5 +263,6 @@ uint64_t disk_revert_names(struct disk *disk)
     for (size_t i = 0; i < disk->file_count; i++)
         if (disk->files[i] && !disk->files[i]->durable_links)
             free_file(disk, disk->files[i]);
+    disk_commit_names(disk, NULL); /* This only empties the list of changes. */
     return undone;
 }

@@ -61,8 +61,8 @@ struct cluster_change {
 struct cluster_outcome {
     struct text evidence; /* For example, "process 7 is paused". A restart needs none. */
     uint64_t effect_ns;   /* When it took effect, if that was before the evidence was complete. */
-    /* The node is down, but it did not stop gracefully, or it lost power without ever having
-     * written to its disk. */
+    /* The node is down, but it did not stop gracefully, or its power loss could not have
+     * reached its data. */
     bool failed;
 };
 

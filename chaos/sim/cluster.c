@@ -129,6 +129,7 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     if (asked->files->power != SIM_POWER_ON)
         return -EAGAIN;
     outcome->effect_ns = asked->power_lost_ns;
+    outcome->failed = asked->lost.missed;
     text_append(&outcome->evidence, "%s ", world->experiment->cluster.nodes[node]);
     disk_effect_format(&asked->lost, DISK_POWER_OFF, &outcome->evidence);
     return 0;

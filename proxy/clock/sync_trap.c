@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 /* syncfs sends the file system the pages that programs have changed through a shared mapping. */
-int sync_trap_flush(const char *disk)
+static int flush(const char *disk)
 {
     int fd = open(disk, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
@@ -29,7 +29,7 @@ void sync_trap_answer(int listener, const struct seccomp_notif *call, const char
     long child = syscall(SYS_clone, SIGCHLD, NULL, NULL, NULL, NULL);
     if (child > 0)
         return;
-    int code = sync_trap_flush(disk);
+    int code = flush(disk);
     response.error = is_syncfs ? code : 0;
     response.flags = is_syncfs && code == 0 ? (unsigned)SECCOMP_USER_NOTIF_FLAG_CONTINUE : 0;
     ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);

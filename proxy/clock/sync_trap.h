@@ -12,11 +12,8 @@
 /* This request on the root directory of a disk makes all of its files durable. */
 #define SYNC_TRAP_IOCTL _IO('S', 0x59)
 
-/* Makes everything on the disk that is mounted at this path durable. Returns 0 or -errno. */
-int sync_trap_flush(const char *disk);
-
-/* Flushes the disk and then completes the reported call. A child does this, because the disk may be
- * slow, and the caller must reap it. This function allocates nothing. */
+/* Syncs the disk at this path and completes the reported call. A child does this, because the disk
+ * may be slow, and the caller must reap it. This function allocates nothing. */
 void sync_trap_answer(int listener, const struct seccomp_notif *call, const char *disk);
 
 #endif

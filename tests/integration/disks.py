@@ -31,7 +31,7 @@ cluster:
   ready: {within: 30s}
 workload: {kind: register, clients: 1}
 timeline:
-  - {at: 300ms, power-off: all, for: 100ms}
+  - {at: 300ms, power-off: %(off)s, for: 100ms}
   - {at: 600ms, run: {node: n1, command: [sh, -c, '%(check)s']}}
 expect: [linearizable, no node crashes]
 '''
@@ -45,7 +45,7 @@ def run(*words, status=0, otherwise=None):
 
 def experiment(out, **changes):
     Path('template').write_text('{name}\n')
-    values = {'network': 'lab', 'script': 'true', 'data': '{dir}', 'check': 'true'}
+    values = {'network': 'lab', 'script': 'true', 'data': '{dir}', 'check': 'true', 'off': 'all'}
     Path('disks.yaml').write_text(EXPERIMENT % (values | changes))
     return 'sever', 'run', 'disks.yaml', '--out', out
 
@@ -117,8 +117,11 @@ def unsynced_acknowledgements_are_lost():
 
 def data_outside_the_disk_does_not_pass():
     os.mkdir('elsewhere')
-    output = run(*experiment('out', data=os.path.abspath('elsewhere')), status=2)
-    assert 'NO EFFECT' in output and 'keep its data in {dir}' in output, output
+    output = run(*experiment('out', script='echo $$ > pid', data=os.path.abspath('elsewhere')),
+                 status=2)
+    assert 'NO EFFECT' in output and 'elsewhere/log is outside {dir}' in output, output
+    output = run(*experiment('misspelled', off='{node: all, path: lgo}'), status=2)
+    assert 'NO EFFECT' in output and 'no file that matches the path' in output, output
 
 
 def a_dead_server_is_a_run_error():
@@ -193,7 +196,7 @@ def an_ordinary_user_needs_only_the_device():
 
     assert "/dev/fuse can't be opened: Permission denied" in doctor()
     assert 'chmod 666 /dev/fuse' in run(*experiment('refused'), status=2)
-    assert not Path('refused/n1/init.log').exists()
+    assert not Path('refused/n1/log').exists()
     os.chmod('devices/fuse', 0o666)
     assert 'FUSE can be mounted' in doctor()
     os.environ['SEVER_CLOCK'] = 'library'

@@ -294,6 +294,24 @@ static void a_slow_operation_stalls_no_other(void **state)
     assert_string_equal(get("host/slow"), "xxx");
 }
 
+/* The kernel's syncfs does not wait for the pages that it sends, so the server has to. */
+static void a_sync_of_everything_waits_for_delayed_writes(void **state)
+{
+    (void)state;
+    start("ext4");
+    int root = open("disk", O_RDONLY);
+    inject(.kind = DISK_SLOW_WRITE, .delay_ns = 100 * NS_PER_MS);
+    pid_t pid = fork();
+    if (!pid)
+        _exit(put("disk/slow", "x", 0));
+    while (!ask((struct disk_request){.command = DISK_COUNT}).counters.affected)
+        poll(NULL, 0, 1);
+    OK(ioctl(root, DISK_IOCTL_SYNC) | close(root));
+    assert_int_equal(exit_status(pid), 0);
+    power_off();
+    assert_string_equal(get("host/slow"), "x");
+}
+
 static void a_directory_that_is_in_use_is_refused(void **state)
 {
     (void)state;
@@ -338,6 +356,7 @@ int main(void)
         TEST(locks_holes_and_unlinked_files_work),
         TEST(errors_and_damage_reach_the_program),
         TEST(a_slow_operation_stalls_no_other),
+        TEST(a_sync_of_everything_waits_for_delayed_writes),
         TEST(a_directory_that_is_in_use_is_refused),
         TEST(a_full_host_fails_the_server),
     };

@@ -38,10 +38,12 @@ static void serve_delayed(uint64_t until_ns)
 static bool is_slow(const struct fuse_in_header *header)
 {
     uint32_t code = header->opcode;
-    bool syncs =
-        code == FUSE_FSYNC || code == FUSE_FSYNCDIR ||
-        (code == FUSE_IOCTL &&
-         ((const struct fuse_ioctl_in *)(const void *)(header + 1))->cmd == DISK_IOCTL_SYNC);
+    bool syncs_all =
+        code == FUSE_IOCTL &&
+        ((const struct fuse_ioctl_in *)(const void *)(header + 1))->cmd == DISK_IOCTL_SYNC;
+    bool syncs = syncs_all || code == FUSE_FSYNC || code == FUSE_FSYNCDIR;
+    if (syncs_all && queue_count && disk->fault.kind == DISK_SLOW_WRITE)
+        return true; /* syncfs has sent the mapped pages, but the kernel did not wait for them. */
     enum disk_fault_kind kind = syncs               ? DISK_SLOW_FSYNC
                                 : code == FUSE_READ ? DISK_SLOW_READ
                                                     : DISK_SLOW_WRITE;

@@ -106,6 +106,23 @@ static void replacing_a_file_without_fsync_is_safe_only_on_ext4(void **state)
     }
 }
 
+static void any_sync_keeps_a_new_size_only_on_ext4(void **state)
+{
+    (void)state;
+    for (int strict = 0; strict < 2; strict++) {
+        begin(strict);
+        struct disk_file *log = make_synced("log", 9), *table = make_synced("table", 1);
+        disk_resize(disk, log, 4);
+        disk_resize(disk, table, 100);
+        disk_sync(disk, disk->root);
+        fill(log, 'b', 1, 4);
+        disk_sync(disk, disk->root);
+        inject(.kind = DISK_POWER_OFF);
+        assert_int_equal(log->size, strict ? 9 : 4);
+        assert_int_equal(table->size, strict ? 1 : 100);
+    }
+}
+
 static void a_moved_directory_survives_in_one_place(void **state)
 {
     (void)state;
@@ -179,10 +196,11 @@ static void a_pattern_limits_a_fault(void **state)
     inject(.kind = DISK_POWER_OFF, .path = "*.wal");
     assert_int_equal(byte_at(log, 0), 'a');
     assert_int_equal(byte_at(other, 0), 'b');
-    assert_int_equal(effect.counters.written_bytes, 2);
+    assert_false(effect.missed);
     fill(log, 'b', 1, 0);
     inject(.kind = DISK_POWER_OFF, .path = "*.misspelled");
-    assert_effect(DISK_POWER_OFF, "lost no data after writing 0 bytes");
+    assert_true(effect.missed);
+    assert_effect(DISK_POWER_OFF, "wrote to no file that matches the path");
 }
 
 static void a_second_fsync_does_not_save_what_the_first_one_lost(void **state)
@@ -261,6 +279,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_power_loss_reports_what_each_file_lost),
         TEST(replacing_a_file_without_fsync_is_safe_only_on_ext4),
+        TEST(any_sync_keeps_a_new_size_only_on_ext4),
         TEST(a_moved_directory_survives_in_one_place),
         TEST(a_held_file_outlives_its_name),
         TEST(a_removed_directory_frees_the_files_that_were_durable_in_it),

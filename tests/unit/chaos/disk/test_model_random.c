@@ -15,7 +15,7 @@ struct copy {
 };
 
 static struct file {
-    bool directory, dirty[PAGES];
+    bool directory, resized, dirty[PAGES];
     size_t shortest; /* This is its least size since the last write-back. */
     struct copy now, durable;
 } files[STEPS + 1];
@@ -94,9 +94,13 @@ static void sync_file(struct file *only, struct disk_file *modelled)
         write_back(only);
     else
         write_all_back(false);
-    for (struct file *file = files; file < files + file_count; file++)
+    for (struct file *file = files; file < files + file_count; file++) {
         if (!only || file == only || !disk->options.strict_names)
             memcpy(file->durable.children, file->now.children, sizeof(file->now.children));
+        if (file->resized && !disk->options.strict_names)
+            write_back(file);
+        file->resized = false;
+    }
 }
 
 static void inject(enum disk_fault_kind kind)
@@ -110,6 +114,7 @@ static void power_off(void)
     inject(DISK_POWER_OFF);
     for (struct file *file = files; file < files + file_count; file++) {
         file->now = file->durable;
+        file->resized = false;
         file->shortest = file->now.size;
         memset(file->dirty, 0, sizeof(file->dirty));
     }
@@ -142,6 +147,7 @@ static void change_contents(struct file *file, struct disk_file *modelled)
     } else if (choice < 9) {
         size_t size = draw(2) ? draw(SIZE) : draw(PAGES) * DISK_PAGE;
         disk_resize(disk, modelled, size);
+        file->resized |= size != file->now.size;
         memset(file->now.bytes + size, 0, SIZE - size);
         for (size_t i = 0; i < PAGES; i++)
             file->dirty[i] &= i * DISK_PAGE < size;
