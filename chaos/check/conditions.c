@@ -131,6 +131,20 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
     return coverage_missing(coverage, "%s", gap ? gap : "the run had no fault");
 }
 
+bool coverage_write_was_at_risk(struct coverage *coverage)
+{
+    const struct checker *checker = &coverage->checker;
+    const struct history *history = checker->history;
+    for (size_t i = 0; i < history->count; i++)
+        if (checker_is_acknowledged_write(checker, &history->operations[i]) &&
+            history->operations[i].return_ns < checker->end_ns)
+            return true;
+    return !checker->faults ||
+           coverage_missing(coverage,
+                            "no write was acknowledged until the last fault had ended; %s",
+                            START_LATER);
+}
+
 /* ---- after the faults ------------------------------------------------------------------------ */
 
 static bool was_cut_off(const struct check_timeline *timeline, size_t node)

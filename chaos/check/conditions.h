@@ -47,6 +47,8 @@ coverage_condition coverage_node_was_restarted;
 /* The nodes logged something. */
 coverage_condition coverage_logs_have_lines;
 
+/* A write was acknowledged before the last fault ended, so the faults could have lost it. */
+coverage_condition coverage_write_was_at_risk;
 /* At least one write was acknowledged. This condition is in invariants.c. */
 coverage_condition coverage_write_was_acknowledged;
 

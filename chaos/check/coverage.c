@@ -38,8 +38,9 @@ static const struct row adds_up = {
 static const struct row seen = {
     {coverage_fault_was_exercised, coverage_minority_was_read, coverage_convergence_was_read},
     MORE_LOAD};
-static const struct row lost = {{coverage_fault_was_exercised, coverage_minority_was_written},
-                                "the run needs a fault, acknowledged writes and a final read"};
+static const struct row lost = {
+    {coverage_fault_was_exercised, coverage_minority_was_written, coverage_write_was_at_risk},
+    "the run needs a fault, acknowledged writes and a final read"};
 static const struct row once = {{coverage_fault_was_exercised, coverage_minority_was_written},
                                 "the run needs messages that are dequeued, and a final read"};
 static const struct row order = {{coverage_fault_was_exercised, coverage_minority_was_written},

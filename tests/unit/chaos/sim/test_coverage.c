@@ -73,6 +73,13 @@ static void refuse(struct played *played, struct selection selection)
             played->result.history.operations[i].outcome = HISTORY_FAIL;
 }
 
+static void time_out(struct played *played, struct selection selection)
+{
+    for (size_t i = 0; i < played->result.history.count; i++)
+        if (is_selected(played, &played->result.history.operations[i], selection))
+            played->result.history.operations[i].outcome = HISTORY_UNKNOWN;
+}
+
 static void assert_changed_run(const char *text, void (*change)(struct played *, struct selection),
                                struct selection selection, enum check_verdict expected,
                                const char *words)
@@ -164,6 +171,18 @@ static void a_cluster_that_had_not_served_yet_proves_nothing(void **state)
 }
 
 /* ---- safety ---------------------------------------------------------------------------------- */
+
+static void a_write_must_be_acknowledged_before_it_can_be_lost(void **state)
+{
+    (void)state;
+    const char *text =
+        RAFTKV "workload: {kind: set, clients: 3, rate: 100, mix: {add: 1, read: 1}}\n"
+               "timeline: [{at: 1s, power-off: all, for: 500ms}]\n"
+               "expect: [no acknowledged write lost]\n";
+    assert_run(text, CHECK_PASS, "");
+    assert_changed_run(text, time_out, (struct selection){NULL, WRITES, 0, 2}, CHECK_UNKNOWN,
+                       "no write was acknowledged until the last fault had ended");
+}
 
 static void linearizable_needs_answers_that_could_have_been_wrong(void **state)
 {
@@ -503,6 +522,7 @@ int main(void)
         cmocka_unit_test(the_minority_must_get_reads_and_writes_after_the_deadline),
         cmocka_unit_test(every_node_and_every_partition_must_be_asked),
         cmocka_unit_test(a_cluster_that_had_not_served_yet_proves_nothing),
+        cmocka_unit_test(a_write_must_be_acknowledged_before_it_can_be_lost),
         cmocka_unit_test(linearizable_needs_answers_that_could_have_been_wrong),
         cmocka_unit_test(convergence_must_be_read_where_the_partition_was),
         cmocka_unit_test(a_share_needs_a_sample),
