@@ -75,9 +75,13 @@ static void refuse(struct played *played, struct selection selection)
 
 static void time_out(struct played *played, struct selection selection)
 {
-    for (size_t i = 0; i < played->result.history.count; i++)
-        if (is_selected(played, &played->result.history.operations[i], selection))
-            played->result.history.operations[i].outcome = HISTORY_UNKNOWN;
+    for (size_t i = 0; i < played->result.history.count; i++) {
+        struct history_operation *operation = &played->result.history.operations[i];
+        if (is_selected(played, operation, selection)) {
+            operation->outcome = HISTORY_UNKNOWN;
+            operation->return_ns = UINT64_MAX;
+        }
+    }
 }
 
 static void assert_changed_run(const char *text, void (*change)(struct played *, struct selection),
