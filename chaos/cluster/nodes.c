@@ -298,6 +298,7 @@ static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, siz
         return 0;
     char what[CLUSTER_EXIT_TEXT_MAX];
     describe_exit(cluster, &node->process, "", node->log_path, what, sizeof(what));
+    cluster_set_state(node, CLUSTER_RUNNING); /* cluster_poll_exit has yet to report this exit. */
     return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
 }
 

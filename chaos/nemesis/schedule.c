@@ -69,6 +69,8 @@ static void discard(struct nemesis *nemesis, size_t index)
 static int fail(struct nemesis *nemesis, size_t index, int code, struct error *error)
 {
     struct nemesis_record *record = &nemesis->records[index];
+    if (code == -ECHILD) /* A node crashed just before the signal reached it. */
+        nemesis_note_exits(nemesis);
     record->done_ns = nemesis_now(nemesis);
     if (!record->became)
         record->became = memory_copy_text(record->step->text);

@@ -24,6 +24,7 @@ struct fake {
     bool idle;        /* No fault meets any traffic. */
     bool generates;   /* Each tick may add a step. */
     uint64_t exit_ms; /* The first node aborts at this time, unless it is 0. */
+    bool aborts_when_signalled;
     uint64_t seed;
     const char *more; /* further sections of the experiment */
     struct cluster_operations operations;
@@ -153,6 +154,10 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
 {
     struct fake *fake = context;
     (void)error;
+    if (fake->aborts_when_signalled) {
+        fake->exit_ms = fake->now_ms;
+        return -ECHILD;
+    }
     if (step->action == EXPERIMENT_RESTART)
         fake->states[node] = CLUSTER_RUNNING;
     text_append(&outcome->evidence, "evidence of n%zu", node + 1);
@@ -521,6 +526,18 @@ static void only_a_failed_disk_excuses_an_exit(void **state)
     }
 }
 
+static void a_crash_that_comes_just_before_a_kill_is_recorded(void **state)
+{
+    (void)state;
+    struct fake fake = {.aborts_when_signalled = true};
+    size_t count = 0;
+    assert_int_equal(play(&fake, "{at: 1s, kill: n1}"), -ECHILD);
+    const struct nemesis_exit *exits = nemesis_exits(fake.nemesis, &count);
+    assert_int_equal(count, 1);
+    assert_false(exits[0].excused);
+    forget(&fake);
+}
+
 /* Appends the steps of the run's replay.yaml as the items of a YAML list. */
 static void append_replay(const struct fake *fake, struct text *out)
 {
@@ -591,6 +608,7 @@ static void a_node_is_restarted_after_a_disk_error_but_not_after_damage(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_crash_that_comes_just_before_a_kill_is_recorded),
         cmocka_unit_test(every_fault_ends_by_itself),
         cmocka_unit_test(disk_faults_begin_and_end),
         cmocka_unit_test(a_disk_fault_has_to_touch_something),
