@@ -314,7 +314,8 @@ static void lose_power_in_partition(struct generator *generator, size_t node)
     }
 }
 
-static void add_disk_fault(struct generator *generator, size_t node, struct disk_fault fault)
+static const struct experiment_step *add_disk_fault(struct generator *generator, size_t node,
+                                                    struct disk_fault fault)
 {
     struct experiment_step step = {
         .action = EXPERIMENT_DISK, .for_ns = draw_length_ns(generator), .disk = fault};
@@ -322,10 +323,11 @@ static void add_disk_fault(struct generator *generator, size_t node, struct disk
     for (size_t i = 0; i < generator->node_count; i++)
         candidates &= generator->nemesis->nodes[i].disk ? ~select_bit(i) : generator->all;
     node_set victims = generator_victims(generator, node, draw_count(generator), candidates);
-    generator_add(generator, step, victims, victims, 0);
+    return generator_add(generator, step, victims, victims, 0);
 }
 
-/* Most servers read their files only when they start, so a slow read is rare. */
+/* Most servers read their files only when they start, so a slow read is rare. A power loss during a
+ * slow fsync exposes a server that responds before its fsync has returned. */
 static void slow_disk(struct generator *generator, size_t node)
 {
     static const enum disk_fault_kind kinds[] = {DISK_SLOW_FSYNC, DISK_SLOW_WRITE, DISK_SLOW_FSYNC,
@@ -334,7 +336,12 @@ static void slow_disk(struct generator *generator, size_t node)
     struct disk_fault fault = {
         .kind = kinds[generator_below(generator, generator->needs_proof ? 2 : 4)]};
     fault.delay_ns = generator_duration(generator, interval_ns / 25, interval_ns * 2);
-    add_disk_fault(generator, node, fault);
+    const struct experiment_step *step = add_disk_fault(generator, node, fault);
+    if (!step || fault.kind != DISK_SLOW_FSYNC || generator->nodes[node].plan ||
+        !(generator->options->kinds >> NEMESIS_POWER_OFF & 1) || generator_chance(generator, 25))
+        return;
+    generator->nodes[node].plan = lose_power_briefly;
+    generator->nodes[node].plan_ns = step->at_ns + step->for_ns / 2 / NS_PER_MS * NS_PER_MS;
 }
 
 static void fill_disk(struct generator *generator, size_t node)

@@ -37,8 +37,10 @@ static void check_fault_kinds(struct report *report)
     if (tally.injected[kind])
         error_set(&error, -EINVAL,
                   "no fault of the kind '%s' had an effect on the nodes (%zu injected): check that "
-                  "they use the links that Sever controls, or list other kinds in 'faults'",
-                  nemesis_kind_name(kind), tally.injected[kind]);
+                  "they %s, or list other kinds in 'faults'",
+                  nemesis_kind_name(kind), tally.injected[kind],
+                  kind >= NEMESIS_POWER_OFF ? "keep their data in {dir}"
+                                            : "use the links that Sever controls");
     else
         error_set(&error, -EINVAL,
                   "no fault of the kind '%s' was injected: make the 'duration' longer, or the "

@@ -581,6 +581,30 @@ static void random_disk_faults_are_replayed_exactly(void **state)
     assert_int_equal(missing, 0);
 }
 
+static void the_power_often_fails_in_the_middle_of_a_slow_fsync(void **state)
+{
+    (void)state;
+    size_t slow = 0, interrupted = 0, count;
+    for (uint64_t seed = 1; seed <= 30; seed++) {
+        struct fake fake = {.seed = seed,
+                            .more = "nemesis: {quiet: 1s, faults: [power-off, slow-disk]}"};
+        assert_int_equal(play(&fake, ""), 0);
+        const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+        for (size_t i = 0; i < count; i++) {
+            const struct experiment_step *step = records[i].step;
+            if (step->action != EXPERIMENT_DISK || step->disk.kind != DISK_SLOW_FSYNC)
+                continue;
+            slow++;
+            for (size_t k = i; k < count; k++)
+                interrupted += records[k].step->action == EXPERIMENT_POWER_OFF &&
+                               records[k].step->at_ns / NS_PER_MS ==
+                                   (step->at_ns + step->for_ns / 2) / NS_PER_MS;
+        }
+        forget(&fake);
+    }
+    assert_compare(interrupted, >, slow / 3);
+}
+
 static void a_random_power_loss_leaves_the_nodes_of_the_timeline_alone(void **state)
 {
     (void)state;
@@ -608,6 +632,7 @@ static void a_node_is_restarted_after_a_disk_error_but_not_after_damage(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_power_often_fails_in_the_middle_of_a_slow_fsync),
         cmocka_unit_test(a_crash_that_comes_just_before_a_kill_is_recorded),
         cmocka_unit_test(every_fault_ends_by_itself),
         cmocka_unit_test(disk_faults_begin_and_end),
