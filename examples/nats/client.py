@@ -5,7 +5,8 @@ Usage: client.py ADDRESS [TIMEOUT]
 
 It speaks the NATS text protocol and needs only Python's standard library. A bucket is a stream that
 keeps one message for each subject. A write publishes a message, and a read asks the stream's leader
-for the last message of a subject. With TIMEOUT, reads and writes give up after so many seconds.
+for the last message of a subject. A set has one key for each element. With TIMEOUT, reads and
+writes give up after so many seconds.
 """
 import base64
 import json
@@ -16,7 +17,7 @@ from typing import Any
 
 STREAM = "KV_sever"
 SUBJECT = "$KV.sever"
-NO_MESSAGE_FOUND = 10037  # an error code of the JetStream API
+NO_MESSAGE_FOUND, STREAM_NOT_FOUND = 10037, 10059  # error codes of the JetStream API
 INDEFINITE, UNAVAILABLE = 0, 11  # Code 11 promises Sever that the operation did not happen.
 TIMEOUT = float(sys.argv[2]) if len(sys.argv) > 2 else None
 
@@ -82,6 +83,14 @@ def handle(nats: Connection, request: Message) -> Message:
             return {"value": int(base64.b64decode(checked(reply)["message"]["data"]))}
         case "write":
             checked(nats.request(subject, str(request["value"]), TIMEOUT))
+        case "add":
+            checked(nats.request(f"{SUBJECT}.{request['element']}", "", TIMEOUT))
+        case "final":
+            reply = nats.request(f"$JS.API.STREAM.INFO.{STREAM}", '{"subjects_filter": ">"}', 5)
+            if reply.get("error", {}).get("err_code") == STREAM_NOT_FOUND:
+                return {"value": []}
+            subjects = checked(reply)["state"].get("subjects", {})
+            return {"value": [int(name.split(".")[-1]) for name in subjects]}
         case "ready":
             checked(nats.request("$JS.API.INFO", "", timeout=1))
         case "setup":

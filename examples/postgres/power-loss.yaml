@@ -27,7 +27,7 @@ cluster:
   ports: {client: 5432}
   leader: "role:primary"
   ready: {within: 3m}
-workload: {kind: set, clients: 3, rate: 200}
+workload: {kind: set, clients: 3, rate: 100, timeout: 5s}
 timeline:
   - {at: 2s, power-off: all, for: 100ms}
 expect:
