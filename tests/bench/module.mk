@@ -28,6 +28,10 @@ $(eval $(call benchmark,histories,proxy/base chaos/history chaos/check,))
 $(eval $(call benchmark,transactions,chaos/check))
 $(eval $(call benchmark,maelstrom,chaos/maelstrom))
 
+.PHONY: bench-power
+bench-power: all ## cut the power of correct systems many times, to look for false alarms
+	@tests/bench/power.sh $(BUILD)
+
 # A mutant's object comes before the archives, so the linker does not take the original.
 .PHONY: bench-bugs
 bench-bugs: export BUGS_CC = $(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) $(LDFLAGS) -w
