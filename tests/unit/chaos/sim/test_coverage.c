@@ -79,7 +79,7 @@ static void time_out(struct played *played, struct selection selection)
         struct history_operation *operation = &played->result.history.operations[i];
         if (is_selected(played, operation, selection)) {
             operation->outcome = HISTORY_UNKNOWN;
-            operation->return_ns = UINT64_MAX;
+            operation->return_ns = HISTORY_NEVER;
         }
     }
 }
