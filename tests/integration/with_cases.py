@@ -187,6 +187,8 @@ def every_fault_of_severctl_is_an_option():
                     'release capture watch apply save exec help'.split())
     # Only the command has links, so --cut and --delay with a target can express these.
     for_clusters = {'split', 'isolate', 'regions'}
+    # The command is not a node with a data directory.
+    for_clusters |= {'power-off', 'disk'}
     settings = {'port', 'network', 'nemesis', 'seed', 'help'}
     commands = listed(r'^  ([a-z][a-z-]*) ', 'severctl') - no_faults - for_clusters
     options = listed(r'^  --([a-z-]+) ', 'sever', 'with') - settings
