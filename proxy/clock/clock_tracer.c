@@ -106,7 +106,7 @@ static void take_name(void)
         close(fd);
     memset(program_invocation_name, 0, length);
     snprintf(program_invocation_name, length, TRACER_NAME);
-    prctl(PR_SET_NAME, TRACER_NAME);
+    syscall(SYS_prctl, PR_SET_NAME, TRACER_NAME); /* A sanitizer's prctl can block after a fork. */
 }
 
 /* The filter's descriptor, or -1. */

@@ -300,7 +300,8 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     setpgid(0, 0); /* a Ctrl-C at the terminal is not for us */
-    prctl(PR_SET_NAME, "sever-guard");
+    /* A sanitizer's prctl takes a lock, which another thread may have held during the fork. */
+    syscall(SYS_prctl, PR_SET_NAME, "sever-guard");
     prctl(PR_SET_PDEATHSIG, SIGUSR1);
     if (getppid() != parent || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         _exit(127);
