@@ -239,6 +239,13 @@ static const struct {
     [EXPERIMENT_RESTART] = {"restarted", DOWN | RUNNING | PAUSED, false},
 };
 
+/* Signalling or starting a process takes long only if the machine is overloaded. */
+static void note_slow_signal(struct nemesis *nemesis, uint64_t asked_ns)
+{
+    if (!nemesis->setup.cluster.signals_are_slow)
+        nemesis_note_stall(nemesis, asked_ns);
+}
+
 /* Until a slow signal is confirmed, its node counts for its side but may have stopped. */
 static bool is_stopping_slowly(const struct nemesis *nemesis)
 {
@@ -285,8 +292,11 @@ static int send_signal(struct play *play, struct error *error)
     nemesis->state.changing = is_stopping_slowly(nemesis);
     if (nemesis->state.changing)
         periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
-    return nemesis->cluster->signal(nemesis->context, signalled_step(play->record),
-                                    play->record->nodes, error);
+    uint64_t asked_ns = nemesis_now(nemesis);
+    int code = nemesis->cluster->signal(nemesis->context, signalled_step(play->record),
+                                        play->record->nodes, error);
+    note_slow_signal(nemesis, asked_ns);
+    return code;
 }
 
 /* The evidence of a step lists that of each of its nodes. */
@@ -323,8 +333,11 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
         struct cluster_outcome outcome = {0};
         if (!nemesis->nodes[i].unconfirmed || nemesis->nodes[i].process_record != record)
             continue;
+        uint64_t asked_ns = nemesis_now(nemesis);
         int code = nemesis->cluster->confirm(
             nemesis->context, signalled_step(&nemesis->records[record]), i, &outcome, error);
+        if (nemesis->records[record].step->action == EXPERIMENT_RESTART)
+            note_slow_signal(nemesis, asked_ns);
         if (code == 0)
             note_outcome(nemesis, i, &outcome);
         text_free(&outcome.evidence);

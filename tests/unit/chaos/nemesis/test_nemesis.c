@@ -18,6 +18,7 @@ struct fake {
     uint64_t now_ms;
     uint64_t leader_from_ms;        /* The last running node leads from then on. */
     uint64_t confirm_ms;            /* A signal takes this long to take effect. */
+    uint64_t start_ms;              /* Starting a process takes this long. */
     uint64_t stall_at_ms, stall_ms; /* The wait that ends at this time lasts longer. */
     uint64_t signalled_ms[NODES];
     enum cluster_node_state states[NODES];
@@ -50,7 +51,7 @@ static int wait_until(void *context, uint64_t until_ns, struct error *error)
 {
     struct fake *fake = context;
     (void)error;
-    assert_compare(until_ns, >, now(fake));
+    assert_compare(until_ns + (fake->start_ms > 0), >, now(fake));
     fake->now_ms = (until_ns + NS_PER_MS - 1) / NS_PER_MS - START_MS;
     fake->now_ms += fake->now_ms == fake->stall_at_ms ? fake->stall_ms : 0;
     return 0;
@@ -158,8 +159,10 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
         fake->exit_ms = fake->now_ms;
         return -ECHILD;
     }
-    if (step->action == EXPERIMENT_RESTART)
+    if (step->action == EXPERIMENT_RESTART) {
         fake->states[node] = CLUSTER_RUNNING;
+        fake->now_ms += fake->start_ms;
+    }
     text_append(&outcome->evidence, "evidence of n%zu", node + 1);
     return step_ends_fault(step) || fake->now_ms >= fake->signalled_ms[node] + fake->confirm_ms
                ? 0
@@ -378,6 +381,15 @@ static void a_stall_is_recorded_with_its_time(void **state)
     assert_int_equal(periods->stall_count, 1);
     assert_int_equal(periods->stalls[0].begin_ns - periods->items[0].begin_ns, 500 * NS_PER_MS);
     assert_int_equal(periods->stalls[0].end_ns - periods->items[0].begin_ns, 2000 * NS_PER_MS);
+    forget(&fake);
+}
+
+static void a_slow_start_of_a_process_is_a_stall(void **state)
+{
+    (void)state;
+    struct fake fake = {.start_ms = 2000};
+    assert_int_equal(play(&fake, "{at: 1s, kill: n1, for: 1s}"), 0);
+    assert_int_equal(nemesis_periods(fake.nemesis)->stalled_ns, 2000 * NS_PER_MS);
     forget(&fake);
 }
 
@@ -651,6 +663,7 @@ int main(void)
         cmocka_unit_test(a_waiting_step_holds_back_no_end),
         cmocka_unit_test(an_end_stays_behind_a_step_that_redefines_its_word),
         cmocka_unit_test(a_stall_is_recorded_with_its_time),
+        cmocka_unit_test(a_slow_start_of_a_process_is_a_stall),
         cmocka_unit_test(steps_can_be_added_while_the_timeline_plays),
         cmocka_unit_test(a_fault_without_effect_is_unproved),
         cmocka_unit_test(a_step_that_cannot_be_played_ends_the_run),
