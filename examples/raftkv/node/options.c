@@ -58,6 +58,10 @@ static int read_lease(const struct option_value *value)
 
 #define AT(member) OPTION_FIELD(struct raftkv_options, member)
 static const struct option_row rows[] = {
+    {"--join", NULL, "wait to be added to the cluster that the nodes in --peers founded",
+     option_read_flag, AT(join)},
+    {"--snapshot-bytes", "SIZE", "minimum growth of the log between two snapshots",
+     option_read_size, AT(snapshot_bytes), .fallback = "4MiB"},
     {"--election-timeout", "TIME", "a follower starts an election after 1 to 2 times this",
      option_read_duration, AT(election_timeout_ns), .fallback = "300ms"},
     {"--heartbeat", "TIME", "heartbeat interval, at most half the timeout", option_read_duration,
@@ -88,7 +92,7 @@ static int find_self(struct raftkv_options *options, struct error *error)
     bool listed = false;
     for (uint8_t i = 0; i < common->node_count; i++)
         listed = listed || strcmp(common->nodes[i].name, common->id) == 0;
-    if (!listed) {
+    if (!listed && !options->join) {
         struct node_option self = {.address = common->peer_address};
         memcpy(self.name, common->id, sizeof(self.name));
         int code = nodes_add(&self, common->nodes, &common->node_count, error);
@@ -96,6 +100,7 @@ static int find_self(struct raftkv_options *options, struct error *error)
             return code;
     }
     qsort(common->nodes, common->node_count, sizeof(common->nodes[0]), by_name);
+    options->self = common->node_count;
     for (uint8_t i = 0; i < common->node_count; i++)
         if (strcmp(common->nodes[i].name, common->id) == 0)
             options->self = i;
@@ -113,6 +118,9 @@ static int check(struct raftkv_options *options, struct error *error)
                             "must be between 1ms and half of the election timeout");
     if (options->work_ns > 60 * NS_PER_S)
         return error_set_at(error, -EINVAL, "--work", "must be at most 60s");
+    if (options->join && options->common.node_count == 0)
+        return error_set_at(error, -EINVAL, "--join",
+                            "needs --peers: list the nodes that founded the cluster");
     return find_self(options, error);
 }
 

@@ -42,6 +42,7 @@ static void defaults_are_those_of_the_manual(void **state)
     assert_int_equal(options.election_timeout_ns, 300000000);
     assert_int_equal(options.heartbeat_ns, 50000000);
     assert_int_equal(options.work_ns, 0);
+    assert_int_equal(options.snapshot_bytes, 4 << 20);
     assert_false(options.exit_on_minority);
     assert_int_equal(options.bugs, 0);
     assert_false(options.lease_reads);
@@ -59,6 +60,18 @@ static void a_node_may_leave_itself_out_of_its_peers(void **state)
     assert_string_equal(options_cluster_text(&options, cluster), "n1,n2,n3");
 }
 
+static void a_joining_node_is_a_founder_only_if_it_is_listed(void **state)
+{
+    (void)state;
+    char cluster[CLUSTER_TEXT_MAX];
+    assert_int_equal(parse("--id a --data d --join --peers n1=127.0.0.1:1,n2=127.0.0.1:2"), 0);
+    assert_int_equal(options.self, 2);
+    assert_string_equal(options_cluster_text(&options, cluster), "n1,n2");
+    assert_int_equal(parse("--id n1 --data d --join --peers n1=127.0.0.1:1,n2=127.0.0.1:2"), 0);
+    assert_int_equal(options.self, 0);
+    assert_string_equal(options_cluster_text(&options, cluster), "n1,n2");
+}
+
 static void mistakes_say_where_and_what(void **state)
 {
     (void)state;
@@ -70,6 +83,7 @@ static void mistakes_say_where_and_what(void **state)
         {"--id n1 --data d --lease-reads on", "--lease-reads", "0ppm to 90%"},
         {"--id n1 --data d --lease-reads 91%", "--lease-reads", "0ppm to 90%"},
         {"--id n1 --data d --lease-reads -1ppm", "--lease-reads", "0ppm to 90%"},
+        {"--id n1 --data d --join", "--join", "--peers"},
         {"--id n1 --data d --work 61s", "--work", "60s"},
         {"--id n1 --data d --work 5", "--work", "a number and a unit"},
     };
@@ -82,6 +96,7 @@ int main(void)
         cmocka_unit_test(a_whole_line_is_understood),
         cmocka_unit_test(defaults_are_those_of_the_manual),
         cmocka_unit_test(a_node_may_leave_itself_out_of_its_peers),
+        cmocka_unit_test(a_joining_node_is_a_founder_only_if_it_is_listed),
         cmocka_unit_test(common_mistakes_say_where_and_what),
         cmocka_unit_test(mistakes_say_where_and_what),
     };
