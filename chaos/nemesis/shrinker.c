@@ -97,7 +97,8 @@ static const char *find_leader(const struct experiment *experiment, const struct
 }
 
 /* Returns the groups of a step that names its nodes, with roles instead of the names, or NULL.
- * Another run elects other nodes, so "isolate: leader" reproduces more often than "isolate: n2". */
+ * Another run elects other nodes, so "isolate: leader" reproduces more often than "isolate: n2".
+ * A single node keeps its name, because a step would only have to wait for its role. */
 static struct experiment_group *describe_by_role(const struct experiment_step *step,
                                                  const char *leader, size_t node_count)
 {
@@ -110,7 +111,7 @@ static struct experiment_group *describe_by_role(const struct experiment_step *s
                 leader_group = g;
         }
     if (step_ends_fault(step) || step->shape || named > node_count || leaders > 1 ||
-        (!leaders && named != 1))
+        (!leaders && named != 1) || node_count == 1)
         return NULL;
     struct experiment_group *groups = memory_allocate_zeroed(step->group_count, sizeof(*groups));
     for (size_t g = 0; g < step->group_count; g++) {
@@ -219,6 +220,7 @@ static void offer(struct shrinker *shrinker, const struct change *passed, struct
 static void list_changes(struct shrinker *shrinker, const struct change *passed)
 {
     uint64_t duration_ns = shrinker->best.experiment.duration_ns, cut_ns = TIME_UNIT_NS;
+    uint64_t cut_min_ns = TIME_UNIT_NS + shrinker->fault_min_ns / 20;
     size_t count = shrinker->best.count, chunk = 1;
     while (cut_ns * 3 <= duration_ns)
         cut_ns *= 2;
@@ -228,12 +230,12 @@ static void list_changes(struct shrinker *shrinker, const struct change *passed)
     shrinker->changes = NULL;
     shrinker->change_count = 0;
     offer(shrinker, passed, (struct change){ALL_ROLES, EXPERIMENT_STEPS_MAX, 0});
-    for (uint64_t size = cut_ns; size >= TIME_UNIT_NS && size * 16 >= duration_ns; size /= 2)
+    for (uint64_t size = cut_ns; size >= cut_min_ns && size * 16 >= duration_ns; size /= 2)
         offer(shrinker, passed, (struct change){CUT_END, size, duration_ns - size});
     for (size_t size = chunk; size > 0; size /= 2)
         for (size_t part = (count + size - 1) / size; part-- > 0;)
             offer(shrinker, passed, (struct change){REMOVE, size, part * size});
-    for (uint64_t size = cut_ns; size >= TIME_UNIT_NS && size * 8 >= duration_ns; size /= 2)
+    for (uint64_t size = cut_ns; size >= cut_min_ns && size * 8 >= duration_ns; size /= 2)
         for (uint64_t part = (duration_ns - 1) / size; part-- > 0;)
             offer(shrinker, passed, (struct change){CUT_TIME, size, part * size});
     for (size_t i = count; count > 1 && i-- > 0;)

@@ -13,7 +13,8 @@ struct shrinker;
 
 /* The experiment must outlive the shrinker. The roles are those of the failing run, in time order
  * and with times from the start of the workload. They tell which node led at each step. No
- * candidate cuts a fault down to less than `fault_min_ns`, although it may remove the fault. */
+ * candidate cuts a fault down to less than `fault_min_ns`, although it may remove the fault. Nor
+ * does it cut out less than a twentieth of that time, which would only remove a safety margin. */
 struct shrinker *shrinker_create(const struct experiment *experiment,
                                  const struct check_role *roles, size_t role_count,
                                  uint64_t fault_min_ns);

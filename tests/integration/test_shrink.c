@@ -120,14 +120,16 @@ static void an_interrupted_real_shrink_keeps_its_best_result(void **state)
     expect_script("! ls -d real/try-* && ! grep kill real/shrunk.yaml", PASS, "");
 }
 
-/* The node reports a bug after a restart. It also does so at its third start, which is that of the
- * first candidate: the one without the restart. */
+/* The node reports a bug after a restart. The original and its two repetitions start it six times.
+ * It also reports the bug at the next two starts, which are those of the candidate without the
+ * restart. */
 static void a_real_candidate_that_failed_by_luck_is_not_the_result(void **state)
 {
     (void)state;
-    write_experiment("node.sh", "echo >>${0%/*}/starts\n",
-                     "if [ -e $1/old ] || [ $(wc -l <${0%/*}/starts) = 3 ]; then echo BUG; fi\n"
-                     "touch $1/old; exec raftkv --id n1 --bind $2 -p $3 --data $1\n");
+    write_experiment(
+        "node.sh", "echo >>${0%/*}/starts\n",
+        "if [ -e $1/old ] || wc -l <${0%/*}/starts | grep -qx '[78]'; then echo BUG; fi\n"
+        "touch $1/old; exec raftkv --id n1 --bind $2 -p $3 --data $1\n");
     struct text cluster = {0};
     text_append(&cluster,
                 "cluster: {nodes: 1, ports: {client: 6379}, ready: {within: 30s},\n"

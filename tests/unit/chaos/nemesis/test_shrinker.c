@@ -206,6 +206,19 @@ static void roles_replace_names(void **state)
                               "{at: 7s, kill: \"n3\"}\n");
 }
 
+static void a_single_node_keeps_its_name(void **state)
+{
+    (void)state;
+    struct fixture fixture = create("- {at: 1s, kill: n1}\n", NULL, 0);
+    shrinker_destroy(fixture.shrinker);
+    struct experiment single = fixture.experiment;
+    single.cluster.node_count = 1;
+    fixture.shrinker = shrinker_create(&single, &(struct check_role){0, 0, true, 1}, 1, 0);
+    shrinker_begin_sweep(fixture.shrinker);
+    assert_false(shrinker_names_roles(fixture.shrinker, 0));
+    expect_timeline(&fixture, "{at: 1s, kill: \"n1\"}\n");
+}
+
 static bool needs_a_fault(const struct experiment *experiment)
 {
     return experiment->step_count > 0;
@@ -238,6 +251,7 @@ int main(void)
         cmocka_unit_test(two_faults_remain_of_a_hundred),
         cmocka_unit_test(a_failure_may_need_no_fault),
         cmocka_unit_test(roles_replace_names),
+        cmocka_unit_test(a_single_node_keeps_its_name),
         cmocka_unit_test(a_fault_keeps_its_minimum_length),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

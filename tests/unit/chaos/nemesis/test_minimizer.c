@@ -1,0 +1,138 @@
+/* These tests shrink a run whose failure recurs only with some probability. Nothing is run: a
+ * seeded random number decides each attempt. */
+#include "tests/lib/test.h"
+
+#include <stdlib.h>
+
+#include "chaos/nemesis/minimizer.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/random.h"
+
+enum { TRIALS = 100, FAULTS = 12 };
+
+struct world {
+    struct minimizer minimizer;
+    struct random_stream random;
+    unsigned percent; /* how often the original fails */
+};
+
+struct results {
+    unsigned reliable; /* the trials whose result fails as often as the original */
+    unsigned reduced;  /* those of them whose result is also short and has only two faults */
+    uint64_t runs;
+};
+
+/* The failure takes a kill, and two seconds after it in which it can be noticed. It is ten times
+ * rarer without the pause that widens the race. */
+static unsigned percent_of(const struct world *world, const struct experiment *experiment)
+{
+    bool paused = false;
+    for (size_t i = 0; i < experiment->step_count; i++) {
+        const struct experiment_step *step = &experiment->steps[i];
+        paused |= step->action == EXPERIMENT_PAUSE;
+        if (step->action == EXPERIMENT_KILL &&
+            step->at_ns + 2 * NS_PER_S <= experiment->duration_ns)
+            return paused ? world->percent : world->percent / 10;
+    }
+    return 0;
+}
+
+static bool run(void *context)
+{
+    struct world *world = context;
+    struct minimizer *minimizer = &world->minimizer;
+    bool wants_more = true;
+    for (size_t i = 0; wants_more && i < minimizer->batch.count; i++) {
+        size_t index = minimizer->batch.attempts[i].candidate;
+        unsigned percent = percent_of(world, shrinker_best(minimizer->shrinker));
+        if (index != MINIMIZER_BEST) {
+            struct experiment candidate = shrinker_candidate(minimizer->shrinker, index);
+            percent = percent_of(world, &candidate);
+            free(candidate.steps);
+        }
+        wants_more =
+            minimizer_take(minimizer, random_below(random_next(&world->random), 100) < percent);
+    }
+    return true;
+}
+
+static int save(void *context, struct error *error)
+{
+    (void)context;
+    (void)error;
+    return 0;
+}
+
+static void parse_original(struct experiment *experiment)
+{
+    struct text text = {0};
+    struct error error = {0};
+    text_append(&text, "name: test\nduration: 30s\nexpect: [linearizable]\n"
+                       "cluster: {nodes: 3, command: [raftkv], ports: {client: 1, peer: 2}}\n"
+                       "workload: {kind: register, clients: 3, rate: 100}\ntimeline:\n");
+    for (int i = 0; i < FAULTS; i++)
+        text_append(&text, "- {at: %ds, %s: n1, for: 1s}\n", 2 * i + 1,
+                    i == 3   ? "pause"
+                    : i == 4 ? "kill"
+                             : "isolate");
+    if (experiment_parse(text_get(&text), text.length, "test", experiment, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
+    text_free(&text);
+}
+
+static struct results shrink_many_times(unsigned percent, bool measures)
+{
+    struct experiment original;
+    struct results results = {0};
+    parse_original(&original);
+    for (uint64_t seed = 0; seed < TRIALS; seed++) {
+        struct world world = {{.context = &world, .run = run, .save = save},
+                              {.key = random_key_fold(seed, percent)},
+                              percent};
+        struct minimizer *minimizer = &world.minimizer;
+        struct minimizer_tally tally = {0};
+        struct error error = {0};
+        minimizer->shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
+        if (measures)
+            minimizer_measure(minimizer);
+        assert_int_equal(minimizer_reduce(minimizer, &error), 0);
+        assert_int_equal(minimizer_confirm(minimizer, &tally, &error), 0);
+        const struct experiment *best = shrinker_best(minimizer->shrinker);
+        bool is_reliable = percent_of(&world, best) == percent;
+        results.reliable += is_reliable;
+        results.reduced +=
+            is_reliable && best->step_count == 2 && best->duration_ns <= 5 * NS_PER_S;
+        results.runs += minimizer->runs;
+        shrinker_destroy(minimizer->shrinker);
+        free(minimizer->batch.attempts);
+    }
+    experiment_free(&original);
+    return results;
+}
+
+static void a_rare_failure_shrinks_to_its_cause(void **state)
+{
+    (void)state;
+    struct results measured = shrink_many_times(20, true);
+    assert_compare(measured.reduced, >=, 60);
+    assert_compare(measured.reliable, >=, 90);
+    /* Without the measurement, every candidate is treated as if the original always failed. */
+    assert_compare(shrink_many_times(20, false).reduced, <=, 10);
+}
+
+static void a_reliable_failure_needs_few_runs(void **state)
+{
+    (void)state;
+    struct results results = shrink_many_times(100, true);
+    assert_compare(results.reduced, >=, 85);
+    assert_compare(results.runs / TRIALS, <=, 100);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_rare_failure_shrinks_to_its_cause),
+        cmocka_unit_test(a_reliable_failure_needs_few_runs),
+    };
+    return cmocka_run_group_tests_name("minimizer", tests, NULL, NULL);
+}
