@@ -52,23 +52,55 @@ struct entry64 { /* of getdents64(2) */
     char name[];
 };
 
-/* Calls fn for every process until it returns false. */
-static void each_process(bool (*fn)(void *context, const struct proc_stat *stat), void *context)
+typedef void (*process_fn)(void *context, const struct proc_stat *stat);
+
+static void visit(const char *pid, process_fn fn, void *context)
+{
+    struct proc_stat stat;
+    if (read_stat(pid, &stat) && stat.state != 'Z' && stat.state != 'X')
+        fn(context, &stat);
+}
+
+/* Returns false if the kernel has no such list, or if the list is too long. */
+static bool visit_children(const char *tasks, const char *thread, process_fn fn, void *context)
+{
+    char path[96], list[4096];
+    snprintf(path, sizeof(path), "%s/%.20s/children", tasks, thread);
+    size_t length = strlen(kernel_file_read(path, list, sizeof(list)));
+    if (length ? length == sizeof(list) - 1 : access("/proc/thread-self/children", R_OK) < 0)
+        return false;
+    for (char *pid = list, *end; (end = strchr(pid, ' ')); pid = end + 1) {
+        *end = '\0';
+        visit(pid, fn, context);
+    }
+    return true;
+}
+
+/* Calls fn for every live child of a process, or for every live process if `parent` is 0. Returns
+ * false if it could not list the children, so that the caller has to look at every process. */
+static bool each_process(pid_t parent, process_fn fn, void *context)
 {
     _Alignas(struct entry64) char buffer[8192];
-    int fd = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool more = fd >= 0;
-    for (long length; more && (length = syscall(SYS_getdents64, fd, buffer, sizeof(buffer))) > 0;) {
-        for (long at = 0; more && at < length;) {
+    char tasks[32];
+    snprintf(tasks, sizeof(tasks), "/proc/%d/task", parent);
+    int fd = open(parent ? tasks : "/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool complete = true;
+    for (long length;
+         fd >= 0 && (length = syscall(SYS_getdents64, fd, buffer, sizeof(buffer))) > 0;) {
+        for (long at = 0; complete && at < length;) {
             const struct entry64 *entry = (const void *)(buffer + at);
-            struct proc_stat stat;
             at += entry->length;
-            if (entry->name[0] >= '1' && entry->name[0] <= '9' && read_stat(entry->name, &stat))
-                more = fn(context, &stat);
+            if (entry->name[0] < '1' || entry->name[0] > '9')
+                continue;
+            if (parent)
+                complete = visit_children(tasks, entry->name, fn, context);
+            else
+                visit(entry->name, fn, context);
         }
     }
     if (fd >= 0)
         close(fd);
+    return complete;
 }
 
 /* Pages of its own, zeroed. */
@@ -97,15 +129,31 @@ static void grow(struct all *all)
     all->capacity = capacity;
 }
 
-static bool remember(void *context, const struct proc_stat *stat)
+static void remember(void *context, const struct proc_stat *stat)
 {
     struct all *all = context;
-    if (stat->state == 'Z' || stat->state == 'X')
-        return true;
-    if (all->count == all->capacity)
+    size_t i = 0;
+    while (i < all->count && all->stats[i].pid != stat->pid)
+        i++;
+    if (i == all->capacity)
         grow(all);
-    all->stats[all->count++] = *stat;
-    return true;
+    all->count += i == all->count;
+    all->stats[i] = *stat;
+}
+
+/* A process that exits meanwhile hands its children to one whose list may have been read already,
+ * and can make the kernel skip an entry of a list. The second pass finds those. */
+static void remember_descendants(const pid_t *roots, size_t root_count, struct all *all)
+{
+    bool complete = true;
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; complete && i < root_count + all->count; i++) {
+            pid_t parent = i < root_count ? roots[i] : all->stats[i - root_count].pid;
+            complete = parent <= 0 || each_process(parent, remember, all);
+        }
+    }
+    if (!complete)
+        each_process(0, remember, all);
 }
 
 /* Adds the children of `parent`, which is in the tree unless it is a root (top 0). */
@@ -125,7 +173,7 @@ void proc_read_tree(const pid_t *roots, size_t root_count, struct proc_tree *tre
 {
     struct all all = {0};
     *tree = (struct proc_tree){0};
-    each_process(remember, &all);
+    remember_descendants(roots, root_count, &all);
     tree->size = (all.count + 1) * sizeof(*tree->items);
     tree->items = take_pages(tree->size);
     for (size_t i = 0; i < root_count; i++) {
@@ -164,16 +212,16 @@ bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index)
     return stopped;
 }
 
-static bool signal_child(void *context, const struct proc_stat *stat)
+static void signal_child(void *context, const struct proc_stat *stat)
 {
-    if (stat->parent == getpid() && stat->state != 'Z')
+    if (stat->parent == getpid())
         kill(stat->pid, *(int *)context);
-    return true;
 }
 
 void proc_signal_children(int number)
 {
-    each_process(signal_child, &number);
+    if (!each_process(getpid(), signal_child, &number))
+        each_process(0, signal_child, &number);
 }
 
 void proc_kill_children(uint64_t patience_ns)

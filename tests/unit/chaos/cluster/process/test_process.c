@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -252,6 +253,32 @@ static void what_forks_all_the_time_is_stopped_too(void **state)
     assert_int_equal(process_pause(&process, NS_PER_S, &count, NULL), -ESRCH);
 }
 
+/* The kernel lists a child under the thread that has forked it. */
+static void *fork_and_look(void *is_found)
+{
+    pid_t self = getpid(), child = fork();
+    if (child == 0)
+        _exit(pause());
+    struct proc_tree tree;
+    proc_read_tree(&self, 1, &tree);
+    for (size_t i = 0; i < tree.count; i++)
+        *(int *)is_found += tree.items[i].stat.pid == child;
+    proc_tree_free(&tree);
+    if (child > 0 && kill(child, SIGKILL) == 0)
+        waitpid(child, NULL, 0);
+    return NULL;
+}
+
+static void the_child_of_any_thread_is_listed_once(void **state)
+{
+    (void)state;
+    pthread_t thread;
+    int found = 0;
+    assert_int_equal(pthread_create(&thread, NULL, fork_and_look, &found), 0);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(found, 1);
+}
+
 static void end_asks_first_and_then_insists(void **state)
 {
     (void)state;
@@ -344,6 +371,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stat_lines),
+        cmocka_unit_test(the_child_of_any_thread_is_listed_once),
         cmocka_unit_test(a_socket_is_listed_while_the_process_has_it),
         cmocka_unit_test(output_goes_to_the_log),
         cmocka_unit_test(a_failed_exec_is_reported),
