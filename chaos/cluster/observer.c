@@ -77,7 +77,8 @@ static void look(struct watched *self, void *client)
         atomic_store(unanswered_ns, 0);
     /* Other systems may give their status before they serve, as Redis does while it loads. */
     enum experiment_system system = observer->cluster->experiment->cluster.system;
-    if (code == 0 && (system == EXPERIMENT_ETCD || system == EXPERIMENT_RAFTKV))
+    if (code == 0 &&
+        (system == EXPERIMENT_ETCD || system == EXPERIMENT_RAFTKV || system == EXPERIMENT_POSTGRES))
         atomic_store(&observer->cluster->nodes[self->node].answered_ns, asked_ns);
     if (code == 0)
         digest(self, &info);
