@@ -24,11 +24,13 @@ timeline() {
 }
 
 # series SYSTEM EXAMPLE OPTION... runs the example with that timeline, and prints a row.
+# The variable `workload` replaces the example's workload.
 series() {
     [[ ,${BENCH_ONLY:-$1}, == *,$1,* ]] || return
     local log=$work/$1.log
     {
-        sed '/^timeline:/,/^expect:/{/^expect:/!d}' "examples/$2"
+        sed -e '/^timeline:/,/^expect:/{/^expect:/!d}' \
+            -e "${workload:+s/^workload: .*/workload: $workload/}" "examples/$2"
         echo "paths: {files: '$PWD/examples/${2%/*}', programs: '$PWD'}"
         timeline
     } >"$work/$1.yaml"
@@ -48,6 +50,6 @@ series sqlite sqlite/power-loss.yaml
 # By default, each recovery of PostgreSQL would wait for a thousand slow fsyncs.
 series postgres postgres/power-loss.yaml -- -c recovery_init_sync_method=syncfs
 series etcd etcd/power-loss.yaml
-series raftkv raftkv/power-loss.yaml
+workload='{kind: set, clients: 24, rate: 600}' series raftkv raftkv/power-loss.yaml
 if [ "$status" = 0 ]; then rm -rf "$work"; else echo "The runs are in $work." >&2; fi
 exit "$status"
