@@ -68,8 +68,11 @@ static bool leads(void *context, size_t node, uint64_t *term)
 static bool responds(void *context, size_t node)
 {
     const struct cluster_node *subject = &cluster_of(context)->nodes[node];
-    return atomic_load(&subject->answered_ns) > atomic_load(&subject->since_ns) ||
-           cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
+    bool serves = atomic_load(&subject->answered_ns) > atomic_load(&subject->since_ns) ||
+                  cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
+    if (serves)
+        cluster_note_serving(cluster_of(context), node, true);
+    return serves;
 }
 
 static bool poll_exit(void *context, struct cluster_exit *exit)
@@ -177,6 +180,11 @@ static uint64_t count_disk(void *context, size_t node)
     return cluster_count_disk(cluster_of(context), node);
 }
 
+static bool has_read_damage(void *context, size_t node, size_t damage)
+{
+    return cluster_has_read_damage(cluster_of(context), node, damage);
+}
+
 static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
                        struct error *error)
 {
@@ -218,12 +226,15 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .uses_clock = uses_clock,
         .set_disk = set_disk,
         .count_disk = count_disk,
+        .has_read_damage = has_read_damage,
         .signal = send_signal,
         .confirm = confirm,
         .start_command = start_command,
         .poll_command = poll_command,
     };
     control->cluster = cluster;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        cluster_note_serving(cluster, i, true);
     note_logs(control);
     return (struct cluster){&operations, control, .signals_are_slow = cluster->adopted != NULL};
 }

@@ -3,7 +3,12 @@
  * A new server and a new mount then take over, so nothing survives in the kernel's caches.
  *
  * The mount ends with the node's namespace, whoever is killed. The server has no reaper, because it
- * must write its files back even if sever is killed. It ends when its socket closes. */
+ * must write its files back even if sever is killed. It ends when its socket closes.
+ *
+ * A node's data is in the files that it writes while it serves the workload, and reads after a
+ * restart. A PID file or a configuration fails the first test, and a log fails the second. After a
+ * power loss, the files that pass the first test get DATA_MARK, and the server reports when one of
+ * them is read. Each damaged file gets one of the other marks. */
 #include "chaos/cluster/disks.h"
 
 #include <errno.h>
@@ -32,7 +37,7 @@
 
 _Static_assert(SYNC_TRAP_IOCTL == DISK_IOCTL_SYNC, "the server must know the request");
 
-enum { PATIENCE_MS = 30000 };
+enum { PATIENCE_MS = 30000, DATA_MARK = 1 };
 
 /* Returns the server's wait status. One that does not end within the time is killed. */
 static int end_server(struct cluster_disk *disk, int patience_ms)
@@ -58,11 +63,22 @@ static bool ask(struct cluster_disk *disk, const struct disk_request *request,
     if (request)
         send(disk->socket, request, sizeof(*request), MSG_NOSIGNAL);
     if (TEMP_FAILURE_RETRY(poll(&wait, 1, PATIENCE_MS)) == 1 &&
-        recv(disk->socket, response, sizeof(*response), 0) == sizeof(*response))
+        recv(disk->socket, response, sizeof(*response), 0) == sizeof(*response)) {
+        const struct disk_usage *usage = &response->usage;
+        disk->was_written |= response->effect.counters.written_bytes > 0;
+        disk->has_synced |= disk->serves && usage->synced_ns > disk->serving_ns;
+        /* Finding a file empty shows a truncation, but recovers no data. */
+        disk->read_marks |= usage->read_marks | (usage->opened_marks & ~(uint64_t)DATA_MARK);
         return true;
+    }
     disk->status = end_server(disk, 0);
     disk->has_failed = true;
     return false;
+}
+
+static uint64_t damage_mark(uint64_t damage)
+{
+    return UINT64_C(2) << damage % 63;
 }
 
 int cluster_check_disks(struct real_cluster *cluster, struct error *error)
@@ -88,7 +104,9 @@ int cluster_check_disks(struct real_cluster *cluster, struct error *error)
 static int inject(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
                   struct disk_response *response, struct error *error)
 {
-    struct disk_request request = {.command = DISK_INJECT, .fault = *fault};
+    struct disk_request request = {.command = DISK_INJECT,
+                                   .fault = *fault,
+                                   .mark = damage_mark(cluster->nodes[i].disk.damage_count)};
     if (!ask(&cluster->nodes[i].disk, &request, response) && cluster_check_disks(cluster, error))
         return -EIO;
     if (response->code == 0 && cluster->nodes[i].disk.server)
@@ -174,6 +192,11 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     free(program);
     if (code == 0)
         ask(&node->disk, NULL, &response);
+    if (code == 0 && node->disk.serving_ns)
+        ask(&node->disk,
+            &(struct disk_request){
+                .command = DISK_MARK, .mark = DATA_MARK, .since_ns = node->disk.serving_ns},
+            &response);
     return code < 0 ? code : inject(cluster, i, &node->disk.fault, &response, error);
 }
 
@@ -204,14 +227,19 @@ void cluster_hurry_disk(void *disk)
 int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
                      struct text *evidence, struct error *error)
 {
+    struct cluster_disk *disk = &cluster->nodes[i].disk;
     struct disk_response response = {0};
     int code = inject(cluster, i, fault, &response, error);
-    if (code == 0 && disk_fault_lasts(fault->kind)) {
-        cluster->nodes[i].disk.fault = *fault;
-        cluster->nodes[i].disk.affected_before = 0;
-    }
-    if (code < 0 || disk_fault_lasts(fault->kind) || response.effect.file_count == 0)
+    if (code < 0)
         return code;
+    if (disk_fault_lasts(fault->kind)) {
+        disk->fault = *fault;
+        disk->affected_before = 0;
+        return 0;
+    }
+    disk->recent_marks |= damage_mark(disk->damage_count++);
+    if (!response.effect.damaged)
+        return 0;
     text_append(evidence, "%s ", cluster_node_name(cluster, i));
     disk_effect_format(&response.effect, fault->kind, evidence);
     return 1;
@@ -222,6 +250,23 @@ uint64_t cluster_count_disk(struct real_cluster *cluster, size_t i)
     struct disk_response response = {0};
     ask(&cluster->nodes[i].disk, &(struct disk_request){.command = DISK_COUNT}, &response);
     return cluster->nodes[i].disk.affected_before + response.effect.counters.affected;
+}
+
+bool cluster_has_read_damage(struct real_cluster *cluster, size_t i, size_t damage)
+{
+    cluster_count_disk(cluster, i);
+    return cluster->nodes[i].disk.read_marks & damage_mark(damage);
+}
+
+void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
+{
+    struct cluster_disk *disk = &cluster->nodes[i].disk;
+    if (!serves)
+        cluster_count_disk(cluster, i); /* This collects the syncs of the previous process. */
+    disk->serves = serves;
+    disk->is_off = false;
+    disk->serving_ns = serves ? wall_now_ns() : disk->serving_ns;
+    disk->recent_marks = serves ? 0 : disk->recent_marks;
 }
 
 /* Finding the processes takes much longer than killing them, so all are found first. The reapers
@@ -235,8 +280,8 @@ void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes)
         struct cluster_node *node = &cluster->nodes[i];
         if (!nodes[i] || !node->process.running)
             continue;
-        if (!node->disk.was_written) /* The search takes time, so later power losses omit it. */
-            cluster_find_outside_file(cluster, i, &node->disk.outside);
+        if (!node->disk.has_lost_power) /* The search takes time, so later power losses omit it. */
+            cluster_find_outside_file(cluster, i, node->disk.serving_ns, &node->disk.outside);
         ARRAY_APPEND(roots, count, node->process.reaper);
         ARRAY_APPEND(roots, count, node->home);
         for (size_t k = 0; k < node->also_count; k++)
@@ -254,14 +299,21 @@ void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes)
     }
 }
 
-/* A node that has synced nothing, and that writes to a file elsewhere, probably has only a log or a
- * PID file on its disk. */
-static void judge_power_off(struct cluster_disk *disk, const struct disk_effect *effect,
-                            struct cluster_outcome *outcome)
+/* One node that has written nothing may have been idle. If none has, the disks are not in use. */
+static void note_power_off(struct real_cluster *cluster, struct cluster_disk *disk,
+                           const struct disk_effect *effect, struct cluster_outcome *outcome)
 {
-    disk->was_written |= effect->counters.written_bytes > 0;
-    disk->was_synced |= effect->counters.syncs > 0;
-    bool unused = !disk->was_written || (disk->outside.length && !disk->was_synced);
+    bool unused = !disk->was_written, all_are_off = true;
+    disk->is_off = disk->has_lost_power = true;
+    disk->read_marks |=
+        disk->recent_marks; /* The next server can't tell, so these count as read. */
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (unused)
+            cluster_count_disk(cluster, i);
+        unused &= !cluster->nodes[i].disk.was_written;
+        all_are_off &= cluster->nodes[i].disk.is_off;
+    }
+    cluster->blackout_ns = all_are_off ? outcome->effect_ns : cluster->blackout_ns;
     outcome->failed = unused || effect->missed;
     disk_effect_format(effect, DISK_POWER_OFF, &outcome->evidence);
     if (disk->outside.length)
@@ -269,6 +321,32 @@ static void judge_power_off(struct cluster_disk *disk, const struct disk_effect 
                     text_get(&disk->outside));
     if (unused && !effect->missed)
         text_append(&outcome->evidence, " (the node must keep its data in {dir})");
+}
+
+/* A node that reads nothing back may have been idle, or may get its data from the others. That is
+ * impossible only if all of them were without power at once. */
+bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_ns,
+                                struct text *doubt)
+{
+    bool has_restarted = false, has_synced = false;
+    const char *outside = NULL;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct cluster_disk *disk = &cluster->nodes[i].disk;
+        cluster_count_disk(cluster, i);
+        if (disk->read_marks & DATA_MARK)
+            return false;
+        has_restarted |= disk->has_lost_power && !disk->is_off;
+        has_synced |= disk->has_synced;
+        outside = disk->outside.length ? text_get(&disk->outside) : outside;
+    }
+    if (!has_restarted)
+        return false;
+    text_append(doubt, "no node that lost power read back a file that it had written under {dir} "
+                       "during the workload: keep the data in {dir}");
+    if (outside)
+        text_append(doubt, " (%s is elsewhere)", outside);
+    text_append(doubt, ", and cut the power after some writes");
+    return cluster->blackout_ns > written_ns || (outside && !has_synced);
 }
 
 /* An exiting process hands over the pages that it changed through a mapping, so that they count as
@@ -289,7 +367,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     await_server(disk);
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
-    judge_power_off(disk, &response.effect, outcome);
+    note_power_off(cluster, disk, &response.effect, outcome);
     code = disk_first ? nodes_started.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
     code = code < 0 ? code : cluster_check_disks(cluster, error);
     return code < 0 ? code : cluster_mount_disk(cluster, i, error);

@@ -16,10 +16,19 @@ int cluster_check_disks(struct real_cluster *cluster, struct error *error);
  * obeying a signal. */
 void cluster_hurry_disk(void *disk);
 
-/* These implement `set_disk` and `count_disk` of chaos/nemesis/cluster.h. */
+/* These implement `set_disk`, `count_disk` and `has_read_damage` of chaos/nemesis/cluster.h. */
 int cluster_set_disk(struct real_cluster *cluster, size_t node, const struct disk_fault *fault,
                      struct text *evidence, struct error *error);
 uint64_t cluster_count_disk(struct real_cluster *cluster, size_t node);
+bool cluster_has_read_damage(struct real_cluster *cluster, size_t node, size_t damage);
+
+/* Notes that a node begins to serve the workload, or else that it is about to be started. */
+void cluster_note_serving(struct real_cluster *cluster, size_t node, bool serves);
+/* Explains in *doubt why the run's power losses may not have reached the data, and leaves it empty
+ * if they have. Returns true if there is evidence that the data is elsewhere. `written_ns` is when
+ * the first write was acknowledged, or UINT64_MAX. */
+bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_ns,
+                                struct text *doubt);
 
 /* Sends SIGKILL to every process of these nodes at the same moment. */
 void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes);

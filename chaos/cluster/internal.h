@@ -54,7 +54,14 @@ struct cluster_disk {
     /* The rest outlives a power loss. */
     struct disk_fault fault;
     uint64_t affected_before;
-    bool was_written, was_synced;
+    bool was_written;
+    bool is_off;         /* The node has not been started since its power loss. */
+    bool serves;         /* The workload has begun, and the node has responded since its start. */
+    int64_t serving_ns;  /* This is the wall-clock time at which that last became true. */
+    bool has_lost_power; /* This is true from the first power loss on. */
+    bool has_synced;     /* The node has asked for a sync while it was serving. */
+    uint64_t read_marks; /* See disks.c. */
+    uint64_t damage_count, recent_marks; /* The marks are of the damage since it last served. */
     struct text outside; /* The node writes to this file, which is not on its disk. */
 };
 
@@ -113,6 +120,7 @@ struct real_cluster {
     json_t *status;
     struct cluster_node *nodes;
     size_t node_count;
+    uint64_t blackout_ns; /* when all nodes were last without power at once, or 0 */
     struct crash_watch crashes;
     struct cluster_command *commands; /* those that `run` steps have started, the latest first */
     struct template_place *places;    /* per node */
@@ -211,7 +219,9 @@ void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait
 int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
                           const char *path, json_t *body, json_t **answer, struct error *error);
 
-/* Sets *path to a file outside the run's directory that the node has open for writing, if any. */
-void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, struct text *path);
+/* Sets *path to a file outside the run's directory that the node has open for writing, and that was
+ * modified after the wall-clock time `since_ns`, if there is one. */
+void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, int64_t since_ns,
+                               struct text *path);
 
 #endif

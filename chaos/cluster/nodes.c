@@ -177,6 +177,7 @@ void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
 int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
+    cluster_note_serving(cluster, i, false);
     int code = cluster_launch_beside(cluster, node, node->arguments, node->log_path, false,
                                      &node->process, error);
     if (code == 0)

@@ -26,6 +26,7 @@ struct use {
     size_t node;
     bool writes; /* for a socket: the node is its server */
     bool is_socket;
+    int64_t modified_ns;
     char *path;
 };
 
@@ -52,6 +53,8 @@ static void add_use(struct survey *survey, const char *path, bool writes)
                                   .node = survey->node,
                                   .writes = writes,
                                   .is_socket = S_ISSOCK(file.st_mode),
+                                  .modified_ns = file.st_mtim.tv_sec * (int64_t)NS_PER_S +
+                                                 file.st_mtim.tv_nsec,
                                   .path = memory_copy_text(path)});
     }
     text_free(&inside);
@@ -203,7 +206,8 @@ void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct tex
     free_survey(&survey);
 }
 
-void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, struct text *path)
+void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, int64_t since_ns,
+                               struct text *path)
 {
     struct survey survey = {0};
     size_t length = strlen(cluster->directory);
@@ -211,7 +215,8 @@ void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, 
     for (size_t i = 0; i < survey.count && !path->length; i++) {
         const struct use *use = &survey.uses[i];
         bool inside = !strncmp(use->path, cluster->directory, length) && use->path[length] == '/';
-        if (use->writes && !use->is_socket && !inside && strncmp(use->path, "/dev/", 5) != 0)
+        if (use->writes && use->modified_ns > since_ns && !use->is_socket && !inside &&
+            strncmp(use->path, "/dev/", 5) != 0)
             text_append(path, "%s", use->path);
     }
     free_survey(&survey);

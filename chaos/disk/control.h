@@ -18,17 +18,28 @@ enum { DISK_IOCTL_SYNC = 0x5359 };
 
 struct disk_request {
     enum {
-        DISK_INJECT, /* Applies `fault` with disk_inject. */
-        DISK_COUNT,  /* Only returns effect.counters, as every response does. */
+        DISK_INJECT, /* Applies `fault` with disk_inject, and marks the file that it damages. */
+        DISK_MARK,   /* Marks the files and directories that were modified after `since_ns`. */
+        DISK_COUNT,  /* Only returns effect.counters and `usage`, as every response does. */
         /* Carries out all delayed operations at once. A killed process cannot exit before that. */
         DISK_HURRY,
     } command;
     struct disk_fault fault;
+    uint64_t mark; /* The client chooses this bit, and learns when a file with it is read. */
+    int64_t since_ns;
+};
+
+/* How the program has used this server. Like all times here, `synced_ns` is a wall-clock time. */
+struct disk_usage {
+    uint64_t read_marks;   /* These are the marks of the files that it has read or listed. */
+    uint64_t opened_marks; /* These are the marks of the empty files that it has opened to read. */
+    int64_t synced_ns;     /* when it last asked for a sync */
 };
 
 struct disk_response {
     int code; /* 0 or -errno */
     struct disk_effect effect;
+    struct disk_usage usage;
 };
 
 #endif

@@ -127,6 +127,7 @@ static int damage(struct disk *disk, const struct disk_fault *fault, struct disk
     }
     add_loss(disk, file, bytes, effect);
     effect->files[0].offset = offset;
+    effect->damaged = file->number;
     return code ? code : disk_write_back(disk, file);
 }
 

@@ -26,6 +26,8 @@ struct disk_file {
     int64_t accessed_ns, modified_ns, changed_ns;
     char *target;   /* A symbolic link has a target, which the disk frees. */
     uint64_t holds; /* The file outlives its names while this is not 0. See disk_release. */
+    uint64_t marks; /* See control.h. */
+    bool is_stale;  /* The kernel may have cached other contents. */
 
     uint64_t number; /* The root is 1. Numbers are never used again. */
     uint64_t size;
@@ -77,6 +79,7 @@ struct disk_effect {
     bool missed; /* The pattern of a power loss matches no file that was written since the last. */
     uint64_t bytes, file_count; /* These are the totals of what was lost or damaged. */
     uint64_t names;             /* A power loss has undone so many changes of names. */
+    uint64_t damaged;           /* This is the number of the damaged file, or 0. */
     uint64_t torn_sectors;      /* So many unsynced sectors have survived. */
     struct disk_loss {
         char path[DISK_PATH_MAX];

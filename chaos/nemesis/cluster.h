@@ -117,6 +117,9 @@ struct cluster_operations {
     /* Returns how many operations the node's lasting disk fault has delayed or failed since it was
      * set. It is required together with set_disk. */
     uint64_t (*count_disk)(void *context, size_t node);
+    /* Returns whether the node has read the file of one of its corruptions and truncations, which
+     * are numbered from 0. If it is NULL, the damage alone counts as an effect. */
+    bool (*has_read_damage)(void *context, size_t node, size_t damage);
 
     /* Begins to kill, power off, stop, pause, resume or restart nodes, as step->action says, and
      * does not wait for them. The nemesis has checked that their states allow it. A restart first

@@ -61,6 +61,27 @@ int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t index,
     return 0;
 }
 
+void nemesis_poll_damage(struct nemesis *nemesis, bool last)
+{
+    size_t counts[RULESET_NODES_MAX] = {0};
+    for (size_t k = 0; k < nemesis->played; k++) {
+        const struct nemesis_record *record = &nemesis->records[k];
+        bool was_read = false, waits = record->proof == NEMESIS_PENDING;
+        if (record->step->action != EXPERIMENT_DISK || !disk_fault_damages(record->step->disk.kind))
+            continue;
+        for (size_t i = 0; i < nemesis->state.count; i++) {
+            if (record->nodes[i] && waits)
+                was_read |= nemesis->cluster->has_read_damage(nemesis->context, i, counts[i]);
+            counts[i] += record->nodes[i];
+        }
+        if (was_read)
+            nemesis_add_evidence(nemesis, k, NEMESIS_PROVED, "the damaged file was read");
+        else if (waits && last)
+            nemesis_add_evidence(nemesis, k, NEMESIS_UNPROVED,
+                                 "the damaged file was never read: choose another with 'path'");
+    }
+}
+
 int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t index,
                         struct disk_fault fault, struct error *error)
 {
@@ -74,8 +95,10 @@ int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t index,
     int code = nemesis->cluster->set_disk(nemesis->context, index, &fault, &evidence, error);
     if (code == 0 && !evidence.length)
         text_append(&evidence, "%s has no matching file with any content", name);
+    bool waits = nemesis->cluster->has_read_damage &&
+                 (code > 0 || nemesis->records[record].proof == NEMESIS_PENDING);
     if (code >= 0)
-        add_evidence(nemesis, record, code > 0, true, &evidence);
+        add_evidence(nemesis, record, code > 0 && !waits, !waits, &evidence);
     nemesis->nodes[index].is_damaged |= code > 0;
     text_free(&evidence);
     return code < 0 ? code : 0;

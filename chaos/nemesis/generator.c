@@ -214,9 +214,16 @@ static void inject_on_timer(struct generator *generator)
     /* A kind that keeps failing leaves some turns to the others, except in the last third. */
     bool insists = owed && (left_ns < generator->end_ns / 3 || generator_chance(generator, 80) ||
                             has_one_kind);
+    unsigned kinds = insists ? owed : generator->options->kinds;
+    /* A slow disk needs a node that serves. When time is short, the only node may not recover from
+     * another fault soon enough, so the slow disk comes first. */
+    if (owed >> NEMESIS_SLOW_DISK & 1 && generator->node_count == 1 &&
+        left_ns < 10 * generator->options->interval_ns && !generator->nemesis->nodes[0].disk) {
+        kinds = 1U << NEMESIS_SLOW_DISK;
+        insists = true;
+    }
     int leader = nemesis_find_leader(generator->nemesis);
-    const struct pattern *pattern =
-        draw_pattern(generator, insists ? owed : generator->options->kinds, insists);
+    const struct pattern *pattern = draw_pattern(generator, kinds, insists);
     generator->needs_proof = insists;
     generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, owed);
     /* A long fault must not keep the kinds that are still owed from having an effect. A

@@ -103,6 +103,8 @@ int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t node,
 /* Corrupts or truncates a file of a node for the step of a record. */
 int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t node,
                         struct disk_fault fault, struct error *error);
+/* Proves the steps whose damaged files have been read. At the `last` look, the others fail. */
+void nemesis_poll_damage(struct nemesis *nemesis, bool last);
 /* Settles the proof of the node's lasting disk fault, if it has one, and forgets the fault. */
 void nemesis_settle_disk(struct nemesis *nemesis, size_t node);
 /* Returns whether an injected error or damaged file gives the node a good reason to exit. */

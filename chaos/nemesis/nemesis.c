@@ -278,6 +278,8 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error)
     int code = check_cluster(nemesis, error);
     if (code == 0 && now_ns >= nemesis->next_proof_ns) {
         nemesis->next_proof_ns = now_ns + PROOF_INTERVAL_NS;
+        if (nemesis->cluster->has_read_damage)
+            nemesis_poll_damage(nemesis, false);
         code = nemesis_look_for_proof(nemesis, error);
     }
     if (events->on_tick)
@@ -289,6 +291,7 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
 {
     nemesis_note_exits(nemesis);
     nemesis_poll_commands(nemesis, true);
+    nemesis_poll_damage(nemesis, true);
     int code = nemesis_stage_end(nemesis, true, "", error);
     if (code == 0)
         code = nemesis_stage_end(nemesis, false, "", error);

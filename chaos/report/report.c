@@ -30,6 +30,7 @@ void report_free(struct report *report)
     text_free(&report->explanation);
     text_free(&report->clients);
     text_free(&report->warnings);
+    text_free(&report->power_doubt);
     *report = (struct report){0};
 }
 
@@ -52,7 +53,8 @@ size_t report_count_unproved(const struct report *report)
 {
     size_t count = 0;
     for (size_t i = 0; i < report->record_count; i++)
-        count += report->records[i].proof == NEMESIS_UNPROVED;
+        count += report->records[i].proof == NEMESIS_UNPROVED &&
+                 report->records[i].step->action != EXPERIMENT_RESTART;
     return count;
 }
 

@@ -75,6 +75,10 @@ struct report { /* all borrowed but what report_free says */
     struct text explanation;       /* of a failure, by a checker that explains; owned */
     struct text clients;           /* what programs that are no clients of ours said last; owned */
     struct text warnings;          /* one per line; they don't change the verdict; owned */
+    /* This owned text says why the power losses may not have reached the data. An expectation about
+     * data then passes with a warning, or is unknown if `data_is_elsewhere`. */
+    struct text power_doubt;
+    bool data_is_elsewhere;
     /* Per node: its log has lost its middle, and only so many bytes kept their offsets; 0: all. */
     uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
     char run_error[1024]; /* why the run could not be done; "" when it could */
@@ -87,7 +91,7 @@ void report_set_run_error(struct report *report, const struct error *error);
  * obstructing step means that the run has shown nothing. Only then does an unknown verdict
  * count. */
 enum report_outcome report_decide(const struct report *report);
-/* Counts the steps that should have had an effect and show none. */
+/* Counts the faults that should have had an effect and show none. A restart is not a fault. */
 size_t report_count_unproved(const struct report *report);
 /* Returns whether the step prevents a pass, because it failed or had no effect. */
 bool report_step_obstructs(const struct report *report, const struct nemesis_record *record);

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "chaos/cluster/control.h"
+#include "chaos/cluster/disks.h"
 #include "chaos/cluster/observer.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
@@ -348,6 +349,20 @@ static int end_nodes(struct run *run, struct error *error)
     return exits < 0 ? exits : code;
 }
 
+static void doubt_power_losses(struct run *run)
+{
+    struct report *report = &run->account.report;
+    uint64_t written_ns = UINT64_MAX;
+    for (size_t i = 0; i < run->load.history.count; i++) {
+        const struct history_operation *operation = &run->load.history.operations[i];
+        if (operation->outcome == HISTORY_OK && !history_reads(operation->function) &&
+            operation->return_ns < written_ns)
+            written_ns = operation->return_ns;
+    }
+    report->data_is_elsewhere =
+        cluster_doubt_power_losses(run->cluster, written_ns, &report->power_doubt);
+}
+
 static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->account.experiment;
@@ -380,6 +395,7 @@ static int play(struct run *run, struct error *error)
         code = read_final(run, error);
     if (code == 0) {
         cluster_warn_of_shared_files(run->cluster, &report->warnings);
+        doubt_power_losses(run);
         report->periods = nemesis_periods(run->nemesis);
     }
     if (nemesis_periods(run->nemesis)->stalled_ns)

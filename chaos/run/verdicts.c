@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/driver/driver.h"
 #include "chaos/nemesis/verdict.h"
@@ -88,6 +89,26 @@ static void explain(struct report *report, bool linearizable, const struct check
         blame_client(report, finding);
 }
 
+/* These expectations would notice lost data, so they pass undeservedly if none could be lost. */
+static void doubt_pass(struct report *report, enum experiment_expectation_kind kind,
+                       struct report_result *result)
+{
+    static const bool concerns_data[EXPERIMENT_EXPECTATIONS] = {
+        [EXPECT_LINEARIZABLE] = true, [EXPECT_LOST] = true,     [EXPECT_TRANSACTIONS] = true,
+        [EXPECT_ADDS_UP] = true,      [EXPECT_BALANCES] = true, [EXPECT_SEEN] = true,
+        [EXPECT_ONCE] = true,         [EXPECT_OFFSETS] = true,  [EXPECT_ORDER] = true,
+        [EXPECT_COMMAND] = true};
+    const char *doubt = text_get(&report->power_doubt);
+    if (!*doubt || result->verdict != CHECK_PASS || !concerns_data[kind])
+        return;
+    if (report->data_is_elsewhere) {
+        result->verdict = CHECK_UNKNOWN;
+        snprintf(result->summary, sizeof(result->summary), "%s", doubt);
+    } else if (!strstr(text_get(&report->warnings), doubt)) {
+        text_append(&report->warnings, "%s\n", doubt);
+    }
+}
+
 static void evaluate(struct report *report, size_t index, struct check_timeline timeline,
                      const struct check_settings *settings)
 {
@@ -108,6 +129,7 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     result->verdict = finding.verdict;
     result->explained = finding.explained;
     snprintf(result->summary, sizeof(result->summary), "%s", text_get(&finding.summary));
+    doubt_pass(report, expectation->kind, result);
     for (size_t k = 0; k < finding.evidence_count; k++)
         report_add_evidence(result, finding.evidence[k]);
     if (finding.explanation.length && report->explanation.length == 0)

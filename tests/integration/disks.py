@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import re
 import select
 import shutil
 import signal
@@ -16,7 +17,7 @@ USER = {}  # These arguments of subprocess choose who runs Sever.
 
 EXPERIMENT = '''
 name: disks
-duration: 1500ms
+duration: %(end)dms
 cluster:
   nodes: 1
   network: %(network)s
@@ -30,11 +31,14 @@ cluster:
   ports: {client: 6379}
   ready: {within: 30s}
 workload: {kind: register, clients: 1}
-timeline:
-  - {at: 300ms, power-off: %(off)s, for: 100ms}
-  - {at: 600ms, run: {node: n1, command: [sh, -c, '%(check)s']}}
+timeline: %(timeline)s
 expect: [linearizable, no node crashes]
 '''
+
+
+POWER_LOSS = '''
+  - {at: %(at)dms, power-off: %(off)s, for: 100ms}
+  - {at: %(later)dms, run: {node: n1, command: [sh, -c, '%(check)s']}}'''
 
 
 def run(*words, status=0, otherwise=None):
@@ -43,10 +47,11 @@ def run(*words, status=0, otherwise=None):
     return done.stdout
 
 
-def experiment(out, **changes):
+def experiment(out, at=300, **changes):
     Path('template').write_text('{name}\n')
-    values = {'network': 'lab', 'script': 'true', 'data': '{dir}', 'check': 'true', 'off': 'all'}
-    Path('disks.yaml').write_text(EXPERIMENT % (values | changes))
+    values = {'network': 'lab', 'script': 'true', 'data': '{dir}', 'check': 'true', 'off': 'all',
+              'at': at, 'later': at + 300, 'end': at + 1200} | changes
+    Path('disks.yaml').write_text(EXPERIMENT % ({'timeline': POWER_LOSS % values} | values))
     return 'sever', 'run', 'disks.yaml', '--out', out
 
 
@@ -115,13 +120,37 @@ def unsynced_acknowledgements_are_lost():
     assert 'bytes of log' in output and 'PASS     no acknowledged' not in output, output
 
 
+def run_until(is_expected, out, **changes):
+    """On a busy machine, the power may fail before the first write. It then fails later."""
+    for at in 300, 3000, 15000:
+        output = run(*experiment(f'{out}{at}', at, **changes), otherwise=3)
+        if is_expected(output):
+            return output
+    sys.exit(output)
+
+
 def data_outside_the_disk_does_not_pass():
-    os.mkdir('elsewhere')
-    output = run(*experiment('out', script='echo $$ > pid', data=os.path.abspath('elsewhere')),
-                 status=2)
-    assert 'NO EFFECT' in output and 'elsewhere/log is outside {dir}' in output, output
+    """The node syncs a PID file and reads it at its next start, and it keeps syncing a log."""
+    script = 'cat pid; echo $$ > pid; sync pid; while sleep .1; do date >> notes; sync; done & true'
+    run_until(lambda output: 'verdict: pass' in output and 'read back' not in output, 'inside',
+              script=script)
+    output = run_until(lambda output: re.search('UNKNOWN +linearizable.*no node that lost', output),
+                       'outside', script=script, data=os.path.abspath('elsewhere'))
+    assert 'PASS     no node crashes' in output, output
+    output = run(*experiment('unused', data=os.path.abspath('other')), status=2)
+    assert 'NO EFFECT' in output and 'must keep its data in {dir}' in output, output
     output = run(*experiment('misspelled', off='{node: all, path: lgo}'), status=2)
     assert 'NO EFFECT' in output and 'no file that matches the path' in output, output
+
+
+def only_damage_that_is_read_has_an_effect():
+    timeline = '''
+  - {at: 100ms, kill: n1, for: 100ms}
+  - {at: 100ms, disk: {node: n1, fault: corrupt, path: installed}}
+  - {at: 100ms, disk: {node: n1, fault: truncate, path: template, bytes: 100}}'''
+    output = run(*experiment('out', script='cat template', timeline=timeline), status=2)
+    assert 'of template from offset 0; the damaged file was read' in output, output
+    assert re.search('NO EFFECT.*of installed.*never read', output), output
 
 
 def a_dead_server_is_a_run_error():

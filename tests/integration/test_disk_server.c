@@ -18,7 +18,7 @@
 
 #define OK(call) assert_return_code(call, errno)
 #define FAILS(call, code) assert_int_equal((call) < 0 ? errno : 0, code)
-#define inject(...) ask((struct disk_request){DISK_INJECT, {__VA_ARGS__}})
+#define inject(...) ask((struct disk_request){.command = DISK_INJECT, .fault = {__VA_ARGS__}})
 #define HOUR_NS (3600 * NS_PER_S)
 
 static char program[PATH_MAX], directory[32];
@@ -241,6 +241,24 @@ static void errors_and_damage_reach_the_program(void **state)
     assert_string_equal(get("disk/log"), "\x9e\x9d");
 }
 
+/* A server that forks for each connection opens its shared mappings again and again. */
+static void opening_a_file_keeps_its_cached_pages(void **state)
+{
+    (void)state;
+    put("host/shared", "old", 0);
+    start("ext4");
+    int fd = open("disk/shared", O_RDWR);
+    assert_string_equal(get("disk/shared"), "old");
+    ask((struct disk_request){.command = DISK_MARK, .mark = 1});
+    assert_string_equal(get("disk/shared"), "old");
+    struct disk_response response;
+    OK(send(disk.control, &(struct disk_request){.command = DISK_COUNT},
+            sizeof(struct disk_request), 0));
+    OK(recv(disk.control, &response, sizeof(response), 0));
+    assert_int_equal(response.usage.read_marks, 0);
+    close(fd);
+}
+
 static void ignore(int number)
 {
     (void)number;
@@ -355,6 +373,7 @@ int main(void)
         TEST(data_beyond_the_memory_bound_is_written_back),
         TEST(locks_holes_and_unlinked_files_work),
         TEST(errors_and_damage_reach_the_program),
+        TEST(opening_a_file_keeps_its_cached_pages),
         TEST(a_slow_operation_stalls_no_other),
         TEST(a_sync_of_everything_waits_for_delayed_writes),
         TEST(a_directory_that_is_in_use_is_refused),

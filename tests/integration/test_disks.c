@@ -48,7 +48,7 @@ int main(void)
         CASE(a_run_loses_only_what_is_not_synced), CASE(data_outside_the_disk_does_not_pass),
         CASE(a_dead_server_is_a_run_error),        CASE(severctl_does_every_step),
         CASE(nothing_is_left_whoever_is_killed),   CASE(an_ordinary_user_needs_only_the_device),
-        CASE(unsynced_acknowledgements_are_lost),
+        CASE(unsynced_acknowledgements_are_lost),  CASE(only_damage_that_is_read_has_an_effect),
     };
     return cmocka_run_group_tests_name("disks", tests, sever_set_up, sever_tear_down);
 }

@@ -20,6 +20,7 @@ enum { DEVICE = 0, CONTROL = 1 };
 
 static struct disk *disk;
 static struct fuse_session *session;
+struct disk_usage server_usage;
 static struct delayed {
     struct fuse_buf request;
     uint64_t due_ns;
@@ -35,13 +36,18 @@ static void serve_delayed(uint64_t until_ns)
     }
 }
 
-static bool is_slow(const struct fuse_in_header *header)
+/* Notes the request in server_usage, and returns whether it has to wait. */
+static bool examine(const struct fuse_in_header *header)
 {
     uint32_t code = header->opcode;
     bool syncs_all =
         code == FUSE_IOCTL &&
         ((const struct fuse_ioctl_in *)(const void *)(header + 1))->cmd == DISK_IOCTL_SYNC;
     bool syncs = syncs_all || code == FUSE_FSYNC || code == FUSE_FSYNCDIR;
+    if (syncs)
+        server_usage.synced_ns = wall_now_ns();
+    if (code == FUSE_READ || code == FUSE_READDIR || code == FUSE_READLINK)
+        server_usage.read_marks |= disk->files[header->nodeid]->marks;
     if (syncs_all && queue_count && disk->fault.kind == DISK_SLOW_WRITE)
         return true; /* syncfs has sent the mapped pages, but the kernel did not wait for them. */
     enum disk_fault_kind kind = syncs               ? DISK_SLOW_FSYNC
@@ -62,7 +68,7 @@ static bool serve_kernel(void)
     if (size <= 0)
         return size && (errno == EAGAIN || errno == ENOENT || errno == EINTR);
     struct fuse_buf request = {.mem = &buffer, .size = (size_t)size};
-    if (is_slow(&buffer.header)) {
+    if (examine(&buffer.header)) {
         request.mem = memory_copy(&buffer, request.size, 1);
         ARRAY_APPEND(queue, queue_count,
                      (struct delayed){request, monotonic_now_ns() + disk->fault.delay_ns});
@@ -72,23 +78,29 @@ static bool serve_kernel(void)
     return true;
 }
 
-static void respond(const struct disk_response *response)
+static void respond(struct disk_response *response)
 {
+    response->usage = server_usage;
     send(CONTROL, response, sizeof(*response), MSG_NOSIGNAL);
 }
 
 static void obey(const struct disk_request *request)
 {
     struct disk_response response = {.effect.counters = disk->counters};
-    if (request->command != DISK_COUNT)
+    if (request->command == DISK_INJECT || request->command == DISK_HURRY)
         serve_delayed(UINT64_MAX);
     if (request->command == DISK_INJECT)
         response.code = disk_inject(disk, &request->fault, &response.effect);
+    for (size_t i = 0; request->command == DISK_MARK && i < disk->file_count; i++)
+        if (disk->files[i] && disk->files[i]->modified_ns > request->since_ns)
+            disk->files[i]->marks |= request->mark;
     /* Damage changes a size. Only attributes are invalidated, because the kernel might wait for
      * this very thread while it invalidates pages. It drops them when the file is opened. */
-    for (size_t i = 0; response.effect.file_count && i < disk->file_count; i++)
-        if (disk->files[i] && disk->files[i]->holds)
-            fuse_lowlevel_notify_inval_inode(session, i, -1, 0);
+    if (response.effect.damaged) {
+        disk->files[response.effect.damaged]->marks |= request->mark;
+        disk->files[response.effect.damaged]->is_stale = true;
+        fuse_lowlevel_notify_inval_inode(session, response.effect.damaged, -1, 0);
+    }
     respond(&response);
 }
 

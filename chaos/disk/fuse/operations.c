@@ -1,7 +1,7 @@
 /* Translates the kernel's requests into calls of the model.
  *
- * The kernel does whatever has no handler here. It checks permissions, keeps locks, turns O_DSYNC
- * and msync into fsync requests, and drops a file's cached pages whenever the file is opened. */
+ * The kernel does whatever has no handler here. It checks permissions, keeps locks, and turns
+ * O_DSYNC and msync into fsync requests. */
 #include "chaos/disk/fuse/server.h"
 
 #include <errno.h>
@@ -212,6 +212,17 @@ static void on_rename(fuse_req_t request, fuse_ino_t old_parent, const char *old
     fuse_reply_err(request, -code);
 }
 
+/* Without keep_cache, every open would write back and drop the pages that other processes use. */
+static void on_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
+{
+    struct disk_file *file = file_of(request, number);
+    info->keep_cache = !file->is_stale && disk_of(request)->fault.kind != DISK_SLOW_READ;
+    file->is_stale = false;
+    if (!file->size && (info->flags & O_ACCMODE) != O_WRONLY)
+        server_usage.opened_marks |= file->marks;
+    fuse_reply_open(request, info);
+}
+
 static void on_read(fuse_req_t request, fuse_ino_t number, size_t length, off_t offset,
                     struct fuse_file_info *info)
 {
@@ -331,6 +342,7 @@ const struct fuse_lowlevel_ops server_operations = {.init = on_init,
                                                     .unlink = on_unlink,
                                                     .rmdir = on_unlink,
                                                     .rename = on_rename,
+                                                    .open = on_open,
                                                     .read = on_read,
                                                     .write = on_write,
                                                     .fallocate = on_fallocate,

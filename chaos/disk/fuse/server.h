@@ -11,6 +11,7 @@ enum { SERVER_WRITE_MAX = 256 << 10 };
 
 /* The session's user data must be the disk. */
 extern const struct fuse_lowlevel_ops server_operations;
+extern struct disk_usage server_usage;
 struct stat server_status(const struct disk_file *file);
 int64_t server_nanoseconds(struct timespec moment);
 

@@ -26,6 +26,9 @@ struct fake {
     bool generates;   /* Each tick may add a step. */
     uint64_t exit_ms; /* The first node aborts at this time, unless it is 0. */
     bool aborts_when_signalled;
+    bool is_single;     /* There is one node, which needs 3 s to start. */
+    bool writes_slowly; /* Its disk delays writes or syncs, */
+    uint64_t slow_ms;   /* and it has served for so long since then. */
     uint64_t seed;
     const char *more; /* further sections of the experiment */
     struct cluster_operations operations;
@@ -47,11 +50,20 @@ static uint64_t now(void *context)
     return (START_MS + ((struct fake *)context)->now_ms) * NS_PER_MS;
 }
 
+static bool responds(void *context, size_t node)
+{
+    const struct fake *fake = context;
+    return fake->states[node] == CLUSTER_RUNNING && (!fake->is_single || !fake->signalled_ms[0] ||
+                                                     fake->now_ms > fake->signalled_ms[0] + 3000);
+}
+
 static int wait_until(void *context, uint64_t until_ns, struct error *error)
 {
     struct fake *fake = context;
     (void)error;
     assert_compare(until_ns + (fake->start_ms > 0), >, now(fake));
+    fake->slow_ms +=
+        fake->writes_slowly && responds(fake, 0) ? (until_ns - now(fake)) / NS_PER_MS : 0;
     fake->now_ms = (until_ns + NS_PER_MS - 1) / NS_PER_MS - START_MS;
     fake->now_ms += fake->now_ms == fake->stall_at_ms ? fake->stall_ms : 0;
     return 0;
@@ -107,9 +119,12 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
 static int set_disk(void *context, size_t node, const struct disk_fault *fault,
                     struct text *evidence, struct error *error)
 {
+    struct fake *fake = context;
     (void)error;
-    text_append(begin_call(context), " %s n%zu", disk_fault_name(fault->kind), node + 1);
-    if (disk_fault_lasts(fault->kind) || ((struct fake *)context)->idle)
+    text_append(begin_call(fake), " %s n%zu", disk_fault_name(fault->kind), node + 1);
+    fake->writes_slowly = fault->kind == DISK_SLOW_WRITE || fault->kind == DISK_SLOW_FSYNC;
+    fake->slow_ms = 0;
+    if (disk_fault_lasts(fault->kind) || fake->idle)
         return 0;
     assert_compare(fault->seed, >, 0);
     text_append(evidence, "damage to n%zu", node + 1);
@@ -119,7 +134,14 @@ static int set_disk(void *context, size_t node, const struct disk_fault *fault,
 /* The last node never uses its disk. */
 static uint64_t count_disk(void *context, size_t node)
 {
-    return ((struct fake *)context)->idle ? 0 : NODES - 1 - node;
+    const struct fake *fake = context;
+    return fake->is_single ? fake->slow_ms / 30 : fake->idle ? 0 : NODES - 1 - node;
+}
+
+/* The second node never reads its first damaged file. */
+static bool has_read_damage(void *context, size_t node, size_t damage)
+{
+    return responds(context, node) && (node != 1 || damage > 0);
 }
 
 static bool poll_exit(void *context, struct cluster_exit *exit)
@@ -195,9 +217,9 @@ static int parse(struct fake *fake, const char *timeline)
     text_append(&text,
                 "name: test\nduration: 10s\nexpect: [linearizable]\n"
                 "workload: {kind: register, clients: 3, rate: 10}\n"
-                "cluster: {nodes: 3, command: [raftkv], ports: {client: 6379}, leader: "
+                "cluster: {nodes: %d, command: [raftkv], ports: {client: 6379}, leader: "
                 "'role:leader', ready: {within: 5s}}\ntimeline: [%s]\n%s",
-                timeline, fake->more ? fake->more : "");
+                fake->is_single ? 1 : NODES, timeline, fake->more ? fake->more : "");
     int code = experiment_parse(text.data, text.length, "test", &fake->experiment, &fake->error);
     text_free(&text);
     return code;
@@ -216,6 +238,8 @@ static int play(struct fake *fake, const char *timeline)
                                                        .uses_clock = uses_clock,
                                                        .set_disk = set_disk,
                                                        .count_disk = count_disk,
+                                                       .has_read_damage = has_read_damage,
+                                                       .responds = responds,
                                                        .poll_exit = poll_exit,
                                                        .signal = send_signal,
                                                        .confirm = confirm};
@@ -482,14 +506,21 @@ static void expect_proof(struct fake fake, const char *timeline, enum nemesis_pr
 static void a_disk_fault_has_to_touch_something(void **state)
 {
     (void)state;
-    const char *damage = "{at: 1s, kill: n1}, {at: 1s, disk: {node: all, fault: truncate}}";
+    const char *damage =
+        "{at: 1s, kill: n1, for: 1s}, {at: 1s, disk: {node: all, fault: truncate}}";
     expect_proof((struct fake){0}, "{at: 1s, disk: {node: all, fault: slow-read, delay: 1s}}",
                  NEMESIS_PROVED,
                  "2 operations of n1 were delayed; 1 operation of n2 was delayed; "
                  "0 operations of n3 were delayed");
     expect_proof((struct fake){0}, "{at: 1s, disk: {node: n3, fault: full}, for: 1s}",
                  NEMESIS_UNPROVED, "0 operations of n3 failed");
-    expect_proof((struct fake){0}, damage, NEMESIS_PROVED, "damage to n1");
+    expect_proof((struct fake){0}, damage, NEMESIS_PROVED,
+                 "damage to n1; the damaged file was read");
+    expect_proof((struct fake){0},
+                 "{at: 1s, kill: n2, for: 1s}, {at: 1s, disk: {node: n2, fault: corrupt}},"
+                 "{at: 1s, disk: {node: n2, fault: truncate}}",
+                 NEMESIS_UNPROVED,
+                 "damage to n2; the damaged file was never read: choose another with 'path'");
     expect_proof((struct fake){.idle = true}, damage, NEMESIS_UNPROVED,
                  "n1 has no matching file with any content");
     struct fake fake = {0};
@@ -593,6 +624,23 @@ static void random_disk_faults_are_replayed_exactly(void **state)
     assert_int_equal(missing, 0);
 }
 
+static void a_short_search_slows_the_disk_of_a_single_node(void **state)
+{
+    (void)state;
+    size_t incomplete = 0, count;
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        struct fake fake = {
+            .seed = seed,
+            .is_single = true,
+            .more = "nemesis: {interval: 1s, quiet: 5s, faults: [power-off, slow-disk]}"};
+        assert_int_equal(play(&fake, ""), 0);
+        const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+        incomplete += nemesis_count_kinds(&fake.experiment.nemesis, records, count).missing != 0;
+        forget(&fake);
+    }
+    assert_int_equal(incomplete, 0);
+}
+
 static void the_power_often_fails_in_the_middle_of_a_slow_fsync(void **state)
 {
     (void)state;
@@ -644,6 +692,7 @@ static void a_node_is_restarted_after_a_disk_error_but_not_after_damage(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_short_search_slows_the_disk_of_a_single_node),
         cmocka_unit_test(the_power_often_fails_in_the_middle_of_a_slow_fsync),
         cmocka_unit_test(a_crash_that_comes_just_before_a_kill_is_recorded),
         cmocka_unit_test(every_fault_ends_by_itself),

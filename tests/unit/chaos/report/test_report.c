@@ -135,6 +135,16 @@ static void junit_tells_faults_without_effect_and_obstacles(void **state)
     text_free(&xml);
 }
 
+static void a_restart_without_a_response_is_not_a_fault_without_effect(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fill(&fixture, CHECK_PASS, CHECK_FAIL, NEMESIS_UNPROVED);
+    assert_int_equal(report_count_unproved(&fixture.report), 1);
+    fixture.record.step = &(struct experiment_step){.action = EXPERIMENT_RESTART};
+    assert_int_equal(report_count_unproved(&fixture.report), 0);
+}
+
 static void the_verdict_names_the_step_and_how_to_run_again(void **state)
 {
     (void)state;
@@ -386,6 +396,7 @@ int main(void)
         cmocka_unit_test(a_run_that_was_not_judged_never_passes),
         cmocka_unit_test(junit_has_one_case_per_expectation),
         cmocka_unit_test(junit_tells_faults_without_effect_and_obstacles),
+        cmocka_unit_test(a_restart_without_a_response_is_not_a_fault_without_effect),
         cmocka_unit_test(the_verdict_names_the_step_and_how_to_run_again),
         cmocka_unit_test(a_simulated_run_says_how_to_run_it_for_real),
         cmocka_unit_test(the_journal_is_json_whatever_it_holds),
