@@ -25,7 +25,8 @@ void frame_end(struct bytes *out, size_t header)
     }
 }
 
-void frame_write_hello(struct bytes *out, const char *name, const char *cluster)
+void frame_write_hello(struct bytes *out, const char *name, const char *cluster,
+                       const char *address)
 {
     size_t header = frame_begin(out, FRAME_HELLO);
     bytes_append_number(out, FRAME_VERSION, 1);
@@ -33,6 +34,10 @@ void frame_write_hello(struct bytes *out, const char *name, const char *cluster)
     bytes_append(out, name, strlen(name));
     bytes_append_number(out, strlen(cluster), 2);
     bytes_append(out, cluster, strlen(cluster));
+    if (*address) {
+        bytes_append_number(out, strlen(address), 1);
+        bytes_append(out, address, strlen(address));
+    }
     frame_end(out, header);
 }
 
@@ -88,6 +93,8 @@ static bool read_body(struct frame_reader *reader, struct frame *frame)
         frame->version = (uint8_t)frame_take_number(reader, 1);
         take_text(reader, frame_take_number(reader, 1), frame->name, sizeof(frame->name));
         take_text(reader, frame_take_number(reader, 2), frame->cluster, sizeof(frame->cluster));
+        take_text(reader, reader->left ? frame_take_number(reader, 1) : 0, frame->address,
+                  sizeof(frame->address));
         good = true;
         break;
     case FRAME_ACK:

@@ -2,7 +2,8 @@
  *
  *   frame    body length u32, CRC32C of the body u32, body
  *   body     kind u8, then
- *     HELLO    version u8, name length u8, name, cluster length u16, cluster; it is sent first
+ *     HELLO    version u8, name length u8, name, cluster length u16, cluster; it is sent first.
+ *              A node that was added to a running cluster appends address length u8, address.
  *     MESSAGE  one message, in an encoding that the server defines
  *     ACK      the number of frames received on this connection, u64
  *     PART     the next bytes of a second stream within the connection
@@ -32,12 +33,14 @@ struct frame {
     uint8_t version;              /* HELLO */
     char name[256];               /* HELLO */
     char cluster[FRAME_TEXT_MAX]; /* HELLO */
+    char address[256];            /* HELLO: empty if there is none */
     uint64_t received;            /* ACK */
     const uint8_t *payload;       /* MESSAGE and PART: points into the input */
     size_t length;
 };
 
-void frame_write_hello(struct bytes *out, const char *name, const char *cluster);
+void frame_write_hello(struct bytes *out, const char *name, const char *cluster,
+                       const char *address);
 void frame_write_ack(struct bytes *out, uint64_t received);
 void frame_write_part(struct bytes *out, const void *part, size_t length); /* FRAME_PART_MAX */
 

@@ -121,7 +121,7 @@ static const char *finish_connecting(struct dialer *dialer)
     socket_set_nodelay(dialer->watch.fd);
     log_debug("%s: connected to %s", peers->options->id, peers->nodes[dialer->node].name);
     dialer_count_frame(dialer);
-    frame_write_hello(&dialer->out, peers->options->id, peers->cluster);
+    frame_write_hello(&dialer->out, peers->options->id, peers->cluster, peers->address);
     peers->handler->connected(dialer);
     return NULL;
 }

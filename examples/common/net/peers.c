@@ -41,26 +41,39 @@ static void drop_silent(struct peers *peers)
     struct incoming *oldest = NULL;
     for (struct incoming *each = peers->first; each; each = each->next)
         oldest = each->node == INCOMING_NOBODY ? each : oldest;
-    if (peers->incoming_count == INCOMING_MAX && oldest)
+    if (peers->incoming_count >= INCOMING_MAX && oldest)
         close_incoming(oldest);
+}
+
+static uint8_t find_node(struct peers *peers, const char *name)
+{
+    if (strcmp(name, peers->options->id) == 0)
+        return INCOMING_NOBODY;
+    if (peers->handler->identify)
+        return peers->handler->identify(peers, name);
+    for (uint8_t node = 0; node < peers->node_count; node++)
+        if (strcmp(peers->nodes[node].name, name) == 0)
+            return node;
+    return INCOMING_NOBODY;
 }
 
 /* Checks the first frame. Returns false if the connection must be closed. */
 static bool take_hello(struct incoming *incoming, const struct frame *frame)
 {
     struct peers *peers = incoming->peers;
+    struct node_option *greeting = &incoming->greeting;
     const char *problem = NULL;
-    uint8_t node = 0;
-    while (frame->kind == FRAME_HELLO && node < peers->node_count &&
-           strcmp(peers->nodes[node].name, frame->name) != 0)
-        node++;
+    uint8_t node = INCOMING_NOBODY;
     if (frame->kind != FRAME_HELLO)
         problem = "it did not begin with a handshake";
     else if (frame->version != FRAME_VERSION)
         problem = "it speaks another protocol version";
     else if (strcmp(frame->cluster, peers->cluster) != 0)
         problem = "it belongs to another cluster";
-    else if (node == peers->node_count || strcmp(frame->name, peers->options->id) == 0)
+    else if (nodes_parse_name(frame->name, strlen(frame->name), greeting->name, "", NULL) ||
+             (frame->address[0] && address_parse(frame->address, &greeting->address, NULL)))
+        problem = "its name or address is invalid";
+    else if ((node = find_node(peers, frame->name)) == INCOMING_NOBODY)
         problem = "its name is not in --peers";
     if (problem) {
         log_warn("%s: connection from a node refused: %s", peers->options->id, problem);
@@ -156,6 +169,14 @@ static void accept_peer(struct loop_watch *watch, uint32_t events)
     }
 }
 
+int peers_listen(struct peers *peers, struct error *error)
+{
+    if (peers->listener.watch.loop)
+        return 0;
+    return listener_open(&peers->listener, peers->loop, &peers->options->peer_address, accept_peer,
+                         error);
+}
+
 int peers_open(struct peers *peers, struct error *error)
 {
     bool alone = true;
@@ -165,14 +186,12 @@ int peers_open(struct peers *peers, struct error *error)
             alone = false;
         }
     }
-    return alone ? 0
-                 : listener_open(&peers->listener, peers->loop, &peers->options->peer_address,
-                                 accept_peer, error);
+    return alone ? 0 : peers_listen(peers, error);
 }
 
 void peers_close(struct peers *peers)
 {
-    for (uint8_t i = 0; i < peers->node_count; i++)
+    for (uint8_t i = 0; i < PEERS_MAX; i++)
         dialer_close(&peers->dialers[i], false);
     for (struct incoming *each = peers->first, *next; each; each = next) {
         next = each->next;

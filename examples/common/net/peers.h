@@ -10,6 +10,7 @@
 #include "proxy/base/random.h"
 
 enum {
+    PEERS_MAX = 32,       /* Node numbers are less than this. */
     INCOMING_MAX = 32,    /* This includes connections that have not sent HELLO yet. */
     INCOMING_NOBODY = 255 /* A connection belongs to this node until it has sent HELLO. */
 };
@@ -23,7 +24,8 @@ struct incoming {
     struct bytes in;
     struct bytes parts; /* The handler collects the payloads of PART frames here. */
     uint8_t node;
-    uint64_t received; /* This counts frames. */
+    struct node_option greeting; /* This has the name from HELLO, and the address if it gave one. */
+    uint64_t received;           /* This counts frames. */
 };
 
 /* A connection that this node dials. */
@@ -46,6 +48,8 @@ struct peers_handler {
     void (*refuse)(struct incoming *incoming, const char *problem); /* Reports a damaged frame. */
     void (*connected)(struct dialer *dialer);
     /* The remaining functions are optional. */
+    /* Returns the number of a node that need not be listed, or INCOMING_NOBODY to refuse it. */
+    uint8_t (*identify)(struct peers *peers, const char *name);
     void (*greeted)(struct incoming *incoming);
     void (*acknowledged)(struct dialer *dialer, uint64_t received); /* The count is not set yet. */
     bool (*refill)(struct dialer *dialer); /* Puts one frame into the empty `out`, if it has one. */
@@ -62,20 +66,22 @@ struct peers {
     const struct common_options *options;
     const char *cluster;             /* Both ends of a connection must agree on this text. */
     const struct node_option *nodes; /* An index into this list is a node's number. */
-    uint8_t node_count;              /* The list may include this node. */
+    uint8_t node_count;              /* peers_open dials this many, except for this node. */
+    char address[ADDRESS_TEXT_MAX];  /* HELLO announces this address unless it is empty. */
     uint64_t timeout_ns; /* A handshake may take this long, and an acknowledgement twice as long. */
     struct random_stream random;
 
     struct listener listener;
     struct incoming *first;
     uint32_t incoming_count;
-    struct dialer dialers[NODES_MAX];
+    struct dialer dialers[PEERS_MAX];
     uint64_t sent_bytes, received_bytes;
 };
 
 /* Listens for the other nodes, if there are any, and dials them in the next turn. */
 int peers_open(struct peers *peers, struct error *error);
-void peers_close(struct peers *peers); /* A zeroed structure is accepted. */
+int peers_listen(struct peers *peers, struct error *error); /* It may be called repeatedly. */
+void peers_close(struct peers *peers);                      /* A zeroed structure is accepted. */
 
 /* Counts a frame that the caller adds to `out`. Returns true if no other is unacknowledged. */
 bool dialer_count_frame(struct dialer *dialer);

@@ -7,7 +7,7 @@ static struct loop *stopped_loop;
 static void stop(int number)
 {
     (void)number;
-    *stop_flag = true;
+    *stop_flag = *stop_flag ? 2 : 1;
     loop_wake(stopped_loop);
 }
 
@@ -15,6 +15,7 @@ void signals_catch(volatile sig_atomic_t *flag, struct loop *loop)
 {
     struct sigaction ending = {.sa_handler = stop};
     struct sigaction ignored = {.sa_handler = SIG_IGN};
+    sigfillset(&ending.sa_mask);
     stop_flag = flag;
     stopped_loop = loop;
     sigaction(SIGTERM, &ending, NULL);

@@ -6,7 +6,8 @@
 
 #include "proxy/io/loop.h"
 
-/* SIGTERM and SIGINT set *flag and wake the loop; SIGPIPE is ignored. For one server a process. */
+/* Makes SIGTERM and SIGINT wake the loop and set *flag to 1, or to 2 from the second signal on.
+ * SIGPIPE is ignored. A process can do this for only one server. */
 void signals_catch(volatile sig_atomic_t *flag, struct loop *loop);
 
 #endif

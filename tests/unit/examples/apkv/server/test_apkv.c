@@ -265,7 +265,7 @@ static void nonsense_is_dropped_and_told(void **state)
     char log[96], line[4096] = "";
     assert_string_equal(ask(0, "SET k v"), "+OK");
     kill_node(1);
-    frame_write_hello(&out, "n2", "apkv");
+    frame_write_hello(&out, "n2", "apkv", "");
     write_message(&out, "\7what?", 6);
     write_message(&out, "\2what?", 6);
     int fd = dial(cluster.host[0], 16379);
@@ -276,7 +276,7 @@ static void nonsense_is_dropped_and_told(void **state)
     bytes_append_number(&out, 0, 1);
     expect_closed(cluster.host[0], &out);
     bytes_consume(&out, bytes_length(&out));
-    frame_write_hello(&out, "n9", "apkv");
+    frame_write_hello(&out, "n9", "apkv", "");
     expect_closed(cluster.host[0], &out);
     bytes_free(&out);
     assert_string_equal(ask(0, "GET k"), "v");

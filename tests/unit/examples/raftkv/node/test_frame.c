@@ -98,8 +98,16 @@ static void hello_and_ack_come_back(void **state)
 {
     (void)state;
     struct bytes bytes = {0};
-    frame_write_hello(&bytes, "n1", "n1,n2,n3");
+    frame_write_hello(&bytes, "n1", "n1,n2,n3", "127.0.0.4:16379");
     assert_int_equal(read_whole(&bytes), 1);
+    assert_string_equal(frame.address, "127.0.0.4:16379");
+    bytes_free(&bytes);
+    frame_write_hello(&bytes, "n1", "n1,n2,n3", "");
+    static const char released[] = "\1\1\2n1\10\0n1,n2,n3";
+    assert_int_equal(bytes_length(&bytes), FRAME_HEADER_BYTES + sizeof(released) - 1);
+    assert_memory_equal(bytes_get(&bytes) + FRAME_HEADER_BYTES, released, sizeof(released) - 1);
+    assert_int_equal(read_whole(&bytes), 1);
+    assert_string_equal(frame.address, "");
     assert_int_equal(frame.kind, FRAME_HELLO);
     assert_int_equal(frame.version, FRAME_VERSION);
     assert_string_equal(frame.name, "n1");

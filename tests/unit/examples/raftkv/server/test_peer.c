@@ -85,7 +85,7 @@ static int dial(const struct fixture *fixture)
 static void say_hello(const struct fixture *fixture, int fd, const char *name)
 {
     struct bytes hello = {0};
-    frame_write_hello(&hello, name, fixture->server.node.cluster);
+    frame_write_hello(&hello, name, fixture->server.node.cluster, "");
     assert_int_equal(send(fd, bytes_get(&hello), bytes_length(&hello), MSG_NOSIGNAL),
                      bytes_length(&hello));
     bytes_free(&hello);
