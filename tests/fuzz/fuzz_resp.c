@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "examples/common/resp.h"
-#include "examples/raftkv/node/kv.h"
+#include "examples/raftkv/node/sessions.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -13,8 +13,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct resp_command command;
     struct kv *kv = kv_create();
     struct bytes reply = {0};
-    /* the raw bytes as a logged command: must be refused or applied, nothing else */
-    kv_apply(kv, data, size, &reply);
+    /* The raw bytes also serve as the session table of a snapshot, and as a logged command. */
+    struct sessions sessions = {0};
+    if (!sessions_decode(&sessions, data, size) && sessions.count)
+        abort();
+    sessions_clear(&sessions);
+    static const uint8_t opening[17] = {SESSIONS_OPEN};
+    sessions_apply(&sessions, kv, 0, 1, (struct resp_argument){opening, sizeof(opening)}, &reply);
+    sessions_apply(&sessions, kv, 0, 2, (struct resp_argument){data, size}, &reply);
     for (size_t at = 0; at < size;) {
         size_t used = 0;
         const char *problem = NULL;
@@ -31,12 +37,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             continue;
         struct bytes encoded = {0};
         size_t operation = command.arguments[0].length % (KV_OPERATION_END + 1);
+        if (command.count % 2)
+            sessions_encode_command(&encoded, SESSIONS_ONCE, 1, command.arguments[1].length);
         kv_encode(&encoded, (enum kv_operation)operation, &command.arguments[1], command.count - 1);
-        kv_apply(kv, bytes_get(&encoded), bytes_length(&encoded), &reply);
+        sessions_apply(&sessions, kv, 0, 3 + at,
+                       (struct resp_argument){bytes_get(&encoded), bytes_length(&encoded)}, &reply);
         bytes_free(&encoded);
         bytes_consume(&reply, bytes_length(&reply));
     }
     bytes_free(&reply);
+    sessions_clear(&sessions);
     kv_destroy(kv);
     return 0;
 }

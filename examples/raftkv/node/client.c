@@ -40,7 +40,7 @@ static struct request *dequeue(struct client *client)
     return request;
 }
 
-/* An answer that is ready now, in its place. */
+/* Queues a response that is ready, behind those of the client's earlier commands. */
 static void respond_now(struct client *client, const struct bytes *reply)
 {
     client_note_response(client);
@@ -59,18 +59,17 @@ static void respond_error(struct client *client, const char *text)
     bytes_free(&reply);
 }
 
-/* False: the command has to wait and stays in the buffer. */
+/* Reads and writes of one client are never queued together. */
 static bool may_submit(const struct client *client, enum request_kind kind)
 {
     return !client->first || client->queued_kind == kind;
 }
 
-/* response_size: what the answer will have, of one that is not made when there is room for it. */
-static void submit(struct client *client, enum request_kind kind, enum kv_operation operation,
-                   const struct resp_argument *arguments, size_t count, size_t response_size)
+/* `response_size` is the space to reserve for a response that may be large. */
+static void submit(struct client *client, enum request_kind kind, struct bytes *body,
+                   size_t response_size)
 {
-    struct request *request =
-        request_create(client->node, client, kind, operation, arguments, count);
+    struct request *request = request_create(client->node, client, kind, body);
     if (!request) {
         respond_error(client, "NOTDONE too many requests are waiting, try again");
         return;
@@ -81,9 +80,22 @@ static void submit(struct client *client, enum request_kind kind, enum kv_operat
     enqueue(client, request);
 }
 
-/* False: the command has to wait and stays in the buffer. */
+/* These are the arguments of ONCE. They are 0 for a command outside a session. */
+struct once {
+    uint64_t id, sequence;
+};
+
+static struct bytes begin_body(struct once once)
+{
+    struct bytes body = request_begin_body();
+    if (once.id)
+        sessions_encode_command(&body, SESSIONS_ONCE, once.id, once.sequence);
+    return body;
+}
+
+/* The run_ functions return false if the command has to wait. It then stays in the buffer. */
 static bool run_data_command(struct client *client, const struct data_command *known,
-                             const struct resp_command *command)
+                             const struct resp_command *command, struct once once)
 {
     const char *problem = data_command_check(known, command);
     if (problem) {
@@ -92,13 +104,13 @@ static bool run_data_command(struct client *client, const struct data_command *k
     }
     if (!may_submit(client, known->kind))
         return false;
-    submit(client, known->kind, known->operation, &command->arguments[1],
-           data_command_count(known, command), 0);
+    struct bytes body = begin_body(once);
+    kv_encode(&body, known->operation, &command->arguments[1], data_command_count(known, command));
+    submit(client, known->kind, &body, 0);
     return true;
 }
 
-/* The same, for an EXEC that has something to ask the log. */
-static bool run_transaction(struct client *client)
+static bool run_transaction(struct client *client, struct once once)
 {
     struct transaction *transaction = &client->transaction;
     if (!may_submit(client, REQUEST_WRITE))
@@ -106,23 +118,85 @@ static bool run_transaction(struct client *client)
     const struct resp_argument arguments[] = {
         {bytes_get(&transaction->watches), bytes_length(&transaction->watches)},
         {bytes_get(&transaction->commands), bytes_length(&transaction->commands)}};
-    submit(client, REQUEST_WRITE, KV_EXEC, arguments, 2, transaction_reply_size(transaction));
+    struct bytes body = begin_body(once);
+    kv_encode(&body, KV_EXEC, arguments, 2);
+    /* A retry gets the stored reply, whose size does not depend on the commands queued here. */
+    submit(client, REQUEST_WRITE, &body,
+           once.id ? KV_EXEC_REPLY_MAX : transaction_reply_size(transaction));
     transaction_end(transaction);
     return true;
 }
 
-/* Returns false if the command has to wait. */
+/* Returns 0 unless the argument is a positive integer of at most 19 digits. */
+static uint64_t parse_positive(const struct resp_argument *argument)
+{
+    uint64_t number = 0;
+    for (size_t i = 0; i < argument->length; i++) {
+        if (i == 19 || argument->bytes[i] < '0' || argument->bytes[i] > '9')
+            return 0;
+        number = 10 * number + (uint64_t)(argument->bytes[i] - '0');
+    }
+    return number;
+}
+
+static bool run_session_command(struct client *client, const struct resp_command *command)
+{
+    bool opens = command->count == 2 && resp_is_word(&command->arguments[1], "OPEN");
+    bool closes = command->count == 3 && resp_is_word(&command->arguments[1], "CLOSE");
+    uint64_t id = closes ? parse_positive(&command->arguments[2]) : 0;
+    if (!opens && !id) {
+        respond_error(client, "ERR syntax error: use SESSION OPEN or SESSION CLOSE id");
+        return true;
+    }
+    if (!may_submit(client, REQUEST_WRITE))
+        return false;
+    struct bytes body = request_begin_body();
+    sessions_encode_command(&body, opens ? SESSIONS_OPEN : SESSIONS_CLOSE, id, 0);
+    submit(client, REQUEST_WRITE, &body, 0);
+    return true;
+}
+
+/* Removes "ONCE id sequence" from the front of a command. Returns what is wrong, or NULL. */
+static const char *take_once(struct resp_command *command, bool in_transaction, struct once *once)
+{
+    struct resp_argument *arguments = command->arguments;
+    if (command->count > 3)
+        *once = (struct once){parse_positive(&arguments[1]), parse_positive(&arguments[2])};
+    if (!once->id || !once->sequence)
+        return "ERR syntax error: use ONCE id sequence command, with two positive integers";
+    const struct data_command *known = data_command_find(&arguments[3]);
+    if (!resp_is_word(&arguments[3], "EXEC") && in_transaction)
+        return "ERR ONCE can't be queued: end the transaction with ONCE id sequence EXEC";
+    if (!resp_is_word(&arguments[3], "EXEC") && (!known || known->kind != REQUEST_WRITE))
+        return "ERR ONCE works only with SET, DEL, INCR, INCRBY, CAS, APPEND and EXEC";
+    command->count -= 3;
+    memmove(arguments, arguments + 3, command->count * sizeof(*arguments));
+    return NULL;
+}
+
 static bool run_command(struct session *session, const struct resp_command *command)
 {
     struct bytes reply = {0};
     struct client *client = (struct client *)session;
     struct transaction *transaction = &client->transaction;
     const struct resp_argument *name = &command->arguments[0];
+    struct once once = {0};
+    assert(command == &client->node->command);
+    const char *problem = resp_is_word(name, "ONCE")
+                              ? take_once(&client->node->command, transaction->open, &once)
+                              : NULL;
+    if (problem) {
+        transaction_note_error(transaction);
+        respond_error(client, problem);
+        return true;
+    }
     const struct data_command *known = data_command_find(name);
     if (transaction_is_complete(transaction, command))
-        return run_transaction(client);
+        return run_transaction(client, once);
     if (known && !transaction->open)
-        return run_data_command(client, known, command);
+        return run_data_command(client, known, command, once);
+    if (resp_is_word(name, "SESSION") && !transaction->open)
+        return run_session_command(client, command);
     if (client->first && resp_is_word(name, "WATCH"))
         return false; /* it is to see what the writes before it did */
     if (transaction->open && !transaction_has_command(name))

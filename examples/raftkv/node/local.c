@@ -43,6 +43,7 @@ void node_describe(const struct node *node, struct bytes *text)
     bytes_append_format(text, "\r\n# Stats\r\ntotal_commands_processed:%" PRIu64 "\r\n",
                         node->commands_processed);
     bytes_append_format(text, "\r\n# Keyspace\r\nkeys:%zu\r\n", kv_count(node->kv));
+    bytes_append_format(text, "sessions:%zu\r\n", node->sessions.count);
 }
 
 static void describe(void *node, struct bytes *text)

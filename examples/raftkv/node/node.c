@@ -93,6 +93,7 @@ void node_close(struct node *node)
     raft_actions_free(&node->actions);
     raft_destroy(node->raft);
     kv_destroy(node->kv);
+    sessions_clear(&node->sessions);
     memset(node, 0, sizeof(*node));
 }
 
@@ -195,6 +196,7 @@ static void rebuild_state(struct node *node)
         return;
     }
     kv_clear(node->kv);
+    sessions_clear(&node->sessions);
     node->applied_index = 0;
 }
 

@@ -15,6 +15,7 @@
 #include "examples/raftkv/core/raft.h"
 #include "examples/raftkv/node/kv.h"
 #include "examples/raftkv/node/options.h"
+#include "examples/raftkv/node/sessions.h"
 #include "proxy/base/error.h"
 #include "proxy/base/log.h"
 
@@ -55,7 +56,9 @@ struct node {
     struct raft *raft;
     struct raft_actions actions;
     struct kv *kv;
+    struct sessions sessions;
     uint64_t applied_index;
+    uint64_t skipped_index; /* A snapshot stood in for the entries up to this one. */
     uint64_t origin;
     int process_id;
     uint64_t now_ns; /* of this turn */

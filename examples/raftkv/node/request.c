@@ -15,7 +15,8 @@
  * again. This happens as soon as the leader loses its majority or the follower loses its leader,
  * and at the latest after the request timeout. Two events remove the doubt. If the leader
  * reports that it did not append the write, or there was no connection, the write returns to
- * WAITING. If another entry is committed in its place, the response is NOTDONE.
+ * WAITING. If another entry is committed in its place, the response is NOTDONE. If a snapshot
+ * from the leader covers that place, the node never sees the entry, so the response is UNKNOWN.
  *
  * Reads have no effect, so they are retried after a change of leader, and fail with NOQUORUM
  * when they time out. The reads of one turn share a read index, which is requested under a
@@ -158,14 +159,23 @@ static void end_work(struct node *node)
     }
 }
 
+struct bytes request_begin_body(void)
+{
+    struct bytes body = {0};
+    bytes_reserve(&body, ORIGIN_BYTES);
+    bytes_commit(&body, ORIGIN_BYTES);
+    return body;
+}
+
 struct request *request_create(struct node *node, struct client *client, enum request_kind kind,
-                               enum kv_operation operation, const struct resp_argument *arguments,
-                               size_t count)
+                               struct bytes *body)
 {
     if (node->free_count == 0 && node->slot_count < REQUESTS_MAX)
         add_slots(node);
-    if (node->free_count == 0)
+    if (node->free_count == 0) {
+        bytes_free(body);
         return NULL;
+    }
     struct request *request = memory_allocate_zeroed(1, sizeof(*request));
     request->client = client;
     request->kind = kind;
@@ -176,13 +186,11 @@ struct request *request_create(struct node *node, struct client *client, enum re
         enqueue(node, request);
     else
         set_state(node, request, REQUEST_WAITING);
-    struct bytes body = {0};
-    bytes_append_number(&body, node->origin, 8);
-    bytes_append_number(&body, request->id, 8);
-    kv_encode(&body, operation, arguments, count);
-    request->payload = raft_payload_create(bytes_get(&body), bytes_length(&body));
-    request->size = REQUEST_OVERHEAD + bytes_length(&body);
-    bytes_free(&body);
+    const uint64_t origin[] = {htole64(node->origin), htole64(request->id)};
+    memcpy(body->data, origin, ORIGIN_BYTES);
+    request->payload = raft_payload_create(bytes_get(body), bytes_length(body));
+    request->size = REQUEST_OVERHEAD + bytes_length(body);
+    bytes_free(body);
     return request;
 }
 
@@ -397,7 +405,8 @@ void requests_note_proposal(struct node *node, const struct raft_proposal *propo
         hold_back(node);
         break;
     case RAFT_PROPOSAL_FULL:
-        resp_write_error(&request->reply, "NOTDONE the log is full, and raftkv has no snapshots");
+        resp_write_error(&request->reply, "NOTDONE the leader's log is full until its next "
+                                          "snapshot, which needs all members to be upgraded");
         finish(node, request);
         break;
     }
@@ -465,12 +474,19 @@ void requests_apply(struct node *node, uint64_t index, const struct raft_entry *
     struct bytes *reply = request ? &request->reply : &ignored;
     size_t skip = length >= ORIGIN_BYTES ? ORIGIN_BYTES : length;
     kv_set_index(node->kv, index);
-    kv_apply(node->kv, bytes + skip, length - skip, reply);
+    sessions_apply(&node->sessions, node->kv, node->options->bugs, index,
+                   (struct resp_argument){bytes + skip, length - skip}, reply);
     bytes_free(&ignored);
     if (!request)
         return;
     resp_translate_nulls(reply, 0, request->protocol);
     finish(node, request);
+}
+
+void requests_note_snapshot(struct node *node, uint64_t index)
+{
+    node->applied_index = node->skipped_index = index;
+    node->check_overwritten = true;
 }
 
 /* Leaves the unanswered ones: the rest is between the read and its client. */
@@ -493,7 +509,9 @@ static bool settle_overwritten(struct node *node)
         next = request->next;
         if (request->kind != REQUEST_WRITE || request->state != REQUEST_ASKED)
             continue;
-        if (request->index && request->index <= node->applied_index) {
+        if (request->index && request->index <= node->skipped_index) {
+            respond_unknown(node, request, "this node received a snapshot instead of its entry");
+        } else if (request->index && request->index <= node->applied_index) {
             resp_write_error(&request->reply, "NOTDONE another leader's entry replaced the write");
             finish(node, request);
         } else if (request->index == 0 || request->term < node->status.term) {

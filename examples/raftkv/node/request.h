@@ -44,13 +44,14 @@ struct request {
 };
 
 /* The payload of a log entry: origin u64 (a random number per start of a node), request id u64,
- * then the command of kv.h. */
+ * then a command of kv.h or sessions.h. */
 enum { ORIGIN_BYTES = 16 };
 
-/* NULL when there are too many. The caller encodes the command into body after ORIGIN_BYTES. */
+/* Returns a buffer with room for the origin, to which the caller appends an encoded command. */
+struct bytes request_begin_body(void);
+/* Creates a request and frees its body. Returns NULL if there are too many requests. */
 struct request *request_create(struct node *node, struct client *client, enum request_kind kind,
-                               enum kv_operation operation, const struct resp_argument *arguments,
-                               size_t count);
+                               struct bytes *body);
 /* A request that has its answer already, to keep the order of a client's answers. */
 struct request *request_create_done(struct client *client, const struct bytes *reply);
 /* The client can have the answer now. */
@@ -73,6 +74,8 @@ void requests_note_unsent(struct node *node, const struct raft_message *message)
 void requests_note_transition(struct node *node, const struct raft_transition *transition);
 /* Applies one log entry and answers its request when it is one of ours. */
 void requests_apply(struct node *node, uint64_t index, const struct raft_entry *entry);
+/* Sets the applied index after a snapshot has replaced the state machine. */
+void requests_note_snapshot(struct node *node, uint64_t index);
 /* After applying: reads whose index is reached, writes that were overwritten, those out of time. */
 void requests_settle(struct node *node);
 /* There are requests that the next turn can submit at once. */

@@ -136,16 +136,19 @@ static void follow(struct node *node, uint64_t term)
 static struct request *add_read(struct node *node)
 {
     struct resp_argument key = {(const uint8_t *)"k", 1};
-    return request_create(node, NULL, REQUEST_READ, KV_GET, &key, 1);
+    struct bytes body = request_begin_body();
+    kv_encode(&body, KV_GET, &key, 1);
+    return request_create(node, NULL, REQUEST_READ, &body);
 }
 
 static struct request *add_write(struct node *node, size_t length)
 {
     uint8_t *value = memory_allocate_zeroed(1, length + 1);
     struct resp_argument arguments[] = {{(const uint8_t *)"k", 1}, {value, length}};
-    struct request *request = request_create(node, NULL, REQUEST_WRITE, KV_SET, arguments, 2);
+    struct bytes body = request_begin_body();
+    kv_encode(&body, KV_SET, arguments, 2);
     free(value);
-    return request;
+    return request_create(node, NULL, REQUEST_WRITE, &body);
 }
 
 static const struct raft_message *find_message(const struct node *node, enum raft_message_type type)

@@ -398,6 +398,78 @@ static void a_refused_exec_is_over(void **state)
     expect_bytes(fixture, "-ERR EXEC without MULTI\r\n");
 }
 
+/* ---- sessions -------------------------------------------------------------------------------- */
+
+static void a_session_runs_writes_and_transactions_once(void **state)
+{
+    static const struct line lines[] = {
+        {"SESSION OPEN", ":1\r\n"},
+        {"once 1 1 incr n", ":1\r\n"},
+        {"ONCE 1 1 INCR n", ":1\r\n"},
+        {"ONCE 1 1 DEL n", "-ERR write 1 of this session was a different command: give each new "
+                           "write a higher sequence number\r\n"},
+        {"WATCH n\r\nMULTI\r\nINCR n", "+OK\r\n+OK\r\n+QUEUED\r\n"},
+        {"ONCE 1 2 EXEC", "*1\r\n:2\r\n"},
+        {"MULTI\r\nINCR n", "+OK\r\n+QUEUED\r\n"},
+        {"ONCE 1 2 EXEC", "*1\r\n:2\r\n"},
+        {"GET n\r\nONCE 1 3 INCR n", "$1\r\n2\r\n:3\r\n"},
+        {"SESSION CLOSE 1", ":1\r\n"},
+        {"SESSION CLOSE 1", ":0\r\n"},
+        {"ONCE 1 4 INCR n", "-NOSESSION session 1 has expired or never existed: this attempt had "
+                            "no effect; continue with SESSION OPEN\r\n"},
+        {"GET n", "$1\r\n3\r\n"},
+    };
+    talk(*state, lines, sizeof(lines) / sizeof(lines[0]));
+}
+
+static void invalid_session_commands_are_refused(void **state)
+{
+    static const char numbers[] =
+        "-ERR syntax error: use ONCE id sequence command, with two positive integers\r\n";
+    static const char writes[] =
+        "-ERR ONCE works only with SET, DEL, INCR, INCRBY, CAS, APPEND and EXEC\r\n";
+    static const char usage[] = "-ERR syntax error: use SESSION OPEN or SESSION CLOSE id\r\n";
+    static const struct line lines[] = {
+        {"SESSION", usage},
+        {"SESSION CLOSE x", usage},
+        {"ONCE 1 1", numbers},
+        {"ONCE 1 0 INCR n", numbers},
+        {"ONCE -1 1 INCR n", numbers},
+        {"ONCE 1 18446744073709551617 INCR n", numbers},
+        {"ONCE 1 1 GET n", writes},
+        {"ONCE 1 1 ONCE 1 1 INCR n", writes},
+        {"ONCE 1 1 INCR", "-ERR wrong number of arguments for this command\r\n"},
+        {"ONCE 1 1 EXEC", "-ERR EXEC without MULTI\r\n"},
+        {"MULTI", "+OK\r\n"},
+        {"ONCE 1 1 INCR n",
+         "-ERR ONCE can't be queued: end the transaction with ONCE id sequence EXEC\r\n"},
+        {"ONCE 1 1 EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n"},
+    };
+    talk(*state, lines, sizeof(lines) / sizeof(lines[0]));
+}
+
+/* The node may learn the index of a forwarded write before or after it gets the snapshot. */
+static void a_write_that_a_snapshot_covers_is_unknown(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *node = &fixture->server.node;
+    add_line(fixture, "INCR a\r\nINCR b\r\nINCR c");
+    await_waiting(fixture, 3);
+    ask_all(&fixture->server);
+    struct request *request = node->first_request;
+    for (uint64_t index = 4; index <= 6; index++, request = request->next) {
+        if (index == 5)
+            requests_note_snapshot(node, 5);
+        requests_note_proposal(node, &(struct raft_proposal){.request = request->id,
+                                                             .result = RAFT_PROPOSAL_APPENDED,
+                                                             .index = index});
+    }
+    requests_apply(node, 6, &(struct raft_entry){.type = RAFT_ENTRY_NOOP});
+    expect_line(fixture, "-UNKNOWN the wr");
+    expect_line(fixture, "-UNKNOWN the wr");
+    expect_line(fixture, "-NOTDONE anothe");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -415,6 +487,9 @@ int main(void)
         CLIENT_TEST(watched_keys_have_a_limit),
         CLIENT_TEST(pipelined_transactions_wait_for_room),
         CLIENT_TEST(a_refused_exec_is_over),
+        CLIENT_TEST(a_session_runs_writes_and_transactions_once),
+        CLIENT_TEST(invalid_session_commands_are_refused),
+        CLIENT_TEST(a_write_that_a_snapshot_covers_is_unknown),
     };
     return cmocka_run_group_tests_name("examples/raftkv/transaction", tests, NULL, NULL);
 }
