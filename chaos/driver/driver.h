@@ -22,6 +22,7 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
+struct exchange_session;
 struct programs;
 
 struct driver_place {
@@ -36,6 +37,7 @@ struct driver_place {
     unsigned client;    /* of the workload, from 1; 0: who asks the node itself */
     uint64_t since_ns;  /* read_status ignores what a node reported before this time. */
     const char *prefix; /* of the cluster (experiment.h), borrowed; NULL: none */
+    struct exchange_session *session; /* raftkv sends writes in it, unless it is NULL. Borrowed. */
 };
 
 /* What the server has before each key; "" where all of it is ours, and has to be empty. */

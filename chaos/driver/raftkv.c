@@ -47,6 +47,8 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     int result = 1;
     if (self->place.workload->kind == EXPERIMENT_SET)
         return ask_empty(client, HISTORY_SET_KEY, node, deadline_ns, error);
+    if (self->place.workload->kind == EXPERIMENT_COUNTER)
+        return ask_empty(client, HISTORY_COUNTER_KEY, node, deadline_ns, error);
     for (unsigned k = 0; k < first && result == 1; k++) {
         char key[HISTORY_KEY_MAX];
         snprintf(key, sizeof(key), "k%u", k + 1);

@@ -111,6 +111,7 @@ int resp_client_exchange(struct resp_client *self, enum experiment_system system
 {
     struct exchange exchange;
     exchange_begin(&exchange, system, driver_prefix(&self->place), operation, txns);
+    exchange_use_session(&exchange, self->place.session);
     converse(self, &exchange, deadline_ns);
     exchange_end(&exchange);
     return exchange.code;

@@ -10,7 +10,8 @@
  * "coordinated omission").
  *
  * With `retry`, a client repeats a failed operation until it gets a response, and skips its slots
- * meanwhile. That models clients that do let load pile up. Each attempt is an operation.
+ * meanwhile. That models clients that do let load pile up. Each attempt is an operation,
+ * except that `resend` joins the attempts of a write (chaos/workload/resend.c).
  *
  * An operation that was sent but got no response has an unknown outcome. The connection is dropped,
  * so that the response can't be mistaken for the next one. The client continues as a new process,
@@ -158,6 +159,7 @@ static void open_connection(struct client_thread *self)
         .prefix = setup->prefix,
         .node = self->node,
         .client = self->client.index + 1,
+        .session = workload_session(&self->client, &self->workload->parameters),
     };
     self->connection = self->workload->driver->open(&place);
 }
@@ -188,6 +190,17 @@ static void fail_over(struct client_thread *self)
                                 monotonic_now_ns() + workload->setup.start_within_ns, &error);
 }
 
+static void record(struct client_thread *self, uint32_t *process,
+                   struct history_operation *operation)
+{
+    operation->return_ns =
+        operation->outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation->settled_ns;
+    if (operation->outcome == HISTORY_UNKNOWN)
+        *process = atomic_fetch_add(&self->workload->next_process, 1);
+    history_add(&self->history, operation);
+    count(self->workload, self->node, operation);
+}
+
 static enum attempt_result operate(struct client_thread *self, uint32_t *process,
                                    struct workload_attempt *attempt, uint64_t timeout_ns)
 {
@@ -207,19 +220,18 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
         count(workload, self->node, NULL);
         return ATTEMPT_NOT_SENT;
     }
-    operation.return_ns =
-        operation.outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation.settled_ns;
-    if (operation.outcome == HISTORY_UNKNOWN)
-        *process = atomic_fetch_add(&workload->next_process, 1);
+    if (workload_defer(&self->client, &workload->parameters, &operation, key)) {
+        self->has_failed = true;
+        return ATTEMPT_FAILED;
+    }
     workload_learn(&self->client, &workload->parameters, key, &self->history, &operation);
     if (code == -ECANCELED && operation.outcome == HISTORY_FAIL)
         return ATTEMPT_DONE; /* We gave it up before it did anything. */
-    history_add(&self->history, &operation);
-    count(workload, self->node, &operation);
+    record(self, process, &operation);
     self->has_failed = operation.outcome != HISTORY_OK && operation.outcome != HISTORY_MISMATCH;
     if (self->has_failed)
         return ATTEMPT_FAILED;
-    atomic_store(&self->latency_ns, operation.settled_ns - operation.invoke_ns);
+    atomic_store(&self->latency_ns, attempt->ended_ns - attempt->begun_ns);
     return ATTEMPT_DONE;
 }
 
@@ -260,6 +272,9 @@ static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t s
                         workload_retry_due(&self->client, retry, workload->setup.seed, &attempt)))
             break;
     }
+    struct history_operation deferred;
+    if (workload_take_deferred(&self->client, &deferred))
+        record(self, process, &deferred);
     self->waited_until_ns = unsent_ns ? unsent_ns : monotonic_now_ns();
     if (result != ATTEMPT_NOT_SENT)
         atomic_store(&self->busy_since_ns, 0);

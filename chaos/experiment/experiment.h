@@ -158,6 +158,13 @@ struct experiment_retry {
     bool jitter;    /* any part of the pause will do, by seed */
 };
 
+/* Whether a retry repeats a write whose outcome is unknown, as part of the same operation. */
+enum experiment_resend {
+    EXPERIMENT_RESEND_NEVER,
+    EXPERIMENT_RESEND_PLAIN,
+    EXPERIMENT_RESEND_IN_SESSION
+};
+
 struct experiment_workload {
     enum experiment_workload_kind kind;
     char port[RULESET_NAME_MAX];
@@ -169,6 +176,8 @@ struct experiment_workload {
     unsigned rate_per_s;
     uint64_t timeout_ns;
     struct experiment_retry retry;
+    enum experiment_resend resend;
+    bool adds_one;                        /* The system can only increment a counter by 1. */
     unsigned weights[EXPERIMENT_MIX_MAX]; /* of what its mix names (type.h), in that order */
     enum experiment_client_side side;
     bool fails_over;                 /* After a failure, a client turns to the next node. */

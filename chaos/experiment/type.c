@@ -14,9 +14,12 @@ static const struct system_type raftkv = {
     .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_SET] = true,
+                  [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_KV] = true,
                   TRANSACTIONS},
     .has_terms = true,
+    .has_sessions = true,
+    .adds_one = true,
     .lacks = "remove",
     .leaves_with = 3 /* after --on-minority exit */,
 };
@@ -87,7 +90,7 @@ static const struct system_type client = {
 
 static const struct workload_type workload_register = {
     .name = "register",
-    .keys = {"mix", "keys"},
+    .keys = {"mix", "keys", "resend"},
     .mix = {{"read", 50}, {"write", 30}, {"cas", 20}},
     .main_expectation = "linearizable",
 };
@@ -129,7 +132,7 @@ static const struct workload_type workload_bank = {
 
 static const struct workload_type workload_counter = {
     .name = "counter",
-    .keys = {"mix"},
+    .keys = {"mix", "resend"},
     .mix = {{"add", 50}, {"read", 50}},
     .main_expectation = "counter adds up",
 };
@@ -163,7 +166,7 @@ static const struct workload_type workload_echo = {
 
 static const struct workload_type workload_kv = {
     .name = "kv",
-    .keys = {"mix", "keys", "sentinel"},
+    .keys = {"mix", "keys", "sentinel", "resend"},
     .mix = {{"read", 45}, {"write", 5}, {"append", 50}},
     .main_expectation = "linearizable",
 };

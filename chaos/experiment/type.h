@@ -25,6 +25,8 @@ struct system_type {
     bool unordered_sets;     /* a set is not told in the order of its additions */
     const char *leader_line; /* of an adopted cluster whose file has none; NULL: none */
     const char *lacks;       /* a part of mixes that its clients don't have; NULL: none */
+    bool has_sessions;       /* Its driver can send writes in a client session. */
+    bool adds_one;           /* It can only increment a counter by 1. */
     int leaves_with; /* status, besides 0, with which a server may end for want of a majority */
 };
 

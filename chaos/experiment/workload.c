@@ -144,6 +144,27 @@ static int read_final(const struct reader *reader, const struct document_node *n
     return reader_node_name(reader, node, "final", reader->experiment->workload.final);
 }
 
+static int read_resend(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const modes[] = {"never", "without sessions", "with sessions"};
+    const struct system_type *system = system_type_of(reader->experiment->cluster.system);
+    struct experiment_workload *workload = &reader->experiment->workload;
+    const char *text;
+    unsigned mode = 0;
+    int result = reader_line(reader, node, "resend", 60, &text);
+    if (!result)
+        result = reader_one_of(reader, node, "resend", modes, 3, &mode);
+    workload->resend = (enum experiment_resend)mode;
+    if (!result && mode == EXPERIMENT_RESEND_IN_SESSION && !system->has_sessions)
+        return reader_refuse(reader, node,
+                             "sever has no sessions for the system %s: write 'without sessions'",
+                             system->name);
+    if (!result && mode != EXPERIMENT_RESEND_NEVER && !workload->retry.first_ns)
+        return reader_refuse(reader, node,
+                             "'resend' needs a retry policy: add one, as in 'retry: every 100ms'");
+    return result;
+}
+
 /* Of the workloads that the system has clients for, or of all. */
 static size_t list_workloads(const struct system_type *system, const char **names)
 {
@@ -182,6 +203,7 @@ static int read_kind(const struct reader *reader, const struct document_node *no
         return result;
     struct experiment_workload *workload = &reader->experiment->workload;
     workload->kind = (enum experiment_workload_kind)kind;
+    workload->adds_one = system->adds_one;
     for (size_t i = 0; i < EXPERIMENT_MIX_MAX; i++)
         workload->weights[i] = lacks(system, &workload_type_of(workload->kind)->mix[i])
                                    ? 0
@@ -347,7 +369,7 @@ int reader_read_workload(const struct reader *reader, const struct document_node
 {
     static const char *const keys[] = {"kind",    "clients",  "port",  "keys",     "rate",
                                        "timeout", "mix",      "final", "sentinel", "retry",
-                                       "readers", "failover", "side"};
+                                       "readers", "failover", "side",  "resend"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_workload *workload = &reader->experiment->workload;
     *workload = (struct experiment_workload){.rate_per_s = 100, .timeout_ns = NS_PER_S};
@@ -383,6 +405,9 @@ int reader_read_workload(const struct reader *reader, const struct document_node
     part = result ? NULL : document_get(node, "retry");
     if (part)
         result = reader_read_retry(reader, part, &workload->retry);
+    part = result ? NULL : document_get(node, "resend");
+    if (part)
+        result = read_resend(reader, part);
     part = result ? NULL : document_get(node, "final");
     if (part)
         result = read_final(reader, part);

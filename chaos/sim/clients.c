@@ -68,6 +68,16 @@ static void begin(struct sim_client *client, uint64_t timeout_ns)
                         operation->invoke_ns + timeout_ns);
 }
 
+static void record(struct sim_client *client)
+{
+    struct history_operation *operation = &client->operation;
+    operation->return_ns =
+        operation->outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation->settled_ns;
+    if (operation->outcome == HISTORY_UNKNOWN)
+        client->process = client->world->clients->next_process++;
+    history_add(&client->history, operation);
+}
+
 /* Writes down what came of it, and returns whether it was answered. */
 static bool note(struct sim_client *client)
 {
@@ -75,10 +85,8 @@ static bool note(struct sim_client *client)
     struct history_operation *operation = &client->operation;
     struct exchange *exchange = &client->session->exchange;
     operation->settled_ns = client->attempt.ended_ns = sim_now(world);
-    operation->return_ns =
-        operation->outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation->settled_ns;
-    if (operation->outcome == HISTORY_UNKNOWN)
-        client->process = world->clients->next_process++;
+    if (workload_defer(&client->choice, &world->experiment->workload, operation, client->key))
+        return false;
     if (operation->function == HISTORY_LIST && operation->outcome == HISTORY_OK)
         reads_record(&client->history, operation, exchange->elements, exchange->count);
     free(exchange->elements);
@@ -87,10 +95,10 @@ static bool note(struct sim_client *client)
         return false; /* given up by us before it did anything: tells nothing about the cluster */
     workload_learn(&client->choice, &world->experiment->workload, client->key, &client->history,
                    operation);
-    history_add(&client->history, operation);
+    record(client);
     if (operation->outcome != HISTORY_OK && operation->outcome != HISTORY_MISMATCH)
         return false;
-    client->latency_ns = operation->settled_ns - operation->invoke_ns;
+    client->latency_ns = client->attempt.ended_ns - client->attempt.begun_ns;
     return true;
 }
 
@@ -136,6 +144,8 @@ static void go_on(struct sim_client *client, uint64_t slot)
 
 static void end_slot(struct sim_client *client)
 {
+    if (workload_take_deferred(&client->choice, &client->operation))
+        record(client);
     client->waited_until_ns = sim_now(client->world);
     client->busy_since_ns = 0;
     go_on(client, client->attempt.slot + 1);
@@ -229,6 +239,7 @@ static void create(struct sim_world *world, struct sim_client *client, unsigned 
     client->session->done = index < workload->clients ? on_done : on_watchdog_done;
     client->watchdog = watchdog_begin(workload, world->node_count, index);
     workload_client_init(&client->choice, index, world->setup->seed, workload->keys);
+    client->session->client_session = workload_session(&client->choice, workload);
     if (workload_type_of(workload->kind)->transactions)
         client->choice.txns = client->history.txns =
             memory_allocate_zeroed(1, sizeof(*client->history.txns));

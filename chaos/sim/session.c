@@ -155,6 +155,7 @@ void sim_session_operate(struct sim_session *session, struct history_operation *
     struct sim_world *world = session->world;
     session->over = false;
     exchange_begin(&session->exchange, world->experiment->cluster.system, "", operation, txns);
+    exchange_use_session(&session->exchange, session->client_session);
     sim_timer_set(&session->timer, deadline_ns);
     ask(session);
 }

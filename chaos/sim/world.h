@@ -59,6 +59,7 @@ struct sim_session {
     bool sent;              /* the node may have seen the question */
     struct text answer;
     struct exchange exchange;
+    struct exchange_session *client_session;   /* Its writes use this, unless it is NULL. */
     bool over;                                 /* the operation is judged */
     void (*done)(struct sim_session *session); /* then; may be NULL */
 };

@@ -1,6 +1,7 @@
 /* This pure code, which all workloads share, decides what each client does next and when. */
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/experiment/type.h"
 #include "chaos/workload/choice.h"
@@ -47,6 +48,7 @@ void workload_choose(struct workload_client *client, const struct experiment_wor
     *key_index = 0;
     operation->value = operation->expected = HISTORY_NIL;
     client->before = client->stream;
+    client->session.sequence++;
     /* Watchdogs that write are numbered right after the clients, and never outnumber them. */
     client->stride = 2 * (uint64_t)workload->clients;
     assert(client->index < client->stride || client->only == WORKLOAD_READS);
@@ -64,6 +66,14 @@ void workload_choose_again(struct workload_client *client,
                            const struct experiment_workload *workload,
                            struct history_operation *operation, unsigned *key_index)
 {
+    if (client->is_resending) {
+        operation->function = client->deferred.function;
+        operation->value = client->deferred.value;
+        operation->expected = client->deferred.expected;
+        memcpy(operation->key, client->deferred.key, sizeof(operation->key));
+        *key_index = client->deferred_key;
+        return;
+    }
     client->stream = client->before;
     workload_choose(client, workload, operation, key_index);
 }

@@ -14,7 +14,7 @@ static void choose(struct workload_client *client, const struct experiment_workl
     operation->function = adds ? HISTORY_ADD : HISTORY_READ;
     snprintf(operation->key, sizeof(operation->key), "%s", HISTORY_COUNTER_KEY);
     if (adds)
-        operation->value = (int64_t)delta;
+        operation->value = workload->adds_one ? 1 : (int64_t)delta;
 }
 
 const struct workload_choice workload_choice_counter = {.choose = choose};

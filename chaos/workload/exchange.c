@@ -1,6 +1,7 @@
 /* This file performs single-request operations and dispatches those that need several. */
 #include "chaos/workload/exchange.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,7 +51,24 @@ static bool take_one(struct exchange *exchange, const struct exchange_response *
     interpret_fn *interpret =
         counts(operation) ? driver_interpret_count : known[operation->function].interpret;
     interpret(operation, answer->code, answer->sent, answer->reply, answer->message);
+    if (exchange->session && operation->outcome == HISTORY_UNKNOWN &&
+        strncmp(operation->reason, "NOSESSION ", strlen("NOSESSION ")) == 0) {
+        operation->outcome = HISTORY_FAIL;
+        exchange->session->id = 0;
+    }
     return false;
+}
+
+/* Makes the request from words like those of exchange_ask, and wraps it in ONCE. */
+static void ask_once(struct exchange *exchange, const char *const *words, size_t count)
+{
+    char id[24], sequence[24], key[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
+    text_format_decimal(exchange->session->id, id);
+    text_format_decimal(exchange->session->sequence, sequence);
+    snprintf(key, sizeof(key), "%s%s", exchange->prefix, words[1]);
+    const char *wrapped[] = {"ONCE", id, sequence, words[0], key, words[2], words[count - 1]};
+    text_clear(&exchange->request);
+    resp_append_command(&exchange->request, wrapped, 3 + count);
 }
 
 static void ask_one(struct exchange *exchange)
@@ -68,8 +86,35 @@ static void ask_one(struct exchange *exchange)
     if (counts(operation) && !reads)
         command = "INCRBY";
     const char *words[] = {command, operation->key, swaps ? expected : value, value};
-    exchange_ask(exchange, words, reads ? 2 : swaps ? 4 : 3);
+    (exchange->session ? ask_once : exchange_ask)(exchange, words, reads ? 2 : swaps ? 4 : 3);
     exchange->take = take_one;
+}
+
+/* If no session can be opened, the write has not been sent, so it has certainly failed. */
+static bool take_session(struct exchange *exchange, const struct exchange_response *answer)
+{
+    if (answer->code == 0 && answer->reply->kind == RESP_INTEGER && answer->reply->integer > 0) {
+        exchange->session->id = answer->reply->integer;
+        ask_one(exchange);
+        return true;
+    }
+    driver_interpret_add(exchange->operation, answer->code, false, answer->reply, answer->message);
+    exchange->operation->outcome = HISTORY_FAIL;
+    return false;
+}
+
+void exchange_use_session(struct exchange *exchange, struct exchange_session *session)
+{
+    if (!session || history_reads(exchange->operation->function))
+        return;
+    exchange->session = session;
+    if (session->id) {
+        ask_one(exchange);
+        return;
+    }
+    text_clear(&exchange->request);
+    resp_append_command(&exchange->request, (const char *const[]){"SESSION", "OPEN"}, 2);
+    exchange->take = take_session;
 }
 
 /* ---- all elements of a set ------------------------------------------------------------------- */
@@ -159,7 +204,8 @@ void exchange_begin(struct exchange *exchange, enum experiment_system system, co
         (system == EXPERIMENT_APKV ? exchange_begin_bank : exchange_begin_transaction)(exchange);
     else if (operation->function == HISTORY_LIST)
         ask_elements(exchange, system == EXPERIMENT_RAFTKV);
-    else if (operation->function == HISTORY_ADD && system == EXPERIMENT_RAFTKV)
+    else if (operation->function == HISTORY_ADD && system == EXPERIMENT_RAFTKV &&
+             !counts(operation))
         exchange_begin_addition(exchange);
     else
         ask_one(exchange);

@@ -21,6 +21,12 @@ struct exchange_response {          /* as resp_call has it */
     const char *message;            /* without */
 };
 
+/* A client session of raftkv. It outlives connections, and is valid on every node. */
+struct exchange_session {
+    int64_t id;       /* This is 0 if the next write has to open a session first. */
+    int64_t sequence; /* The caller increases this for each new write. */
+};
+
 struct exchange {
     struct text request; /* to be sent now: a command */
     bool bound;          /* on the connection of the last one only, which has what was begun */
@@ -31,6 +37,7 @@ struct exchange {
     size_t count;
     /* Inside: */
     const char *prefix;
+    struct exchange_session *session;
     struct history_operation *operation;
     struct txn_history *txns, own;
     bool (*take)(struct exchange *exchange, const struct exchange_response *answer);
@@ -45,6 +52,9 @@ struct exchange {
  * server has before each key. All must outlive the talk. */
 void exchange_begin(struct exchange *exchange, enum experiment_system system, const char *prefix,
                     struct history_operation *operation, struct txn_history *txns);
+/* Call this right after exchange_begin to send a single-request write in a session. It does
+ * nothing for a read, or if `session` is NULL. */
+void exchange_use_session(struct exchange *exchange, struct exchange_session *session);
 /* True: there is another question. */
 bool exchange_take(struct exchange *exchange, const struct exchange_response *answer);
 void exchange_end(struct exchange *exchange); /* at any time */

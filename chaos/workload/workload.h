@@ -10,6 +10,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
 #include "chaos/history/txn.h"
+#include "chaos/workload/exchange.h"
 #include "proxy/base/random.h"
 
 enum workload_only { WORKLOAD_MIX, WORKLOAD_READS, WORKLOAD_WRITES };
@@ -24,6 +25,10 @@ struct workload_client {
     uint64_t stride;                     /* the distance between two of its values */
     int64_t *last_seen;                  /* per key; HISTORY_NIL: none, or known to be stale */
     struct txn_history *txns; /* that it has chosen; NULL where its workload has none. Borrowed */
+    struct exchange_session session;
+    bool is_resending;                 /* The next attempt repeats `deferred` (resend.c). */
+    struct history_operation deferred; /* This write is unknown, and not in the history yet. */
+    unsigned deferred_key;
 };
 
 void workload_client_init(struct workload_client *client, unsigned index, uint64_t seed,
@@ -34,8 +39,9 @@ void workload_client_free(struct workload_client *client);
  * run. A cas whose expected value is not known yet is a read instead. */
 void workload_choose(struct workload_client *client, const struct experiment_workload *workload,
                      struct history_operation *operation, unsigned *key_index);
-/* The last choice once more, with values of its own: what became of each attempt can be told. A cas
- * that may have happened is a read now, as its client no longer knows what is there. */
+/* Chooses the operation of a retry. A deferred write is repeated unchanged. Any other choice gets
+ * new values, so that each attempt has its own outcome. A cas that may have happened then becomes a
+ * read, because the client does not know the current value. */
 void workload_choose_again(struct workload_client *client,
                            const struct experiment_workload *workload,
                            struct history_operation *operation, unsigned *key_index);
@@ -63,6 +69,16 @@ struct workload_attempt {
 uint64_t workload_retry_due(const struct workload_client *client,
                             const struct experiment_retry *retry, uint64_t seed,
                             const struct workload_attempt *failed);
+
+/* Returns the session in which the client sends its writes, or NULL if it uses none. */
+struct exchange_session *workload_session(struct workload_client *client,
+                                          const struct experiment_workload *workload);
+/* Takes an attempt that has ended. Returns true if the write is to be sent again, and must not be
+ * recorded yet. Otherwise *attempt becomes the operation to record. */
+bool workload_defer(struct workload_client *client, const struct experiment_workload *workload,
+                    struct history_operation *attempt, unsigned key_index);
+/* When the client stops retrying, this returns true if it still has an unknown write to record. */
+bool workload_take_deferred(struct workload_client *client, struct history_operation *operation);
 
 /* One history of what each client has seen, sorted. histories: by client, each with the
  * transactions that it has chosen, if the workload has any. */

@@ -1,6 +1,6 @@
 /* examples/storm in a few seconds: more clients than a process has descriptors for by default ask
  * again and again, and a database that can do little more than it is usually asked stays down.
- * That backoff lets it come back is shown in virtual time (tests/unit/chaos/driver/test_retry.c),
+ * That backoff lets it come back is shown in virtual time (tests/unit/chaos/workload/test_retry.c),
  * where no busy machine can be in the way. */
 #include "tests/integration/sever.h"
 
@@ -63,11 +63,61 @@ static void backoff_has_room_for_a_slower_database(void **state)
     text_free(&told);
 }
 
+/* The clients of the paused follower send their increments again to the next node. When the
+ * follower resumes, it forwards the first copies. */
+static const char resending[] =
+    "name: resending\n"
+    "duration: 3s\n"
+    "cluster:\n"
+    "  nodes: 3\n"
+    "  command: [raftkv, --id, '{name}', --bind, '{address}', -p, '{port.client}',\n"
+    "            --peer-port, '{port.peer}', --peers, '{peers}', --data, '{dir}']\n"
+    "  ports: {client: 6379, peer: 16379}\n"
+    "  peers: '{name}={address}:{port.peer}'\n"
+    "  leader: 'role:leader'\n"
+    "  ready: {within: 30s}\n"
+    "timeline: [{at: 1s, pause: follower, for: 600ms}]\n"
+    "expect: [counter adds up]\n"
+    "workload:\n"
+    "  kind: counter\n"
+    "  clients: 9\n"
+    "  readers: 3\n"
+    "  mix: {add: 1}\n"
+    "  timeout: 300ms\n"
+    "  failover: true\n"
+    "  retry: every 50ms\n";
+
+static void expect_resending(const char *command, const char *mode, int code)
+{
+    char directory[256], file[256], name[32];
+    struct text told = {0};
+    snprintf(name, sizeof(name), "resend-%s-%d", command, code);
+    write_experiment("resend.yaml", resending, mode);
+    const char *argv[] = {sever,
+                          command,
+                          path_of(file, sizeof(file), "resend.yaml", ""),
+                          "--out",
+                          path_of(directory, sizeof(directory), name, ""),
+                          NULL};
+    expect_code(child_run(argv, NULL, "", &told), code, &told);
+    text_free(&told);
+}
+
+/* Only the simulator runs without sessions, because a duplicate depends on timing. */
+static void a_write_that_is_resent_to_another_node_counts_once_in_a_session(void **state)
+{
+    (void)state;
+    expect_resending("sim", "  resend: without sessions\n", FAIL);
+    expect_resending("sim", "  resend: with sessions\n", PASS);
+    expect_resending("run", "  resend: with sessions\n", PASS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_database_stays_down_while_all_ask_again),
         cmocka_unit_test(backoff_has_room_for_a_slower_database),
+        cmocka_unit_test(a_write_that_is_resent_to_another_node_counts_once_in_a_session),
     };
     return cmocka_run_group_tests_name("storm", tests, sever_set_up_in_memory, sever_tear_down);
 }

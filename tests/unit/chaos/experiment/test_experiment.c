@@ -166,6 +166,8 @@ static const struct refusal bad[] = {
      "to 16s' or 'backoff 1s to 16s with jitter'"},
     {"clients: 6", "clients: 6\n  retry: every 0s",
      "15:10: the retry interval '0s' is out of range: write 1ms to 3600s"},
+    {"clients: 6", "clients: 6\n  resend: with sessions",
+     "15:11: 'resend' needs a retry policy: add one, as in 'retry: every 100ms'"},
     {"clients: 6", "clients: 6\n  retry: backoff 2s to 1s",
      "15:10: the retry interval '1s' is out of range: write 2s to 3600s"},
     {"clients: 6", "clients: 6\n  retry: every second",

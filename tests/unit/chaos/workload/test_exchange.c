@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/workload/exchange.h"
+#include "chaos/workload/workload.h"
 
 struct line {
     const char *request; /* words, each followed by a space */
@@ -228,6 +228,95 @@ static void a_transfer_on_apkv(void **state)
     txn_history_free(&txns);
 }
 
+/* ---- resending ------------------------------------------------------------------------------- */
+
+struct resender {
+    struct experiment_workload workload;
+    struct workload_client client;
+    struct history_operation operation;
+    uint64_t now_ns;
+};
+
+/* The client has seen the value 4, and its first operation is a cas from 4 to 1. */
+static void begin_resender(struct resender *self, enum experiment_resend mode)
+{
+    *self = (struct resender){.workload = {.kind = EXPERIMENT_REGISTER,
+                                           .clients = 1,
+                                           .keys = 1,
+                                           .weights = {[HISTORY_CAS] = 1},
+                                           .resend = mode}};
+    workload_client_init(&self->client, 0, 1, 1);
+    self->client.last_seen[0] = 4;
+}
+
+/* Plays one attempt, and returns whether the write is to be sent again. */
+static bool attempt(struct resender *self, const struct line *lines, size_t count)
+{
+    struct exchange exchange;
+    unsigned key;
+    bool is_first = self->now_ns == 0;
+    self->operation = (struct history_operation){.invoke_ns = ++self->now_ns};
+    (is_first ? workload_choose : workload_choose_again)(&self->client, &self->workload,
+                                                         &self->operation, &key);
+    exchange_begin(&exchange, EXPERIMENT_RAFTKV, "p_", &self->operation, NULL);
+    exchange_use_session(&exchange, workload_session(&self->client, &self->workload));
+    converse(&exchange, lines, count);
+    self->operation.settled_ns = ++self->now_ns;
+    return workload_defer(&self->client, &self->workload, &self->operation, key);
+}
+#define ATTEMPT(self, ...)                                                                         \
+    attempt(self, (const struct line[]){__VA_ARGS__},                                              \
+            sizeof((const struct line[]){__VA_ARGS__}) / sizeof(struct line))
+
+static void a_resent_write_is_one_operation_and_never_fails(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *last_reply;
+        enum history_outcome outcome;
+        bool in_session, is_deferred;
+    } cases[] = {
+        {":1\r\n", HISTORY_OK, true, false},
+        {":0\r\n", HISTORY_MISMATCH, true, false},
+        {"-NOSESSION session 9\r\n", HISTORY_UNKNOWN, true, false},
+        {"-NOTDONE no\r\n", HISTORY_UNKNOWN, true, true},
+        {":1\r\n", HISTORY_OK, false, false},
+        {":0\r\n", HISTORY_UNKNOWN, false, false},
+        {"-NOTDONE no\r\n", HISTORY_UNKNOWN, false, true},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct resender self;
+        const char *request = cases[i].in_session ? "ONCE 9 1 CAS p_k1 4 1 " : "CAS p_k1 4 1 ";
+        begin_resender(&self, cases[i].in_session ? EXPERIMENT_RESEND_IN_SESSION
+                                                  : EXPERIMENT_RESEND_PLAIN);
+        self.client.session.id = 9;
+        assert_true(ATTEMPT(&self, {request, NULL}));
+        assert_true(ATTEMPT(&self, {request, "-NOQUORUM no\r\n"}));
+        assert_int_equal(ATTEMPT(&self, {request, cases[i].last_reply}), cases[i].is_deferred);
+        assert_int_equal(workload_take_deferred(&self.client, &self.operation),
+                         cases[i].is_deferred);
+        assert_int_equal(self.operation.outcome, cases[i].outcome);
+        assert_int_equal(self.operation.invoke_ns, 1);
+        assert_int_equal(self.operation.settled_ns, 6);
+        workload_client_free(&self.client);
+    }
+}
+
+static void a_write_fails_if_it_has_no_session_and_the_next_one_opens_one(void **state)
+{
+    (void)state;
+    struct resender self;
+    begin_resender(&self, EXPERIMENT_RESEND_IN_SESSION);
+    assert_false(ATTEMPT(&self, {"SESSION OPEN ", NULL}));
+    assert_int_equal(self.operation.outcome, HISTORY_FAIL);
+    assert_false(ATTEMPT(&self, {"SESSION OPEN ", ":7\r\n"},
+                         {"ONCE 7 2 CAS p_k1 4 3 ", "-NOSESSION session 7\r\n"}));
+    assert_int_equal(self.operation.outcome, HISTORY_FAIL);
+    assert_false(ATTEMPT(&self, {"SESSION OPEN ", ":8\r\n"}, {"ONCE 8 3 CAS p_k1 4 5 ", ":1\r\n"}));
+    assert_int_equal(self.operation.outcome, HISTORY_OK);
+    workload_client_free(&self.client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +327,8 @@ int main(void)
         cmocka_unit_test(a_transaction_without_its_end_did_not_happen),
         cmocka_unit_test(an_addition_to_a_list_is_tried_until_nobody_is_quicker),
         cmocka_unit_test(a_transfer_on_apkv),
+        cmocka_unit_test(a_resent_write_is_one_operation_and_never_fails),
+        cmocka_unit_test(a_write_fails_if_it_has_no_session_and_the_next_one_opens_one),
     };
     return cmocka_run_group_tests_name("talk", tests, NULL, NULL);
 }
