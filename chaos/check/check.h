@@ -119,7 +119,7 @@ struct check_log_search {
     struct text first; /* the place and the text of the first match */
     struct text gap;   /* It says why some lines could not be searched. */
 };
-/* The machine did not let Sever run during this time. */
+/* The machine did not let Sever or a node run during this time. */
 struct check_stall {
     uint64_t begin_ns, end_ns;
 };

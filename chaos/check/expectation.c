@@ -31,6 +31,6 @@ void check_expectation(const struct experiment_expectation *expectation,
     if (result->verdict != CHECK_FAIL)
         checker_conclude(
             &checker, CHECK_UNKNOWN,
-            "the machine was overloaded and stalled Sever for %.2f s, which may explain this: %s",
+            "the machine was overloaded and stalled the run for %.2f s, which may explain this: %s",
             checker_seconds(owed_stalled_ns(timeline, 0, UINT64_MAX)), first.summary);
 }

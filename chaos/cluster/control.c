@@ -150,6 +150,14 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     return cluster_measure_rule(cluster_of(context), rule, evidence, error);
 }
 
+static uint64_t starved(void *context, size_t node)
+{
+    struct cluster_control *control = context;
+    return control->cluster->adopted
+               ? 0
+               : starvation_measure(control->cluster, node, &control->scheduled[node]);
+}
+
 static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
 {
     struct real_cluster *cluster = cluster_of(context);
@@ -220,6 +228,7 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .responds = responds,
         .poll_exit = poll_exit,
         .check = check,
+        .starved = starved,
         .change_network = change_network,
         .measure = measure,
         .set_clock = set_clock,

@@ -4,6 +4,7 @@
 #define SEVER_CHAOS_CLUSTER_CONTROL_H
 
 #include "chaos/cluster/cluster.h"
+#include "chaos/cluster/starvation.h"
 #include "chaos/nemesis/record.h"
 
 /* This is the context of the interface. Initialize it with zeros. */
@@ -13,6 +14,7 @@ struct cluster_control {
     size_t partition_count, fault_count;           /* of the active rules */
     bool was_faulty;                               /* at some time since cluster_check_hold */
     uint64_t next_hold_ns, next_bypass_ns;
+    struct starvation_times scheduled[EXPERIMENT_NODES_MAX];
 };
 
 struct cluster cluster_control_open(struct cluster_control *control, struct real_cluster *cluster);

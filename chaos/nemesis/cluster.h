@@ -91,6 +91,9 @@ struct cluster_operations {
     /* Fails if the run can't be trusted any more, for example because traffic bypasses the faults.
      * The nemesis calls it about 50 times a second. */
     int (*check)(void *context, struct error *error);
+    /* Returns how long an overloaded machine has kept the node from running since the last call.
+     * The nemesis asks every second. */
+    uint64_t (*starved)(void *context, size_t node);
 
     /* Applies the change completely or not at all. */
     int (*change_network)(void *context, const struct cluster_change *change, struct error *error);

@@ -51,7 +51,7 @@ struct nemesis {
     struct nemesis_exit *exits;
     size_t exit_count;
     struct periods periods;
-    uint64_t next_proof_ns, next_clocks_ns;
+    uint64_t next_proof_ns, next_nodes_ns;
     bool finished; /* The periods are complete. */
 };
 

@@ -17,7 +17,7 @@
 #include "proxy/base/monotonic.h"
 
 #define PROOF_INTERVAL_NS (200 * NS_PER_MS)
-#define CLOCKS_INTERVAL_NS NS_PER_S
+#define NODES_INTERVAL_NS NS_PER_S
 #define EXIT_GRACE_NS NS_PER_S
 #define STALL_NS (250 * NS_PER_MS)
 
@@ -208,6 +208,9 @@ void nemesis_note_stall(struct nemesis *nemesis, uint64_t expected_ns)
 {
     const struct nemesis_events *events = &nemesis->setup.events;
     uint64_t now_ns = nemesis_now(nemesis);
+    size_t count = nemesis->periods.stall_count;
+    if (count > 0 && nemesis->periods.stalls[count - 1].end_ns > expected_ns)
+        expected_ns = nemesis->periods.stalls[count - 1].end_ns;
     if (now_ns < expected_ns + STALL_NS || nemesis->finished)
         return;
     nemesis->periods.stalled_ns += now_ns - expected_ns;
@@ -254,6 +257,17 @@ static void check_clock(struct nemesis *nemesis, size_t node)
     text_free(&evidence);
 }
 
+/* The threads of a node can wait at the same time, so their sum can exceed the interval. */
+static void check_starvation(struct nemesis *nemesis, size_t node)
+{
+    const struct cluster_operations *cluster = nemesis->cluster;
+    uint64_t starved_ns = cluster->starved ? cluster->starved(nemesis->context, node) : 0;
+    if (starved_ns >= NODES_INTERVAL_NS / 2)
+        nemesis_note_stall(nemesis,
+                           nemesis_now(nemesis) -
+                               (starved_ns < NODES_INTERVAL_NS ? starved_ns : NODES_INTERVAL_NS));
+}
+
 static int check_cluster(struct nemesis *nemesis, struct error *error)
 {
     uint64_t asked_ns = nemesis_now(nemesis);
@@ -270,10 +284,12 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error)
     for (size_t i = 0; i < nemesis->state.count; i++)
         note_restarted(nemesis, i);
     nemesis_poll_commands(nemesis, false);
-    if (now_ns >= nemesis->next_clocks_ns) {
-        nemesis->next_clocks_ns = now_ns + CLOCKS_INTERVAL_NS;
-        for (size_t i = 0; i < nemesis->state.count; i++)
+    if (now_ns >= nemesis->next_nodes_ns) {
+        nemesis->next_nodes_ns = now_ns + NODES_INTERVAL_NS;
+        for (size_t i = 0; i < nemesis->state.count; i++) {
             check_clock(nemesis, i);
+            check_starvation(nemesis, i);
+        }
     }
     int code = check_cluster(nemesis, error);
     if (code == 0 && now_ns >= nemesis->next_proof_ns) {

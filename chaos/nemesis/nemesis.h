@@ -14,7 +14,7 @@ struct nemesis_events { /* Each may be NULL. A record is valid only during the c
     void (*on_step)(void *context, const struct nemesis_record *record);
     void (*on_proof)(void *context, const struct nemesis_record *record);
     void (*on_exit)(void *context, const struct nemesis_exit *exit);
-    /* The machine has not let Sever run for stalled_ns, until now. */
+    /* The machine has not let Sever or a node run for stalled_ns, until now. */
     void (*on_stall)(void *context, uint64_t now_ns, uint64_t stalled_ns);
     /* `side` has one entry per node, as in check_sides, and is all zero without a partition. */
     void (*on_tick)(void *context, uint64_t now_ns, const uint8_t *side);

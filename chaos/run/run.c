@@ -92,7 +92,7 @@ static void on_stall(void *context, uint64_t now_ns, uint64_t stalled_ns)
 {
     struct run *run = context;
     event_log_say(&run->account.event_log, now_ns, EVENT_LOG_BAD,
-                  "the machine is overloaded: it did not let Sever run for %.2f s",
+                  "the machine is overloaded: it did not let Sever or a node run for %.2f s",
                   (double)stalled_ns / (double)NS_PER_S);
 }
 
@@ -400,7 +400,7 @@ static int play(struct run *run, struct error *error)
     }
     if (nemesis_periods(run->nemesis)->stalled_ns)
         text_append(&report->warnings,
-                    "the machine was overloaded and stalled Sever for %.2f s in total\n",
+                    "the machine was overloaded and stalled the run for %.2f s in total\n",
                     (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
     report->records = nemesis_records(run->nemesis, &report->record_count);
     report->logs = run->control.logs;

@@ -31,6 +31,7 @@ struct fake {
     uint64_t slow_ms;   /* and it has served for so long since then. */
     uint64_t seed;
     const char *more; /* further sections of the experiment */
+    uint64_t (*starves)(void *context, size_t node);
     struct cluster_operations operations;
     struct experiment experiment;
     struct nemesis *nemesis;
@@ -241,6 +242,7 @@ static int play(struct fake *fake, const char *timeline)
                                                        .has_read_damage = has_read_damage,
                                                        .responds = responds,
                                                        .poll_exit = poll_exit,
+                                                       .starved = fake->starves,
                                                        .signal = send_signal,
                                                        .confirm = confirm};
     for (size_t i = 0; i < NODES; i++)
@@ -414,6 +416,23 @@ static void a_slow_start_of_a_process_is_a_stall(void **state)
     struct fake fake = {.start_ms = 2000};
     assert_int_equal(play(&fake, "{at: 1s, kill: n1, for: 1s}"), 0);
     assert_int_equal(nemesis_periods(fake.nemesis)->stalled_ns, 2000 * NS_PER_MS);
+    forget(&fake);
+}
+
+/* In the third second, the threads of every node wait for five seconds in total. */
+static uint64_t starved(void *context, size_t node)
+{
+    (void)node;
+    return ((struct fake *)context)->now_ms / 1000 == 3 ? 5 * NS_PER_S : 100 * NS_PER_MS;
+}
+
+static void starved_nodes_are_one_stall(void **state)
+{
+    (void)state;
+    struct fake fake = {.starves = starved};
+    assert_int_equal(play(&fake, "{at: 1s, kill: n1, for: 1s}"), 0);
+    assert_int_equal(nemesis_periods(fake.nemesis)->stall_count, 1);
+    assert_int_equal(nemesis_periods(fake.nemesis)->stalled_ns, NS_PER_S);
     forget(&fake);
 }
 
@@ -713,6 +732,7 @@ int main(void)
         cmocka_unit_test(an_end_stays_behind_a_step_that_redefines_its_word),
         cmocka_unit_test(a_stall_is_recorded_with_its_time),
         cmocka_unit_test(a_slow_start_of_a_process_is_a_stall),
+        cmocka_unit_test(starved_nodes_are_one_stall),
         cmocka_unit_test(steps_can_be_added_while_the_timeline_plays),
         cmocka_unit_test(a_fault_without_effect_is_unproved),
         cmocka_unit_test(a_step_that_cannot_be_played_ends_the_run),

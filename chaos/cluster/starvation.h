@@ -1,0 +1,17 @@
+/* Notices when an overloaded machine keeps the nodes from running. */
+#ifndef SEVER_CHAOS_CLUSTER_STARVATION_H
+#define SEVER_CHAOS_CLUSTER_STARVATION_H
+
+#include "chaos/cluster/cluster.h"
+
+/* How long threads have run, and how long they were ready to run but waited for a CPU. */
+struct starvation_times {
+    uint64_t ran_ns, waited_ns;
+};
+
+/* Replaces *times with the node's current totals. Returns how long its threads have waited since
+ * the earlier totals if that was far longer than they ran, and otherwise 0. */
+uint64_t starvation_measure(const struct real_cluster *cluster, size_t node,
+                            struct starvation_times *times);
+
+#endif
