@@ -317,7 +317,7 @@ static void check_leader(struct raft_monitor *monitor)
     for (uint8_t i = 0; i < node->options->common.node_count; i++) {
         if (i == node->options->self)
             continue;
-        if (node->raft->peers[i].match_index > monitor->acknowledged[i])
+        if (node->raft->progress[i].match_index > monitor->acknowledged[i])
             VIOLATE(monitor, "commit quorum", "counts entries that %s has not acknowledged",
                     name_of(monitor, i));
         if (due_ns > monitor->appended_ns[i] + node->options->heartbeat_ns)

@@ -26,6 +26,13 @@ const DEFECTS: Record<string, string | undefined> = {
   'no-pre-vote': 'A server that rejoins forces an election',
   'ack-before-fsync': 'Writes are acknowledged before they are on the disk',
   'torn-tail': 'A restarted server accepts a half-written record',
+  'retry-applied-twice': 'A retried write is applied again',
+  'snapshot-without-sessions': 'A snapshot forgets the client sessions',
+  'snapshot-discards-suffix': 'A snapshot erases the entries that follow it',
+  'old-snapshot': 'An old snapshot replaces newer state',
+  'two-changes-at-once': 'Two membership changes overlap',
+  'config-too-early': 'A new leader changes the membership too early',
+  'learner-counted': 'A learner counts towards the quorum',
 };
 
 function field(id: string): HTMLInputElement {

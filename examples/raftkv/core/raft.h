@@ -8,7 +8,7 @@
  * Algorithm (Extended Version)", 2014 [paper], and to Ongaro's dissertation "Consensus: Bridging
  * Theory and Practice", 2014 [thesis]. Use the core as follows.
  *
- *   1. Call raft_create, raft_load_hard_state, and raft_load_entry for each stored entry.
+ *   1. Call raft_create, and pass what is stored to the functions named raft_load_*.
  *   2. Pass each input to raft_step, with the same struct raft_actions.
  *   3. Call raft_step with RAFT_EVENT_TICK. It runs the timers and creates the AppendEntries
  *      messages for all earlier steps, so that one turn sends one batch.
@@ -16,9 +16,9 @@
  *      must be durable before any later action is performed. Then call raft_actions_clear.
  *   5. Repeat with the next input, or with RAFT_EVENT_TICK at raft_next_due_ns.
  *
- * There are no snapshots, so the whole log stays in memory. When it reaches RAFT_LOG_ENTRIES_MAX
- * or RAFT_LOG_BYTES_MAX, the leader refuses proposals with RAFT_PROPOSAL_FULL. A failed
- * allocation aborts the process, because a node must not continue with incomplete state. */
+ * The log stays in memory until raft_compact discards it. When it reaches RAFT_LOG_ENTRIES_MAX or
+ * RAFT_LOG_BYTES_MAX, the leader refuses proposals with RAFT_PROPOSAL_FULL. A failed allocation
+ * aborts the process, because a node must not continue with incomplete state. */
 #ifndef RAFTKV_CORE_RAFT_H
 #define RAFTKV_CORE_RAFT_H
 
@@ -27,221 +27,337 @@
 #include <stdint.h>
 
 enum {
-    RAFT_NODES_MAX = 9,              /* nodes of a cluster, numbered 0 to count - 1 */
-    RAFT_NONE = 255,                 /* no node: nobody voted for, no leader known */
-    RAFT_PAYLOAD_MAX = 4 << 20,      /* bytes of one entry */
-    RAFT_APPEND_ENTRIES_MAX = 512,   /* entries of one AppendEntries message ... */
-    RAFT_APPEND_BYTES_MAX = 1 << 20, /* ... and bytes: a message stops after passing this */
-    RAFT_WINDOW_ENTRIES = 4096,      /* entries sent to a follower and not acknowledged ... */
-    RAFT_WINDOW_BYTES = 4 << 20,     /* ... and bytes: nothing is sent after passing this */
+    RAFT_NODES_MAX = 9,    /* The members of a cluster at one time, including learners. */
+    RAFT_NUMBERS_MAX = 32, /* Node numbers are less than this. See raft_meet. */
+    RAFT_SOMEBODY = 254,   /* The stored form of a vote for a node that is no founder. */
+    RAFT_NONE = 255,       /* There is no vote, or no known leader. */
+    RAFT_NAME_MAX = 32,
+    RAFT_ADDRESS_MAX = 127,
+    RAFT_PAYLOAD_MAX = 4 << 20,      /* The bytes of one entry. */
+    RAFT_APPEND_ENTRIES_MAX = 512,   /* The entries of one AppendEntries message. */
+    RAFT_APPEND_BYTES_MAX = 1 << 20, /* A message takes no further entry after this many bytes. */
+    RAFT_WINDOW_ENTRIES = 4096,      /* The unacknowledged entries of one follower. */
+    RAFT_WINDOW_BYTES = 4 << 20,     /* No further entry is sent after this many such bytes. */
+    RAFT_CHUNK_BYTES = 256 << 10,    /* The default size of the chunks of a snapshot. */
     RAFT_LOG_ENTRIES_MAX = 1 << 24,
-    RAFT_READS_MAX = 65536, /* ReadIndex requests that wait on a leader */
+    RAFT_READS_MAX = 65536, /* The ReadIndex requests that wait on a leader. */
     RAFT_DRIFT_PPB_MAX = 900000000,
 };
 #define RAFT_LOG_BYTES_MAX (UINT64_C(2) << 30)
 
-/* ------------------------------------------------------------------ defects on request --- */
+/* ------------------------------------------------------------------------- planted bugs --- */
 
-/* Classic mistakes, each switched on by name and placed where people make it. Off by default. */
+/* Each of these classic mistakes can be turned on by name. ../README.md describes them. */
 enum raft_bug {
-    RAFT_BUG_HALF_QUORUM,         /* n/2 is taken for a majority */
-    RAFT_BUG_VOTE_NOT_PERSISTED,  /* the vote isn't durable before it is sent */
-    RAFT_BUG_TERM_NOT_PERSISTED,  /* a restart forgets the current term */
-    RAFT_BUG_VOTE_CLEARED,        /* votedFor cleared without a change of term */
-    RAFT_BUG_VOTE_COUNTED_TWICE,  /* a second reply of the same voter counts again */
-    RAFT_BUG_STALE_REPLY,         /* replies of an older term are accepted */
-    RAFT_BUG_COMMIT_OLD_TERM,     /* an older term's entry commits by counting (figure 8) */
-    RAFT_BUG_NO_UP_TO_DATE_CHECK, /* a candidate with an older log can win */
-    RAFT_BUG_NO_PREV_TERM_CHECK,  /* AppendEntries checks the previous index, not its term */
-    RAFT_BUG_NO_TRUNCATE,         /* a conflicting suffix stays */
-    RAFT_BUG_TRUNCATE_ALWAYS,     /* every AppendEntries truncates, even an old one */
-    RAFT_BUG_COMMIT_BEYOND_MATCH, /* commitIndex = leaderCommit, beyond what was checked */
-    RAFT_BUG_MATCH_OPTIMISTIC,    /* matchIndex = what was sent, not what was acknowledged */
-    RAFT_BUG_NO_STEP_DOWN,        /* a leader ignores a higher term */
-    RAFT_BUG_LOCAL_READS,         /* the leader answers reads without asking */
-    RAFT_BUG_EARLY_READ_INDEX,    /* ReadIndex before an entry of the current term committed */
-    RAFT_BUG_NO_CHECK_QUORUM,     /* an isolated leader goes on being leader */
-    RAFT_BUG_NO_PRE_VOTE,         /* a rejoining node's term knocks out a healthy leader */
-    /* These two are in the node's storage.c, because the core has no disk. */
-    RAFT_BUG_ACK_BEFORE_FSYNC, /* The log is synced on a timer instead of before each response. */
-    RAFT_BUG_TORN_TAIL,        /* Recovery accepts a damaged last batch. */
+    RAFT_BUG_HALF_QUORUM,
+    RAFT_BUG_VOTE_NOT_PERSISTED,
+    RAFT_BUG_TERM_NOT_PERSISTED,
+    RAFT_BUG_VOTE_CLEARED,
+    RAFT_BUG_VOTE_COUNTED_TWICE,
+    RAFT_BUG_STALE_REPLY,
+    RAFT_BUG_COMMIT_OLD_TERM,
+    RAFT_BUG_NO_UP_TO_DATE_CHECK,
+    RAFT_BUG_NO_PREV_TERM_CHECK,
+    RAFT_BUG_NO_TRUNCATE,
+    RAFT_BUG_TRUNCATE_ALWAYS,
+    RAFT_BUG_COMMIT_BEYOND_MATCH,
+    RAFT_BUG_MATCH_OPTIMISTIC,
+    RAFT_BUG_NO_STEP_DOWN,
+    RAFT_BUG_LOCAL_READS,
+    RAFT_BUG_EARLY_READ_INDEX,
+    RAFT_BUG_NO_CHECK_QUORUM,
+    RAFT_BUG_NO_PRE_VOTE,
+    /* These four are in ../node, because the core has neither a disk nor sessions. */
+    RAFT_BUG_ACK_BEFORE_FSYNC,
+    RAFT_BUG_TORN_TAIL,
+    RAFT_BUG_RETRY_APPLIED_TWICE,
+    RAFT_BUG_SNAPSHOT_WITHOUT_SESSIONS,
+
+    RAFT_BUG_SNAPSHOT_DISCARDS_SUFFIX,
+    RAFT_BUG_OLD_SNAPSHOT,
+    RAFT_BUG_TWO_CHANGES_AT_ONCE,
+    RAFT_BUG_CONFIG_TOO_EARLY,
+    RAFT_BUG_LEARNER_COUNTED,
     RAFT_BUG_COUNT
 };
 
-/* The name of a defect ("half-quorum"), NULL when bug is not one: walk from 0 to list them. */
+/* Returns a bug's name, such as "half-quorum", or NULL after the last bug. */
 const char *raft_bug_name(unsigned bug);
-/* The bit of a named defect in raft_config.bugs; 0 for a name that isn't known. */
+/* Returns the bug's bit in raft_config.bugs, or 0 if the name is unknown. */
 uint32_t raft_bug_by_name(const char *name);
 
 /* ------------------------------------------------------------------------------ entries --- */
 
-/* Immutable bytes, shared by log, messages and the simulated network. Not for several threads. */
+/* The log, messages and the simulated network share these bytes. They are not thread-safe. */
 struct raft_payload {
     uint32_t references;
     uint32_t length;
     uint8_t bytes[];
 };
 
-/* A copy of bytes with one reference, the caller's. length at most RAFT_PAYLOAD_MAX. */
+/* Returns a copy of at most RAFT_PAYLOAD_MAX bytes, with one reference that the caller owns. If
+ * `bytes` is NULL, the caller fills the payload in. The other two functions accept NULL. */
 struct raft_payload *raft_payload_create(const void *bytes, size_t length);
-struct raft_payload *raft_payload_hold(struct raft_payload *payload); /* NULL is fine */
-void raft_payload_release(struct raft_payload *payload);              /* NULL is fine */
+struct raft_payload *raft_payload_hold(struct raft_payload *payload);
+void raft_payload_release(struct raft_payload *payload);
 
 enum raft_entry_type {
-    RAFT_ENTRY_NOOP,   /* what a new leader appends first (paper 8); no payload */
-    RAFT_ENTRY_COMMAND /* the state machine's */
+    RAFT_ENTRY_NOOP,      /* A new leader appends this first (paper 8). It has no payload. */
+    RAFT_ENTRY_COMMAND,   /* The payload is for the state machine. */
+    RAFT_ENTRY_MEMBERSHIP /* The payload is for the core. The state machine skips the entry. */
 };
 
 struct raft_entry {
     uint64_t term;
     enum raft_entry_type type;
-    struct raft_payload *payload; /* NULL for a no-op */
+    struct raft_payload *payload;
+};
+
+/* ------------------------------------------------------------- membership and snapshots --- */
+
+struct raft_member {
+    char name[RAFT_NAME_MAX + 1];
+    char address[RAFT_ADDRESS_MAX + 1]; /* It is empty for a founder, which every node knows. */
+    bool voter;                         /* A member that is no voter is a learner. */
+    uint8_t node;                       /* This is the local number, which is never encoded. */
+    uint64_t incarnation;               /* It is valid for a voter. See raft_config. */
+};
+
+/* The thesis calls this a configuration. */
+struct raft_membership {
+    uint64_t index; /* The index of its entry, or 0 for the founders before the first entry. */
+    uint8_t count;
+    struct raft_member members[RAFT_NODES_MAX]; /* They are sorted by name. */
+};
+
+enum raft_change_kind { RAFT_ADD, RAFT_REMOVE, RAFT_TRANSFER };
+
+/* This is an administrator's request. Repeat it for as long as the result says so. */
+struct raft_change {
+    enum raft_change_kind kind;
+    char name[RAFT_NAME_MAX + 1];       /* For a transfer, an empty name lets the leader choose. */
+    char address[RAFT_ADDRESS_MAX + 1]; /* Only RAFT_ADD has one. */
+};
+
+/* The core never sees a snapshot's bytes. */
+struct raft_snapshot {
+    uint64_t index, term;            /* These describe the last entry that it covers. */
+    uint64_t size;                   /* It has at least one byte. */
+    struct raft_payload *membership; /* This comes from raft_encode_membership_at(index). */
 };
 
 /* ----------------------------------------------------------------------------- messages --- */
 
 enum raft_message_type {
-    RAFT_MESSAGE_PRE_VOTE,       /* thesis 9.6: would you vote for me in `term`? */
-    RAFT_MESSAGE_PRE_VOTE_REPLY, /* granted: term is the asked one; else the voter's own */
-    RAFT_MESSAGE_VOTE,           /* paper 5.2, 5.4.1 */
+    RAFT_MESSAGE_PRE_VOTE,       /* It asks for a vote in the next term (thesis 9.6). */
+    RAFT_MESSAGE_PRE_VOTE_REPLY, /* It has the requested term if granted, or else the voter's. */
+    RAFT_MESSAGE_VOTE,           /* This is RequestVote (paper 5.2 and 5.4.1). */
     RAFT_MESSAGE_VOTE_REPLY,
-    RAFT_MESSAGE_APPEND, /* paper 5.3; without entries it is the heartbeat */
+    RAFT_MESSAGE_APPEND, /* This is AppendEntries, or without entries a heartbeat (paper 5.3). */
     RAFT_MESSAGE_APPEND_REPLY,
-    RAFT_MESSAGE_READ_INDEX, /* thesis 6.4: a follower asks for a read index */
+    RAFT_MESSAGE_READ_INDEX, /* A follower requests a read index (thesis 6.4). */
     RAFT_MESSAGE_READ_INDEX_REPLY,
-    RAFT_MESSAGE_PROPOSE, /* a follower hands a proposal to the leader: entries[0] */
+    RAFT_MESSAGE_PROPOSE, /* A follower forwards the proposal in entries[0]. */
     RAFT_MESSAGE_PROPOSE_REPLY,
+    /* The remaining types go only to nodes that are upgraded. See raft_config. */
+    RAFT_MESSAGE_SNAPSHOT, /* This is InstallSnapshot. The chunk, if any, is in entries[0]. */
+    RAFT_MESSAGE_SNAPSHOT_REPLY,
+    RAFT_MESSAGE_CHANGE, /* A follower forwards the raft_change in entries[0]. */
+    RAFT_MESSAGE_CHANGE_REPLY,
+    RAFT_MESSAGE_TIMEOUT_NOW, /* The leader tells its successor to campaign (thesis 3.10). */
     RAFT_MESSAGE_TYPE_COUNT
 };
 
-/* One flat shape for all; what a type doesn't name is 0. */
+/* All messages have this shape, and the fields that a type does not use are 0. */
 struct raft_message {
     enum raft_message_type type;
     uint8_t from;
     uint8_t to;
-    bool success;  /* replies: granted, appended, index valid, proposed */
-    bool in_order; /* better not before what was sent earlier; not for the receiver */
-    uint64_t term; /* the sender's current term (pre-vote: the term it would have) */
-    /* (PRE_)VOTE: last log index. APPEND: index before the entries. APPEND_REPLY: the last index
-     * known to match, or the refused previous index. READ_INDEX_REPLY: the read index.
-     * PROPOSE_REPLY: where it was appended. */
+    union {
+        bool success;  /* In a reply, the request was granted. */
+        bool transfer; /* In VOTE, the leader has asked for this election. */
+    };
+    bool in_order;        /* It should not overtake earlier messages. This is not transmitted. */
+    uint64_t term;        /* This is the sender's term, or in a pre-vote the next one. */
+    uint64_t incarnation; /* This is the sender's. */
+    /* (PRE_)VOTE: the last index of the log. APPEND: the index before the entries. APPEND_REPLY:
+     * the last index that matches, or the rejected one. READ_INDEX_REPLY: the read index.
+     * PROPOSE_REPLY: the new entry's index. SNAPSHOT and its reply: the snapshot's index. CHANGE:
+     * the index of the sender's membership. */
     uint64_t index;
-    uint64_t log_term; /* (PRE_)VOTE: last log term. APPEND: term at index. PROPOSE_REPLY: term */
-    uint64_t commit;   /* APPEND: the leader's commit index */
-    uint64_t conflict; /* refused APPEND: first index that may differ (paper 5.3, end) */
-    uint64_t round;    /* APPEND and its reply: number of the heartbeat round (thesis 6.4) */
-    /* READ_INDEX, PROPOSE and replies: the asker's name for it. With lease reads, by the leader's
-     * wall clock, APPEND: when it was made; its reply: when the lease ends. */
+    uint64_t log_term; /* This is the term of the entry at `index`. */
+    union {
+        uint64_t commit;   /* APPEND: the leader's commit index. */
+        uint64_t size;     /* SNAPSHOT: the bytes of the whole snapshot. */
+        uint64_t upgraded; /* The replies to both: 1 if the follower is upgraded. */
+    };
+    union {
+        uint64_t conflict; /* A rejecting APPEND_REPLY: the first index that may differ. */
+        uint64_t offset;   /* SNAPSHOT: where the chunk begins. Its reply: the next byte needed. */
+        uint64_t code;     /* CHANGE: the raft_change_kind. Its reply: the raft_change_result. */
+    };
+    uint64_t round; /* APPEND, SNAPSHOT and their replies: the heartbeat round (thesis 6.4). */
+    /* READ_INDEX, PROPOSE, CHANGE and their replies: the requester's ID. With lease reads, APPEND
+     * and SNAPSHOT carry the leader's wall clock here, and their replies the end of the lease. */
     uint64_t request;
-    struct raft_entry *entries; /* owned by the message, payloads held */
+    struct raft_entry *entries; /* The message owns the array and holds the payloads. */
     uint32_t entry_count;
 };
 
-/* Frees the entries and releases their payloads; *message is zeroed. */
+/* Frees the entries, releases their payloads, and zeroes the message. */
 void raft_message_release(struct raft_message *message);
 
 /* ------------------------------------------------------------------------------- events --- */
 
+/* An event only borrows what it points to. */
 enum raft_event_type {
-    RAFT_EVENT_TICK,    /* timers, and the end of a batch of steps */
-    RAFT_EVENT_RECEIVE, /* message: borrowed. Unknown senders and other nodes' mail are ignored */
-    RAFT_EVENT_PROPOSE, /* payload (borrowed, held if needed), request: comes back in proposals */
-    /* request: comes back in reads. A name for this ask: an answer to it must not be mistaken for
-     * that to another, so asking in the same term for a later read takes a new one. An ask that may
-     * be lost is repeated under its name. */
+    RAFT_EVENT_TICK,    /* It runs the timers and ends a batch of steps. */
+    RAFT_EVENT_RECEIVE, /* `message` has arrived. */
+    RAFT_EVENT_PROPOSE, /* It proposes `payload`. The ID in `request` returns in `proposals`. */
+    /* It requests a read index. The ID in `request` returns in `reads`. Repeat a request that may
+     * be lost under the same ID, but use a new ID for a later read. */
     RAFT_EVENT_READ,
-    /* node: a part of a large message came from it, or was acknowledged by it. Over a slow link the
-     * whole takes longer than an election timeout, and heartbeats queue behind it in some router.
-     */
-    RAFT_EVENT_ALIVE
+    /* A part of a large message came from `node`, or was acknowledged by it. On a slow link, the
+     * whole message can take longer than an election timeout, and heartbeats queue behind it. */
+    RAFT_EVENT_ALIVE,
+    RAFT_EVENT_CHANGE, /* It requests `change`. The ID in `request` returns in `changes`. */
+    /* All chunks of a snapshot are synced and verified, and `snapshot` describes it. It is NULL if
+     * they were damaged or lost. If the step does not set `install`, discard them. */
+    RAFT_EVENT_SNAPSHOT_RECEIVED,
 };
 
 struct raft_event {
     enum raft_event_type type;
-    const struct raft_message *message;
-    struct raft_payload *payload;
-    uint64_t request;
     uint8_t node;
-    uint64_t wall_ns; /* with lease reads, of every event: the wall clock, read after it came */
+    union {
+        const struct raft_message *message;
+        struct raft_payload *payload;
+        const struct raft_change *change;
+        const struct raft_snapshot *snapshot;
+    };
+    uint64_t request;
+    uint64_t wall_ns; /* With lease reads, this is the wall clock, read after the event came. */
 };
 
 /* ------------------------------------------------------------------------------ actions --- */
 
 enum raft_proposal_result {
-    RAFT_PROPOSAL_APPENDED,  /* in the leader's log at (index, term): not yet committed */
-    RAFT_PROPOSAL_FORWARDED, /* a PROPOSE message to the leader is among the messages */
-    RAFT_PROPOSAL_NO_LEADER, /* was not proposed: no leader known, or the asked one isn't */
-    RAFT_PROPOSAL_FULL       /* was not proposed: the log is at its bound */
+    RAFT_PROPOSAL_APPENDED,  /* It is in the leader's log, but not yet committed. */
+    RAFT_PROPOSAL_FORWARDED, /* A PROPOSE message to the leader is among the messages. */
+    RAFT_PROPOSAL_NO_LEADER, /* It was not proposed, because no leader accepts proposals now. */
+    RAFT_PROPOSAL_FULL       /* It was not proposed, because the log is full. */
 };
 
 struct raft_proposal {
     uint64_t request;
     enum raft_proposal_result result;
-    uint64_t index; /* APPENDED only; the proposal is dead when another term commits there */
-    uint64_t term;
+    uint64_t index, term; /* An appended proposal has failed if another term commits there. */
 };
 
 struct raft_read {
     uint64_t request;
-    bool granted;   /* false: no leader, or it lost its place: ask again if you like */
-    uint64_t index; /* granted: answer once the state machine has applied this index */
+    bool granted;   /* If it is false, there was no leader, and the read can be requested again. */
+    uint64_t index; /* Serve the read once the state machine has applied this index. */
+};
+
+enum raft_change_result {
+    RAFT_CHANGE_DONE, /* The committed membership is as requested, or the named node leads. */
+    /* After these four, the request can be repeated. */
+    RAFT_CHANGE_PENDING,      /* It has begun, and may complete without being repeated. */
+    RAFT_CHANGE_FORWARDED,    /* It was sent to the leader, whose result may follow. */
+    RAFT_CHANGE_BUSY,         /* There is no leader, or it must finish something else first. */
+    RAFT_CHANGE_NOT_UPGRADED, /* There is no membership entry yet. */
+    /* These are refusals. */
+    RAFT_CHANGE_FULL,          /* The cluster has RAFT_NODES_MAX members. */
+    RAFT_CHANGE_LAST_VOTER,    /* The last voter cannot be removed. */
+    RAFT_CHANGE_OTHER_ADDRESS, /* The name belongs to a voter with another address. */
+    RAFT_CHANGE_NO_SUCCESSOR,  /* No such voter is upgraded and responds to the leader. */
+    RAFT_CHANGE_RESULT_COUNT
+};
+
+struct raft_change_answer {
+    uint64_t request;
+    enum raft_change_result result;
+};
+
+/* Chunks come in order and without gaps. Offset 0 begins a new snapshot and abandons any other,
+ * even one that is being verified. The chunk that ends at `size` is the last. */
+struct raft_chunk {
+    uint64_t offset, size;
+    struct raft_payload *payload;
 };
 
 enum raft_role { RAFT_FOLLOWER, RAFT_PRE_CANDIDATE, RAFT_CANDIDATE, RAFT_LEADER };
 
 enum raft_cause {
-    RAFT_CAUSE_TIMEOUT,      /* no leader heard for an election timeout */
-    RAFT_CAUSE_WON,          /* a quorum granted */
-    RAFT_CAUSE_HIGHER_TERM,  /* a message carried a newer term */
-    RAFT_CAUSE_NO_QUORUM,    /* check-quorum (thesis 6.2): leader without a majority */
-    RAFT_CAUSE_LEADER_FOUND, /* an AppendEntries of the current term came */
+    RAFT_CAUSE_TIMEOUT,      /* The node has heard no leader for an election timeout. */
+    RAFT_CAUSE_WON,          /* A quorum has granted its votes. */
+    RAFT_CAUSE_HIGHER_TERM,  /* A message had a newer term. */
+    RAFT_CAUSE_NO_QUORUM,    /* The leader has lost contact with its quorum (thesis 6.2). */
+    RAFT_CAUSE_LEADER_FOUND, /* A message came from the leader of the current term. */
+    RAFT_CAUSE_TRANSFER,     /* The leader has told this node to campaign. */
+    RAFT_CAUSE_REMOVED,      /* The leader has committed its own removal. */
 };
 
 struct raft_transition {
     enum raft_role from, to;
     enum raft_cause cause;
-    uint64_t term;  /* after the transition */
-    uint8_t leader; /* after the transition, or RAFT_NONE */
+    uint64_t term; /* The term and the leader are those after the transition. */
+    uint8_t leader;
 };
 
-/* What has to be done, in this order. Zero-initialise; raft_step adds; raft_actions_clear empties.
- */
+/* The caller does these things in this order. It begins with a zeroed struct, to which raft_step
+ * adds. */
 struct raft_actions {
-    /* 1. Make durable: the hard state, and the log from entries_first to its end, replacing
-     * whatever was stored from there on. Nothing below may happen before this is on disk. */
+    /* 1. Make the hard state durable, and the log from entries_first to its end, which replaces
+     * whatever was stored from there on. Only the messages that raft_may_send_early allows may be
+     * sent before this is complete.
+     *
+     * With `install`, the received snapshot replaces the current one and the state machine, and
+     * entries_first may lie within it. If a crash interrupts this, the entries that were to be
+     * dropped must not be loaded after the new snapshot. */
     bool hard_state;
-    uint64_t term; /* valid with hard_state */
+    uint64_t term;
     uint8_t vote;
-    uint64_t entries_first; /* 0: no entry changed. Read them with raft_get_entry */
+    uint64_t entries_first; /* It is 0 if no entry has changed. Use raft_get_entry. */
+    bool install;
 
-    /* 2. Send. Losing, delaying, repeating and reordering messages is allowed. But entries that
-     * arrive in_order are not sent twice, and what isn't in_order is small, and best not kept
-     * waiting behind large entries: heartbeats, votes, answers. */
+    /* 2. Send the messages. They may be lost, delayed, duplicated or reordered. Those that are not
+     * `in_order` are small, and should not wait behind large entries. Before sending a SNAPSHOT
+     * that has an entry, fill its payload from `offset` of the snapshot with that `index`. */
     struct raft_message *messages;
     size_t message_count, message_capacity;
 
-    /* 3. Answers to proposals (not their outcome: that is known when the index is applied). */
+    /* 3. Note the results of proposals. Their outcome is known when their index is applied. */
     struct raft_proposal *proposals;
     size_t proposal_count, proposal_capacity;
 
-    /* 4. Only if not 0: entries from this index on were committed here and have been replaced. A
-     * correct cluster never does this: stop, or rebuild the state machine from the log. */
+    /* 4. If this is not 0, committed entries from this index on have been replaced. A correct
+     * cluster never does that. Stop, or rebuild the state machine. */
     uint64_t overwritten_first;
 
     /* 5. Apply every entry up to raft_commit_index that has not been applied. */
 
-    /* 6. Read answers. */
+    /* 6. Respond to reads and to changes. */
     struct raft_read *reads;
     size_t read_count, read_capacity;
+    struct raft_change_answer *changes;
+    size_t change_count, change_capacity;
 
-    /* 7. For the log file and for people. */
+    /* 7. Write the chunks of the leader's snapshot to a temporary file. They need no sync. */
+    struct raft_chunk *chunks;
+    size_t chunk_count, chunk_capacity;
+
+    /* 8. Log the changes of role. */
     struct raft_transition *transitions;
     size_t transition_count, transition_capacity;
 };
 
-/* Releases messages and empties the lists, keeping their memory. */
+/* Returns whether a message may be sent while the leader writes to its disk (thesis 10.2.1). */
+bool raft_may_send_early(const struct raft_actions *actions, const struct raft_message *message);
+/* Releases the messages and chunks and empties the lists, but keeps their memory. */
 void raft_actions_clear(struct raft_actions *actions);
-/* The same and frees the memory. */
+/* Clears the actions and frees their memory. */
 void raft_actions_free(struct raft_actions *actions);
 
 /* -------------------------------------------------------------------------------- state --- */
@@ -249,63 +365,112 @@ void raft_actions_free(struct raft_actions *actions);
 struct raft;
 
 struct raft_config {
-    uint8_t self;       /* this node's number */
-    uint8_t node_count; /* 1 to RAFT_NODES_MAX */
-    uint64_t seed;      /* of the randomized election timeouts (paper 5.2) */
-    /* A follower waits 1 to 2 times this for its leader; a leader that has not heard from a
-     * quorum for this long steps down; a voter that has heard a leader within it refuses
+    /* The founders are the voters until the log has a membership entry. They have the numbers 0 to
+     * node_count - 1. If this node is no founder, `self` equals node_count. */
+    uint8_t self;
+    uint8_t node_count; /* It is between 1 and RAFT_NODES_MAX. */
+    /* These are the sorted names of the founders, and then this node's if it is none of them. */
+    const char *names[RAFT_NODES_MAX + 1];
+    /* The node reports that it supports snapshots, membership changes and transfers. When all
+     * founders have done so, the leader appends the first membership entry. This needs `names`. */
+    bool upgraded;
+    uint64_t seed; /* It determines the randomized election timeouts (paper 5.2). */
+    /* A follower waits 1 to 2 times this long for its leader. A leader that has not heard from a
+     * quorum for this long steps down. A node that has heard a leader within this time refuses
      * pre-votes (thesis 4.2.3). */
     uint64_t election_timeout_ns;
-    uint64_t heartbeat_ns; /* at most half of the election timeout */
-    uint32_t bugs;         /* bits 1u << RAFT_BUG_... */
-    /* Thesis 6.4.1 (raft_lease.c). Reads are linearizable while no node's wall clock is faster or
-     * slower than true time by more than drift_ppb. */
+    uint64_t heartbeat_ns; /* It is at most half of the election timeout. */
+    uint32_t chunk_bytes;  /* It is at most RAFT_PAYLOAD_MAX. 0 stands for RAFT_CHUNK_BYTES. */
+    uint32_t bugs;         /* It has the bits 1u << RAFT_BUG_... */
+    /* With lease reads (thesis 6.4.1), reads are linearizable as long as no node's wall clock is
+     * faster or slower than true time by more than drift_ppb. */
     bool lease_reads;
-    uint32_t drift_ppb; /* at most RAFT_DRIFT_PPB_MAX */
+    uint32_t drift_ppb; /* It is at most RAFT_DRIFT_PPB_MAX. */
 };
 
-/* 0, or -EINVAL when the configuration makes no sense. The node starts as a follower of term 0
- * with an empty log, waiting for a leader from now_ns on. */
+/* Returns 0, or -EINVAL if the configuration is invalid. The node starts as a follower in term 0
+ * with an empty log. raft_destroy accepts NULL. */
 int raft_create(struct raft **raft, const struct raft_config *config, uint64_t now_ns);
-void raft_destroy(struct raft *raft); /* NULL is fine */
+void raft_destroy(struct raft *raft);
 
-/* Between raft_create and the first step: what was persisted. */
+/* The next four functions restore the stored state before the first step.
+ *
+ * A node that joins with an empty disk draws a random incarnation other than 0, and stores it
+ * before it sends anything. This distinguishes it from an earlier node of the same name, whose
+ * votes and entries it lacks. It is no voter until a leader has recorded that incarnation. */
+void raft_load_incarnation(struct raft *raft, uint64_t incarnation);
 void raft_load_hard_state(struct raft *raft, uint64_t term, uint8_t vote);
-/* Stores an entry at index, dropping what was loaded from there on. The payload is held. -EINVAL
- * when index leaves a gap or the term goes back: the stored log is damaged. */
+/* This comes before all entries. It returns -EINVAL if the snapshot's membership is invalid. */
+int raft_load_snapshot(struct raft *raft, const struct raft_snapshot *snapshot);
+/* Drops what was loaded from `index` on, and appends the entry unless the snapshot covers it. It
+ * returns -EINVAL if the index leaves a gap, the term goes back, or a membership is invalid. */
 int raft_load_entry(struct raft *raft, uint64_t index, const struct raft_entry *entry);
 
-/* Adds to *actions what event makes necessary. now_ns never goes back. */
+/* Handles an event and adds the consequences to `actions`. now_ns never goes back. */
 void raft_step(struct raft *raft, const struct raft_event *event, uint64_t now_ns,
                struct raft_actions *actions);
 
-/* When RAFT_EVENT_TICK is needed next if nothing else happens. */
+/* Returns when the next RAFT_EVENT_TICK is needed if nothing else happens. */
 uint64_t raft_next_due_ns(const struct raft *raft);
+
+enum raft_standing { RAFT_VOTER, RAFT_LEARNER, RAFT_OUTSIDER };
 
 struct raft_status {
     enum raft_role role;
+    enum raft_standing standing; /* It follows the latest membership, committed or not. */
     uint64_t term;
-    uint8_t vote;
-    uint8_t leader; /* RAFT_NONE when none was heard within an election timeout */
     uint64_t commit_index;
     uint64_t last_index;
     uint64_t last_term;
-    /* Leader: a quorum answered within an election timeout. Follower: the leader is heard. Without
-     * a leader: enough nodes were heard lately for an election to succeed. */
+    uint8_t vote;   /* It has the form in which it is stored. */
+    uint8_t leader; /* It is RAFT_NONE if none was heard within an election timeout. */
+    /* On a leader, a quorum has responded within an election timeout. A follower hears its leader.
+     * A node without a leader has recently heard enough voters for an election to succeed. */
     bool quorum;
-    uint8_t reachable; /* nodes counted for that, this one included (with a leader: 0, unknown) */
-    bool lease;        /* it leads and held a lease at its last step, which counts as a quorum */
+    uint8_t reachable; /* These voters were counted for that. A follower counts none. */
+    bool lease;        /* The leader held a lease at its last step, which counts as a quorum. */
+    bool transferring; /* The leader is handing over, and refuses proposals. */
 };
 
 struct raft_status raft_get_status(const struct raft *raft, uint64_t now_ns);
 uint64_t raft_commit_index(const struct raft *raft);
+uint64_t raft_first_index(const struct raft *raft); /* It is last + 1 if the log is empty. */
 uint64_t raft_last_index(const struct raft *raft);
-/* NULL unless 1 <= index <= raft_last_index. Valid until the next step. */
+/* Returns NULL outside the first and the last index. The entry is valid until the log changes. */
 const struct raft_entry *raft_get_entry(const struct raft *raft, uint64_t index);
-/* How many nodes are a majority: the one place that says so, for votes, commit and
- * check-quorum alike. */
+/* Returns the term of an entry from the first index - 1 to the last, and 0 for any other. */
+uint64_t raft_term_at(const struct raft *raft, uint64_t index);
+/* Returns how many of the current voters are a majority. */
 unsigned raft_quorum(const struct raft *raft);
 
-const char *raft_role_name(enum raft_role role); /* "leader" | "follower" | "candidate" */
+const char *raft_role_name(enum raft_role role); /* "leader", "follower" or "candidate" */
+
+/* Returns the latest membership in the log. It is committed if its index is. */
+const struct raft_membership *raft_get_membership(const struct raft *raft);
+/* Returns whether a membership entry is committed, so that all members are upgraded. */
+bool raft_is_upgraded(const struct raft *raft);
+
+/* Returns the local number of a node, and assigns one if the name is new. It notes the address,
+ * which may be NULL, unless the node is a member. The number of a node that is neither a founder
+ * nor a member may later go to another name. Before you attribute a message to a number above the
+ * founders', call this again or compare the name. */
+uint8_t raft_meet(struct raft *raft, const char *name, const char *address);
+/* These return "" for an unused number. A founder has no address unless it was added again. */
+const char *raft_node_name(const struct raft *raft, uint8_t node);
+const char *raft_node_address(const struct raft *raft, uint8_t node);
+
+/* Returns the membership as of a committed index, for a snapshot. The caller releases it. It is
+ * NULL if no membership entry comes that early, and then no snapshot may be taken there. */
+struct raft_payload *raft_encode_membership_at(const struct raft *raft, uint64_t index);
+/* Reports a durable snapshot of the node's own state machine, and discards the entries that it
+ * covers, except for the last `tail` of them and those that a responsive follower needs. It
+ * returns false and does nothing unless the snapshot is newer than the current one. Call it only
+ * while no actions are waiting to be performed. */
+bool raft_compact(struct raft *raft, const struct raft_snapshot *snapshot, uint64_t tail,
+                  uint64_t now_ns);
+/* Returns the current snapshot, whose index is 0 if there is none. */
+const struct raft_snapshot *raft_get_snapshot(const struct raft *raft);
+/* Returns whether a snapshot must stay readable, because it is current or is still being sent. */
+bool raft_needs_snapshot(const struct raft *raft, uint64_t index);
 
 #endif

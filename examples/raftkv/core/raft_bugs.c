@@ -25,6 +25,13 @@ static const char *const names[RAFT_BUG_COUNT] = {
     [RAFT_BUG_NO_PRE_VOTE] = "no-pre-vote",
     [RAFT_BUG_ACK_BEFORE_FSYNC] = "ack-before-fsync",
     [RAFT_BUG_TORN_TAIL] = "torn-tail",
+    [RAFT_BUG_RETRY_APPLIED_TWICE] = "retry-applied-twice",
+    [RAFT_BUG_SNAPSHOT_WITHOUT_SESSIONS] = "snapshot-without-sessions",
+    [RAFT_BUG_SNAPSHOT_DISCARDS_SUFFIX] = "snapshot-discards-suffix",
+    [RAFT_BUG_OLD_SNAPSHOT] = "old-snapshot",
+    [RAFT_BUG_TWO_CHANGES_AT_ONCE] = "two-changes-at-once",
+    [RAFT_BUG_CONFIG_TOO_EARLY] = "config-too-early",
+    [RAFT_BUG_LEARNER_COUNTED] = "learner-counted",
 };
 
 const char *raft_bug_name(unsigned bug)

@@ -13,12 +13,13 @@
  *
  * Requests are repeated at every heartbeat to the nodes that have not responded, so a lost
  * message costs a heartbeat and not an election. Votes are stored as one flag per node, so a
- * duplicate response counts once. */
+ * duplicate response counts once. A candidate asks only the voters in its latest membership, but
+ * every node responds, because it may not know yet that it is a voter (thesis 4.1). */
 #include <assert.h>
 
 #include "examples/raftkv/core/raft_state.h"
 
-/* SplitMix64's finalizer over (seed, node, number of the draw): repeatable, different per node. */
+/* Returns a repeatable random number that differs between nodes, by SplitMix64's finalizer. */
 static uint64_t draw(struct raft *raft)
 {
     uint64_t x = raft->config.seed + (raft->config.self + 1u) * UINT64_C(0xd1b54a32d192ed03) +
@@ -49,6 +50,7 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint8_t leader, enum
     }
     raft->role = RAFT_FOLLOWER;
     raft->leader = leader;
+    raft->successor = RAFT_NONE;
     if (before == RAFT_LEADER)
         raft_reads_refuse(raft, actions);
     if (before != RAFT_FOLLOWER || leader != RAFT_NONE)
@@ -59,31 +61,28 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint8_t leader, enum
         raft_add_transition(raft, actions, before, cause);
 }
 
-static bool is_campaigning(const struct raft *raft)
-{
-    return raft->role == RAFT_PRE_CANDIDATE || raft->role == RAFT_CANDIDATE;
-}
-
 static unsigned count_votes(const struct raft *raft)
 {
-    unsigned votes = 1; /* its own */
-    for (uint8_t i = 0; i < raft->config.node_count; i++)
-        if (i != raft->config.self)
-            votes += raft->peers[i].votes;
+    unsigned votes = 0;
+    for (uint8_t i = 0; i < raft->counted_count; i++)
+        votes += raft->counted[i] == raft->config.self ? 1 : raft->peers[raft->counted[i]].votes;
     return votes;
 }
 
-static void send_requests(struct raft *raft, uint64_t now_ns, struct raft_actions *actions)
+/* Sends a request to each voter that has not responded in this campaign. */
+void raft_request_votes(struct raft *raft, uint64_t now_ns, struct raft_actions *actions)
 {
     bool real = raft->role == RAFT_CANDIDATE;
-    for (uint8_t i = 0; i < raft->config.node_count; i++) {
-        if (i == raft->config.self || raft->peers[i].answered)
+    for (uint8_t i = 0; i < raft->counted_count; i++) {
+        uint8_t to = raft->counted[i];
+        if (to == raft->config.self || raft->peers[to].answered)
             continue;
         struct raft_message *message =
-            raft_add_message(raft, actions, real ? RAFT_MESSAGE_VOTE : RAFT_MESSAGE_PRE_VOTE, i);
+            raft_add_message(raft, actions, real ? RAFT_MESSAGE_VOTE : RAFT_MESSAGE_PRE_VOTE, to);
+        message->transfer = raft->is_successor;
         message->term = real ? raft->term : raft->term + 1;
-        message->index = raft->log.count;
-        message->log_term = raft_log_term(&raft->log, raft->log.count);
+        message->index = raft->log.last;
+        message->log_term = raft_log_term(&raft->log, raft->log.last);
     }
     raft->heartbeat_due_ns = now_ns + raft->config.heartbeat_ns;
 }
@@ -94,7 +93,8 @@ static void start_campaign(struct raft *raft, enum raft_role role, enum raft_cau
     enum raft_role before = raft->role;
     raft->role = role;
     raft->leader = RAFT_NONE;
-    for (uint8_t i = 0; i < raft->config.node_count; i++) {
+    raft->is_successor = cause == RAFT_CAUSE_TRANSFER;
+    for (uint8_t i = 0; i < raft->peer_count; i++) {
         raft->peers[i].votes = 0;
         raft->peers[i].answered = false;
     }
@@ -106,10 +106,10 @@ static void start_campaign(struct raft *raft, enum raft_role role, enum raft_cau
     raft_reset_election_timer(raft, now_ns);
     if (before != role)
         raft_add_transition(raft, actions, before, cause);
-    send_requests(raft, now_ns, actions);
+    raft_request_votes(raft, now_ns, actions);
 }
 
-/* Goes as far as the votes at hand allow; a single node gets all the way at once. */
+/* Advances as far as the votes allow. The only voter of a cluster becomes leader at once. */
 static void count_and_advance(struct raft *raft, uint64_t now_ns, struct raft_actions *actions)
 {
     if (raft->role == RAFT_PRE_CANDIDATE && count_votes(raft) >= raft_quorum(raft))
@@ -122,9 +122,15 @@ static void count_and_advance(struct raft *raft, uint64_t now_ns, struct raft_ac
     }
 }
 
+/* Handles an election timeout. A node that may not campaign only forgets its leader. */
 void raft_campaign(struct raft *raft, uint64_t now_ns, struct raft_actions *actions)
 {
     assert(raft->role != RAFT_LEADER);
+    if (!raft_may_campaign(raft)) {
+        raft_become_follower(raft, raft->term, RAFT_NONE, RAFT_CAUSE_TIMEOUT, now_ns, actions);
+        raft_reset_election_timer(raft, now_ns);
+        return;
+    }
     if (raft_lease_forbids_vote(raft)) {
         raft->election_due_ns = now_ns + raft->config.heartbeat_ns;
         return;
@@ -135,24 +141,24 @@ void raft_campaign(struct raft *raft, uint64_t now_ns, struct raft_actions *acti
     count_and_advance(raft, now_ns, actions);
 }
 
-void raft_repeat_requests(struct raft *raft, uint64_t now_ns, struct raft_actions *actions)
+void raft_campaign_as_successor(struct raft *raft, uint64_t now_ns, struct raft_actions *actions)
 {
-    assert(is_campaigning(raft));
-    send_requests(raft, now_ns, actions);
+    start_campaign(raft, RAFT_CANDIDATE, RAFT_CAUSE_TRANSFER, now_ns, actions);
+    count_and_advance(raft, now_ns, actions);
 }
 
-/* Paper 5.4.1: the later last term wins, then the longer log. */
+/* The log with the later last term is more up to date, and then the longer one (paper 5.4.1). */
 static bool is_up_to_date(const struct raft *raft, const struct raft_message *message)
 {
     if (raft_has_bug(raft, RAFT_BUG_NO_UP_TO_DATE_CHECK))
         return true;
-    uint64_t last_term = raft_log_term(&raft->log, raft->log.count);
+    uint64_t last_term = raft_log_term(&raft->log, raft->log.last);
     if (message->log_term != last_term)
         return message->log_term > last_term;
-    return message->index >= raft->log.count;
+    return message->index >= raft->log.last;
 }
 
-static bool hears_leader(const struct raft *raft, uint64_t now_ns)
+bool raft_hears_leader(const struct raft *raft, uint64_t now_ns)
 {
     if (raft->leader == RAFT_NONE)
         return false;
@@ -163,7 +169,7 @@ static bool hears_leader(const struct raft *raft, uint64_t now_ns)
 void raft_receive_pre_vote(struct raft *raft, const struct raft_message *message, uint64_t now_ns,
                            struct raft_actions *actions)
 {
-    bool granted = message->term > raft->term && !hears_leader(raft, now_ns) &&
+    bool granted = message->term > raft->term && !raft_hears_leader(raft, now_ns) &&
                    !raft_lease_forbids_vote(raft) && is_up_to_date(raft, message);
     struct raft_message *reply =
         raft_add_message(raft, actions, RAFT_MESSAGE_PRE_VOTE_REPLY, message->from);
@@ -175,8 +181,8 @@ void raft_receive_pre_vote(struct raft *raft, const struct raft_message *message
 void raft_receive_vote(struct raft *raft, const struct raft_message *message, uint64_t now_ns,
                        struct raft_actions *actions)
 {
-    if (raft_lease_forbids_vote(raft))
-        return; /* without an answer the candidate asks again */
+    if (raft_lease_forbids_vote(raft) && !message->transfer)
+        return; /* Without a response, the candidate will ask again. */
     bool free_to_vote = raft->vote == RAFT_NONE || raft->vote == message->from;
     bool granted = message->term == raft->term && raft->role == RAFT_FOLLOWER && free_to_vote &&
                    is_up_to_date(raft, message);
@@ -193,14 +199,14 @@ void raft_receive_vote(struct raft *raft, const struct raft_message *message, ui
     reply->success = granted;
 }
 
-/* Both kinds of reply. */
+/* Handles the replies to both pre-votes and votes. */
 void raft_receive_vote_reply(struct raft *raft, const struct raft_message *message, uint64_t now_ns,
                              struct raft_actions *actions)
 {
     bool real = message->type == RAFT_MESSAGE_VOTE_REPLY;
-    if (raft->role != (real ? RAFT_CANDIDATE : RAFT_PRE_CANDIDATE))
-        return;
     struct raft_peer *peer = &raft->peers[message->from];
+    if (raft->role != (real ? RAFT_CANDIDATE : RAFT_PRE_CANDIDATE) || peer->replaced)
+        return;
     uint64_t asked = real ? raft->term : raft->term + 1;
     bool current = message->term == asked || raft_has_bug(raft, RAFT_BUG_STALE_REPLY);
     if (!message->success) {

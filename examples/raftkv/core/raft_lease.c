@@ -13,6 +13,7 @@
  *     read checks the clock.
  *   - Promises are not persisted, so a starting node assumes that it has just made one.
  *   - A node without lease reads, or of an older version, responds with 0 and grants no lease.
+ *   - A leadership transfer overrides promises, so the leader first gives up its lease.
  *
  * Leases and promises use the wall clock, because Sever can make that clock drift. A production
  * server would use a monotonic clock. Check-quorum waits for the end of the lease, because the
@@ -26,24 +27,20 @@ void raft_lease_set_clock(struct raft *raft, uint64_t wall_ns)
 {
     if (wall_ns < raft->promised_wall_ns)
         raft->promised_wall_ns = wall_ns;
-    if (wall_ns < raft->wall_ns)
-        raft_lease_drop(raft);
+    for (uint8_t i = 0; wall_ns < raft->wall_ns && i < raft->peer_count; i++)
+        raft->progress[i].lease_end_wall_ns = 0;
     raft->wall_ns = wall_ns;
 }
 
-void raft_lease_drop(struct raft *raft)
-{
-    for (uint8_t i = 0; i < raft->config.node_count; i++)
-        raft->peers[i].lease_end_wall_ns = 0;
-}
-
+/* Promises not to vote, in response to a message with this timestamp. It returns the end of the
+ * leader's lease, or 0 if it makes no promise. */
 uint64_t raft_lease_promise(struct raft *raft, uint64_t stamp_ns)
 {
     const struct raft_config *config = &raft->config;
     if (!config->lease_reads || stamp_ns == 0)
         return 0;
     raft->promised_wall_ns = raft->wall_ns;
-    uint64_t timeout_us = config->election_timeout_ns / 1000; /* nanoseconds would overflow */
+    uint64_t timeout_us = config->election_timeout_ns / 1000; /* Nanoseconds would overflow. */
     uint64_t lease_us = timeout_us * (PPB_ONE - config->drift_ppb) / (PPB_ONE + config->drift_ppb);
     return stamp_ns + lease_us * 1000;
 }
@@ -54,12 +51,14 @@ bool raft_lease_forbids_vote(const struct raft *raft)
            raft->wall_ns - raft->promised_wall_ns < raft->config.election_timeout_ns;
 }
 
+static uint64_t lease_end_of(const struct raft_progress *progress)
+{
+    return progress->lease_end_wall_ns;
+}
+
 bool raft_lease_holds(const struct raft *raft)
 {
-    if (!raft->config.lease_reads || raft->role != RAFT_LEADER)
+    if (!raft->config.lease_reads || raft->role != RAFT_LEADER || raft->lease_revoked)
         return false;
-    unsigned nodes = 1;
-    for (uint8_t i = 0; i < raft->config.node_count; i++)
-        nodes += raft->wall_ns < raft->peers[i].lease_end_wall_ns;
-    return nodes >= raft_quorum(raft);
+    return raft->wall_ns < raft_quorum_value(raft, UINT64_MAX, lease_end_of);
 }

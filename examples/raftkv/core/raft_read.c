@@ -73,14 +73,14 @@ void raft_receive_read_index_reply(const struct raft *raft, const struct raft_me
         raft_add_read(actions, message->request, message->success, message->index);
 }
 
-/* Gives the reads that wait for it an index and the next round. */
+/* Gives each new read the commit index, and the next heartbeat round to confirm it. */
 void raft_reads_start_round(struct raft *raft)
 {
     bool started = false;
     for (size_t i = raft->read_count; i > 0 && knows_commit(raft); i--) {
         struct raft_pending_read *read = &raft->reads[i - 1];
         if (read->round)
-            break; /* older ones have theirs */
+            break; /* All older reads have a round too. */
         if (!started)
             raft->round++;
         started = true;
@@ -89,27 +89,23 @@ void raft_reads_start_round(struct raft *raft)
     }
 }
 
-static bool is_confirmed(const struct raft *raft, uint64_t round)
+static uint64_t acked_round_of(const struct raft_progress *progress)
 {
-    unsigned nodes = 1;
-    for (uint8_t i = 0; i < raft->config.node_count; i++)
-        nodes += i != raft->config.self && raft->peers[i].acked_round >= round;
-    return nodes >= raft_quorum(raft);
+    return progress->acked_round;
 }
 
+/* Grants the reads whose round a quorum has responded to. */
 void raft_reads_advance(struct raft *raft, struct raft_actions *actions)
 {
+    if (raft->read_count == 0)
+        return;
+    uint64_t confirmed = raft_quorum_value(raft, raft->round, acked_round_of);
     size_t done = 0;
-    uint64_t confirmed = 0;
-    while (done < raft->read_count) {
+    for (; done < raft->read_count; done++) {
         const struct raft_pending_read *read = &raft->reads[done];
-        if (read->round == 0)
+        if (read->round == 0 || read->round > confirmed)
             break;
-        if (read->round != confirmed && !is_confirmed(raft, read->round))
-            break;
-        confirmed = read->round;
         answer(raft, read, true, actions);
-        done++;
     }
     for (size_t i = done; i < raft->read_count && done > 0; i++)
         raft->reads[i - done] = raft->reads[i];

@@ -5,59 +5,112 @@
 
 #include "examples/raftkv/core/raft.h"
 
+/* The log has the entries from base + 1 to last. A snapshot covers all earlier ones. */
 struct raft_log {
-    struct raft_entry *entries; /* entries[i] has index i + 1 */
-    uint64_t count;
-    uint64_t capacity;
-    uint64_t bytes; /* payload bytes held */
+    uint64_t base, base_term, last;
+    struct raft_entry *entries; /* Compacted entries come first, until all of them are released. */
+    size_t compacted, released, capacity;
+    uint64_t bytes; /* This is the size of all payloads that it holds. */
 };
 
-/* What a leader knows of a follower (paper, figure 2, "volatile state on leaders"), and what every
- * node knows of when a peer was heard. */
-struct raft_peer {
+/* This is a snapshot on its way to a follower. Its index is 0 if there is none. */
+struct raft_outgoing_snapshot {
+    uint64_t index, term, size;
+    uint64_t acked, sent; /* These are offsets. */
+    bool probing;         /* The leader waits for the follower to confirm where to continue. */
+    bool probe_sent;
+};
+
+/* A leader knows this about a follower (paper, figure 2, "volatile state on leaders"). */
+struct raft_progress {
     uint64_t next_index;
     uint64_t match_index;
-    bool probing;       /* next_index is a guess: one AppendEntries at a time until it matches */
-    bool probe_sent;    /* cleared by a reply and by the heartbeat timer */
-    uint64_t out_bytes; /* not probing: of the entries after match_index and before next_index */
+    bool probing;       /* next_index is a guess, so only one AppendEntries is sent at a time. */
+    bool probe_sent;    /* A reply or the heartbeat timer clears it. */
+    bool upgraded;      /* Its last reply said that it is upgraded. */
+    uint64_t out_bytes; /* Unless probing, this much lies between match_index and next_index. */
     uint64_t sent_commit;
     uint64_t sent_round;
-    uint64_t acked_round;       /* the newest heartbeat round that this follower answered */
-    uint64_t acked_ns;          /* last reply to this leader in this term */
-    uint64_t heard_ns;          /* last message of any kind */
-    uint64_t lease_end_wall_ns; /* by its last reply to this leader; 0: it gave none */
-    bool heard;
-    unsigned votes; /* 0 or 1 in this campaign; can be more only by defect */
-    bool answered;  /* this campaign */
+    uint64_t acked_round;       /* This is the newest heartbeat round that it has responded to. */
+    uint64_t acked_ns;          /* This is when it last responded. */
+    uint64_t lease_end_wall_ns; /* Its last reply granted a lease until then, or none if 0. */
+    uint64_t catch_up_index, catch_up_ns; /* A learner's current round has this goal and start. */
+    uint64_t farewell_ns;                 /* A removed node receives entries until then. */
+    struct raft_outgoing_snapshot snapshot;
 };
 
-/* A read that a leader has not yet confirmed. */
+/* Every node knows this about every node that has a number. */
+struct raft_peer {
+    bool member, voter;
+    bool replaced; /* It is a voter, but its last message came from another incarnation. */
+    bool heard;
+    bool answered;        /* It has responded in this campaign. */
+    unsigned votes;       /* It is 0 or 1 in this campaign, unless a planted bug is on. */
+    uint64_t incarnation; /* The membership has a voter's. For others, it is the last one heard. */
+    uint64_t heard_ns;    /* This is when its last message of any kind arrived. */
+    uint64_t met;         /* This orders the calls of raft_meet. */
+    char name[RAFT_NAME_MAX + 1];
+    char address[RAFT_ADDRESS_MAX + 1];
+};
+
+/* This is the snapshot that a follower is receiving. Its index is 0 if there is none. */
+struct raft_incoming_snapshot {
+    uint64_t leader_term, index, size, received;
+};
+
+/* This is a read that the leader has not yet confirmed. */
 struct raft_pending_read {
     uint8_t from;
     uint64_t request;
-    uint64_t index; /* 0 until an entry of this term is committed */
-    uint64_t round; /* 0 until the round that will confirm it is known */
+    uint64_t index; /* It is 0 until an entry of this term is committed. */
+    uint64_t round; /* It is 0 until the round that will confirm the read is known. */
 };
 
 struct raft {
     struct raft_config config;
-    enum raft_role role;
+
+    /* This state is persistent. */
+    uint64_t incarnation;
     uint64_t term;
     uint8_t vote;
-    uint8_t leader;
     struct raft_log log;
+    struct raft_snapshot snapshot;
+
+    /* This state is volatile. */
+    enum raft_role role;
+    uint8_t leader;
     uint64_t commit_index;
-    struct raft_peer peers[RAFT_NODES_MAX];
-    uint64_t leader_heard_ns;  /* valid while leader is another node */
-    uint64_t election_due_ns;  /* not for leaders */
-    uint64_t heartbeat_due_ns; /* leader: next heartbeat; candidate: next repetition */
-    uint64_t timeout_draws;    /* how many randomized timeouts were drawn */
-    uint64_t term_start_index; /* leader: index of its no-op */
-    uint64_t round;            /* leader: the newest heartbeat round */
-    uint64_t wall_ns;          /* of this step; 0 without lease reads */
-    uint64_t promised_wall_ns; /* when it last promised not to vote */
+    uint64_t leader_heard_ns;  /* It is valid while another node leads. */
+    uint64_t election_due_ns;  /* A leader does not use it. */
+    uint64_t heartbeat_due_ns; /* A candidate repeats its requests then. */
+    uint64_t timeout_draws;    /* It counts the randomized timeouts. */
+    uint64_t wall_ns;          /* This is the wall clock at this step, or 0 without lease reads. */
+    uint64_t promised_wall_ns; /* This is when the node last promised not to vote. */
+    bool is_successor;         /* The leader has asked for this campaign. */
+    struct raft_incoming_snapshot incoming;
+
+    /* This state follows from the latest membership in the log. */
+    enum raft_standing standing;
+    bool changed;   /* Another membership entry came before the latest. */
+    bool was_voter; /* This node was a voter in the membership before the latest. */
+    uint8_t voter_count;
+    uint8_t counted[RAFT_NODES_MAX], counted_count; /* These nodes count towards a quorum. */
+
+    /* Only a leader uses this state. */
+    uint64_t term_start_index; /* This is the index of its no-op. */
+    uint64_t round;            /* This is the newest heartbeat round. */
     struct raft_pending_read *reads;
     size_t read_count, read_capacity;
+    uint8_t successor;        /* It is RAFT_NONE unless a transfer is in progress. */
+    uint64_t transfer_end_ns; /* The transfer is aborted then. */
+    uint64_t handover_due_ns; /* TimeoutNow may be sent, or sent again, then. */
+    bool lease_revoked;       /* TimeoutNow has been sent in this term. */
+
+    uint8_t peer_count; /* The numbers below this are in use. */
+    uint64_t meetings;
+    struct raft_progress progress[RAFT_NUMBERS_MAX];
+    struct raft_peer peers[RAFT_NUMBERS_MAX];
+    struct raft_membership membership;
 };
 
 static inline bool raft_has_bug(const struct raft *raft, enum raft_bug bug)
@@ -65,33 +118,59 @@ static inline bool raft_has_bug(const struct raft *raft, enum raft_bug bug)
     return (raft->config.bugs & (1u << bug)) != 0;
 }
 
-/* memory.c: growing, or aborting with a message. */
-void *raft_grow(void *items, size_t *capacity, size_t count, size_t item_size);
+/* Returns whether a follower has responded to this leader within an election timeout. */
+static inline bool raft_is_responsive(const struct raft *raft, uint8_t node, uint64_t now_ns)
+{
+    return now_ns < raft->progress[node].acked_ns + raft->config.election_timeout_ns;
+}
 
-/* raft_log.c. Index 0 has term 0. */
+/* Returns whether the leader replicates its log to a node. */
+static inline bool raft_is_follower(const struct raft *raft, uint8_t node, uint64_t now_ns)
+{
+    return node != raft->config.self &&
+           (raft->peers[node].member || now_ns < raft->progress[node].farewell_ns);
+}
+
+/* raft_log.c */
+void *raft_allocate(void *old, size_t size);
+void *raft_grow(void *items, size_t *capacity, size_t count, size_t item_size);
+const struct raft_entry *raft_log_entry(const struct raft_log *log, uint64_t index);
 uint64_t raft_log_term(const struct raft_log *log, uint64_t index);
-void raft_log_append(struct raft_log *log, const struct raft_entry *entry); /* holds the payload */
+uint64_t raft_log_bytes(const struct raft_log *log, uint64_t index);
+void raft_log_append(struct raft_log *log, const struct raft_entry *entry);
 void raft_log_truncate(struct raft_log *log, uint64_t first);
+void raft_log_compact(struct raft_log *log, uint64_t base, uint64_t base_term);
+void raft_log_release_some(struct raft_log *log);
 void raft_log_free(struct raft_log *log);
-uint64_t raft_log_bytes(const struct raft_log *log, uint64_t index); /* of one entry's payload */
 bool raft_log_is_full(const struct raft_log *log);
 
 /* raft_actions.c */
 struct raft_message *raft_add_message(struct raft *raft, struct raft_actions *actions,
                                       enum raft_message_type type, uint8_t to);
+void raft_attach_payload(struct raft_message *message, struct raft_payload *payload);
 void raft_add_proposal(struct raft_actions *actions, const struct raft_proposal *proposal);
 void raft_add_read(struct raft_actions *actions, uint64_t request, bool granted, uint64_t index);
+void raft_add_change(struct raft_actions *actions, uint64_t request,
+                     enum raft_change_result result);
+void raft_add_chunk(struct raft_actions *actions, const struct raft_message *message);
 void raft_add_transition(struct raft *raft, struct raft_actions *actions, enum raft_role from,
                          enum raft_cause cause);
+uint8_t raft_stored_vote(const struct raft *raft);
 void raft_persist_hard_state(const struct raft *raft, struct raft_actions *actions);
 void raft_persist_entries(struct raft_actions *actions, uint64_t first);
+
+/* raft_quorum.c */
+uint64_t raft_quorum_value(const struct raft *raft, uint64_t own,
+                           uint64_t (*value)(const struct raft_progress *progress));
 
 /* raft_election.c */
 void raft_become_follower(struct raft *raft, uint64_t term, uint8_t leader, enum raft_cause cause,
                           uint64_t now_ns, struct raft_actions *actions);
 void raft_campaign(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
-void raft_repeat_requests(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
+void raft_campaign_as_successor(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
+void raft_request_votes(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
 void raft_reset_election_timer(struct raft *raft, uint64_t now_ns);
+bool raft_hears_leader(const struct raft *raft, uint64_t now_ns);
 void raft_receive_pre_vote(struct raft *raft, const struct raft_message *message, uint64_t now_ns,
                            struct raft_actions *actions);
 void raft_receive_vote(struct raft *raft, const struct raft_message *message, uint64_t now_ns,
@@ -100,21 +179,26 @@ void raft_receive_vote_reply(struct raft *raft, const struct raft_message *messa
                              struct raft_actions *actions);
 
 /* raft_replication.c */
+void raft_reset_progress(struct raft *raft, uint8_t node, uint64_t now_ns);
+void raft_probe_from(struct raft_progress *progress, uint64_t next_index);
 void raft_start_leading(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
-void raft_append_command(struct raft *raft, struct raft_payload *payload,
-                         struct raft_actions *actions);
+void raft_append_own(struct raft *raft, enum raft_entry_type type, struct raft_payload *payload,
+                     struct raft_actions *actions);
 void raft_replicate(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
+struct raft_message *raft_add_heartbeat(struct raft *raft, struct raft_actions *actions,
+                                        enum raft_message_type type, uint8_t to);
+struct raft_message *raft_add_reply(struct raft *raft, struct raft_actions *actions,
+                                    enum raft_message_type type,
+                                    const struct raft_message *request);
+bool raft_note_reply(struct raft *raft, const struct raft_message *message, uint64_t now_ns);
 void raft_receive_append(struct raft *raft, const struct raft_message *message,
                          struct raft_actions *actions);
 void raft_receive_append_reply(struct raft *raft, const struct raft_message *message,
-                               uint64_t now_ns, struct raft_actions *actions);
-/* When the quorum of answers becomes too old; UINT64_MAX when this node is a quorum. */
+                               uint64_t now_ns);
 uint64_t raft_quorum_due_ns(const struct raft *raft);
 
 /* raft_lease.c */
 void raft_lease_set_clock(struct raft *raft, uint64_t wall_ns);
-void raft_lease_drop(struct raft *raft);
-/* To the leader whose AppendEntries has this stamp. The end of its lease; 0: no promise. */
 uint64_t raft_lease_promise(struct raft *raft, uint64_t stamp_ns);
 bool raft_lease_forbids_vote(const struct raft *raft);
 bool raft_lease_holds(const struct raft *raft);
@@ -129,5 +213,41 @@ void raft_receive_read_index_reply(const struct raft *raft, const struct raft_me
 void raft_reads_advance(struct raft *raft, struct raft_actions *actions);
 void raft_reads_start_round(struct raft *raft);
 void raft_reads_refuse(struct raft *raft, struct raft_actions *actions);
+
+/* raft_encoding.c. The decoders accept NULL, and return false if the payload is invalid. */
+struct raft_payload *raft_encode_membership(const struct raft_membership *membership);
+bool raft_decode_membership(const struct raft_payload *payload, struct raft_membership *membership);
+bool raft_entry_is_valid(const struct raft_entry *entry, uint64_t index);
+struct raft_payload *raft_encode_change(const struct raft_change *change);
+bool raft_decode_change(const struct raft_message *message, struct raft_change *change);
+
+/* raft_membership.c */
+void raft_adopt_membership(struct raft *raft, const struct raft_payload *payload);
+void raft_append_entry(struct raft *raft, const struct raft_entry *entry);
+void raft_drop_entries(struct raft *raft, uint64_t first);
+bool raft_membership_is_committed(const struct raft *raft);
+bool raft_may_campaign(const struct raft *raft);
+
+/* raft_change.c */
+void raft_request_change(struct raft *raft, const struct raft_event *event, uint64_t now_ns,
+                         struct raft_actions *actions);
+void raft_receive_change(struct raft *raft, const struct raft_message *message, uint64_t now_ns,
+                         struct raft_actions *actions);
+bool raft_advance_membership(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
+void raft_inform_outsider(struct raft *raft, uint8_t node, uint64_t now_ns);
+
+/* raft_transfer.c */
+enum raft_change_result raft_begin_transfer(struct raft *raft, const char *name, uint64_t now_ns);
+void raft_advance_transfer(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
+
+/* raft_snapshot.c */
+void raft_send_snapshot(struct raft *raft, uint8_t to, bool heartbeat, uint64_t now_ns,
+                        struct raft_actions *actions);
+void raft_receive_snapshot(struct raft *raft, const struct raft_message *message,
+                           struct raft_actions *actions);
+void raft_receive_snapshot_reply(struct raft *raft, const struct raft_message *message,
+                                 uint64_t now_ns);
+void raft_install_snapshot(struct raft *raft, const struct raft_snapshot *snapshot,
+                           struct raft_actions *actions);
 
 #endif

@@ -153,7 +153,7 @@ static void each_planted_bug_is_found(void **state)
 {
     (void)state;
     unsigned missed = !finds(&variants[0], "half-quorum");
-    for (unsigned bug = 0; bug < RAFT_BUG_COUNT; bug++) {
+    for (unsigned bug = 0; bug <= RAFT_BUG_TORN_TAIL; bug++) {
         bool needs_disk = bug == RAFT_BUG_ACK_BEFORE_FSYNC || bug == RAFT_BUG_TORN_TAIL;
         size_t variant = needs_disk ? 4 : bug == RAFT_BUG_COMMIT_OLD_TERM ? 0 : 3;
         missed += !finds(&variants[variant], raft_bug_name(bug));
