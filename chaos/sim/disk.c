@@ -50,6 +50,14 @@ static void unmap_file(uint8_t *bytes, size_t size)
     free(bytes);
 }
 
+static int read_file(const struct store_files *files, int file, void *bytes, size_t length,
+                     size_t offset)
+{
+    struct disk *model = model_of(files);
+    int64_t got = disk_read(model, model->files[file], bytes, length, offset);
+    return got == (int64_t)length ? 0 : -EIO;
+}
+
 static int write_file(const struct store_files *files, int file, const void *bytes, size_t length,
                       size_t offset)
 {
@@ -88,8 +96,8 @@ static int remove_file(const struct store_files *files, const char *name)
 
 struct store_files sim_disk_files(struct sim_disk *disk, uint32_t salt)
 {
-    static const struct store_file_operations operations = {open_file,  close_file,  map_file,
-                                                            unmap_file, write_file,  truncate_file,
-                                                            sync_file,  rename_file, remove_file};
+    static const struct store_file_operations operations = {
+        open_file,  close_file,    map_file,  unmap_file,  read_file,
+        write_file, truncate_file, sync_file, rename_file, remove_file};
     return (struct store_files){&operations, disk, "data", (int)disk->model->root->number, salt};
 }

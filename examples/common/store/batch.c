@@ -5,7 +5,14 @@
 
 #include "proxy/base/crc32c.h"
 
-enum { BATCH_MAGIC = 0x42766b52, ITEM_HARD_STATE = 1, ITEM_TRUNCATION, ITEM_ENTRY };
+enum {
+    BATCH_MAGIC = 0x42766b52,
+    ITEM_HARD_STATE = 1,
+    ITEM_TRUNCATION,
+    ITEM_ENTRY,
+    ITEM_CHECKPOINT
+};
+enum { KIND_NOOP, KIND_COMMAND, KIND_MEMBERSHIP };
 
 static void put(uint8_t *at, uint64_t value, unsigned bytes)
 {
@@ -41,14 +48,22 @@ void batch_add_entry(struct text *body, uint64_t index, const struct store_entry
     uint8_t item[22] = {ITEM_ENTRY};
     put(item + 1, index, 8);
     put(item + 9, entry->term, 8);
-    item[17] = entry->bytes != NULL;
+    item[17] = entry->is_membership ? KIND_MEMBERSHIP : entry->bytes ? KIND_COMMAND : KIND_NOOP;
     put(item + 18, entry->length, 4);
     text_append_bytes(body, item, sizeof(item));
     if (entry->length)
         text_append_bytes(body, entry->bytes, entry->length);
 }
 
-/* Of length and sequence; the body's follows. */
+void batch_add_checkpoint(struct text *body, uint64_t snapshot_index, uint64_t last_index)
+{
+    uint8_t item[17] = {ITEM_CHECKPOINT};
+    put(item + 1, snapshot_index, 8);
+    put(item + 9, last_index, 8);
+    text_append_bytes(body, item, sizeof(item));
+}
+
+/* Returns the checksum of the length and the sequence, which continues over the body. */
 static uint32_t begin_checksum(uint32_t salt, const uint8_t *header)
 {
     return crc32c(salt, header + 4, 12);
@@ -85,43 +100,39 @@ bool batch_is_intact(const uint8_t *bytes, size_t available, uint32_t salt,
            crc32c(header->begun, bytes + BATCH_HEADER_BYTES, header->body) == header->checksum;
 }
 
-static int play_entry(const uint8_t *at, size_t available, const struct store_visitor *visitor,
-                      uint64_t *last_index, size_t *used)
+static int play_entry(const uint8_t *at, size_t available, struct replay *replay, size_t *used)
 {
-    if (available < 22)
-        return -EBADMSG;
-    uint64_t index = get(at + 1, 8);
     uint32_t length = (uint32_t)get(at + 18, 4);
-    if (at[17] > 1 || length > available - 22 || length > STORE_ENTRY_MAX ||
-        index != *last_index + 1)
+    if (at[17] > KIND_MEMBERSHIP || length > available - 22 || length > STORE_ENTRY_MAX)
         return -EBADMSG;
-    const struct store_entry entry = {get(at + 9, 8), at[17] ? at + 22 : NULL, length};
-    *last_index = index;
+    const struct store_entry entry = {get(at + 9, 8), at[17] == KIND_NOOP ? NULL : at + 22, length,
+                                      at[17] == KIND_MEMBERSHIP};
     *used = 22 + length;
-    return visitor->entry(visitor->context, index, &entry);
+    return replay_entry(replay, get(at + 1, 8), &entry);
 }
 
-int batch_play(const uint8_t *body, size_t length, const struct store_visitor *visitor,
-               uint64_t *last_index)
+int batch_play(const uint8_t *body, size_t length, struct replay *replay)
 {
-    for (size_t at = 0, used = 0; at < length; at += used) {
-        int code = -EBADMSG;
+    int code = 0;
+    for (size_t at = 0, used = 0; at < length && !code; at += used) {
+        const uint8_t *item = body + at;
         size_t available = length - at;
-        if (body[at] == ITEM_HARD_STATE && available >= 10) {
+        if (item[0] == ITEM_HARD_STATE && available >= 10) {
             used = 10;
-            code = visitor->hard_state(visitor->context, get(body + at + 1, 8), body[at + 9]);
-        } else if (body[at] == ITEM_TRUNCATION && available >= 9) {
-            uint64_t first = get(body + at + 1, 8);
+            replay->has_hard_state = true;
+            replay->term = get(item + 1, 8);
+            replay->vote = item[9];
+        } else if (item[0] == ITEM_TRUNCATION && available >= 9) {
             used = 9;
-            if (first >= 1 && first <= *last_index) {
-                *last_index = first - 1;
-                code = 0;
-            }
-        } else if (body[at] == ITEM_ENTRY) {
-            code = play_entry(body + at, available, visitor, last_index, &used);
+            code = replay_truncation(replay, get(item + 1, 8));
+        } else if (item[0] == ITEM_CHECKPOINT && available >= 17) {
+            used = 17;
+            replay_checkpoint(replay, get(item + 1, 8), get(item + 9, 8));
+        } else if (item[0] == ITEM_ENTRY && available >= 22) {
+            code = play_entry(item, available, replay, &used);
+        } else {
+            code = -EBADMSG;
         }
-        if (code)
-            return code;
     }
-    return 0;
+    return code;
 }

@@ -5,6 +5,8 @@
  *             hard state  term u64, vote u8
  *             truncation  first u64: removes the entries from this index on
  *             entry       index u64, term u64, kind u8, length u32, bytes
+ *             checkpoint  index u64, last u64: the log continues the snapshot with this index,
+ *                         and ends at `last`
  *
  * Numbers are little-endian, and the sequence counts batches from 1. The checksum starts from
  * the file's random salt, so a client cannot forge a batch inside a stored value. */
@@ -13,7 +15,7 @@
 
 #include <stdbool.h>
 
-#include "examples/common/store/store.h"
+#include "examples/common/store/replay.h"
 #include "proxy/base/text.h"
 
 enum { BATCH_HEADER_BYTES = 20, BATCH_BODY_MAX = 1 << 30 };
@@ -22,26 +24,25 @@ enum { BATCH_HEADER_BYTES = 20, BATCH_BODY_MAX = 1 << 30 };
 void batch_add_hard_state(struct text *body, uint64_t term, uint8_t vote);
 void batch_add_truncation(struct text *body, uint64_t first);
 void batch_add_entry(struct text *body, uint64_t index, const struct store_entry *entry);
+void batch_add_checkpoint(struct text *body, uint64_t snapshot_index, uint64_t last_index);
 /* Fills header (BATCH_HEADER_BYTES) for body. */
 void batch_make_header(uint8_t *header, uint32_t salt, uint64_t sequence, const void *body,
                        size_t length);
 
 struct batch_header {
-    size_t body; /* bytes after the header */
+    size_t body; /* So many bytes follow the header. */
     uint64_t sequence;
-    uint32_t begun;    /* the checksum of the header's part; goes on with the body */
-    uint32_t checksum; /* what it has to be after that */
+    uint32_t begun;    /* This is the checksum of the header, which continues over the body. */
+    uint32_t checksum; /* This is the expected result. */
 };
 
-/* True when what begins at bytes can be a batch, and there are enough of them. */
+/* Returns true if a plausible header begins at `bytes`, and its whole body is available. */
 bool batch_read_header(const uint8_t *bytes, size_t available, uint32_t salt,
                        struct batch_header *header);
-/* The same, and the checksum is right. */
+/* Does the same, and also verifies the checksum. */
 bool batch_is_intact(const uint8_t *bytes, size_t available, uint32_t salt,
                      struct batch_header *header);
-/* Plays an intact batch's body; *last_index follows the log's end. -EBADMSG for items that make no
- * sense. */
-int batch_play(const uint8_t *body, size_t length, const struct store_visitor *visitor,
-               uint64_t *last_index);
+/* Replays the body of an intact batch. Returns -EBADMSG at the first invalid item. */
+int batch_play(const uint8_t *body, size_t length, struct replay *replay);
 
 #endif

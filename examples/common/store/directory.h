@@ -7,7 +7,8 @@
 
 struct store_directory {
     struct store_files files;
-    bool identified; /* It has an identity file, which names this node and cluster. */
+    unsigned format; /* The identity file gives 1 or 2. This is 0 if there is no such file. */
+    uint64_t incarnation;
     const char *node, *cluster;
 };
 
@@ -15,11 +16,10 @@ struct store_directory {
 int store_fail(struct error *error, int code, const char *what, const char *path);
 /* Syncs the directory, and compares any identity in it with the node and the cluster. */
 int directory_open(struct store_directory *directory, struct error *error);
-/* Writes the identity: the last step of making a store. */
-int directory_identify(struct store_directory *directory, struct error *error);
-/* Makes a file with this content: after a crash, or a failure here, it is there whole or not at
- * all. */
-int directory_create_file(const struct store_directory *directory, const char *name,
-                          const void *bytes, size_t length);
+/* Creates or replaces the identity, which is the last step of creating or migrating a store. */
+int directory_identify(struct store_directory *directory, unsigned format, struct error *error);
+/* Writes a small file atomically. After a crash or a failure, it is complete or unchanged. */
+int directory_write_file(const struct store_directory *directory, const char *name,
+                         const void *bytes, size_t length, bool replaces);
 
 #endif

@@ -20,6 +20,9 @@ struct store_file_operations {
     /* Provides the whole content until `unmap`. *bytes is NULL if the file is empty. */
     int (*map)(const struct store_files *files, int file, uint8_t **bytes, size_t *size);
     void (*unmap)(uint8_t *bytes, size_t size);
+    /* Reads exactly `length` bytes, which must be within the file. */
+    int (*read)(const struct store_files *files, int file, void *bytes, size_t length,
+                size_t offset);
     int (*write)(const struct store_files *files, int file, const void *bytes, size_t length,
                  size_t offset);
     int (*truncate)(const struct store_files *files, int file, size_t size);

@@ -54,6 +54,14 @@ static int map_file(const struct store_files *files, int file, uint8_t **bytes, 
     return -EIO;
 }
 
+static int read_file(const struct store_files *files, int file, void *bytes, size_t length,
+                     size_t offset)
+{
+    (void)files;
+    ssize_t got = pread(file, bytes, length, (off_t)offset);
+    return got < 0 ? -errno : (size_t)got == length ? 0 : -EIO;
+}
+
 static int write_file(const struct store_files *files, int file, const void *bytes, size_t length,
                       size_t offset)
 {
@@ -104,9 +112,9 @@ static int sync_parent(const char *path, bool made)
 
 int store_files_open(struct store_files *files, const char *path, struct error *error)
 {
-    static const struct store_file_operations operations = {open_file,  close_file,  map_file,
-                                                            unmap_file, write_file,  truncate_file,
-                                                            sync_file,  rename_file, remove_file};
+    static const struct store_file_operations operations = {
+        open_file,  close_file,    map_file,  unmap_file,  read_file,
+        write_file, truncate_file, sync_file, rename_file, remove_file};
     *files = (struct store_files){.operations = &operations, .path = path};
     if (getrandom(&files->salt, sizeof(files->salt), 0) != (ssize_t)sizeof(files->salt))
         return store_fail(error, -errno, "can't get random numbers for", path);

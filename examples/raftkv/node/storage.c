@@ -69,7 +69,7 @@ int storage_persist(struct storage *storage, const struct raft *raft,
             const struct raft_payload *payload = entry->payload;
             store_add_entry(store, index,
                             &(struct store_entry){entry->term, payload ? payload->bytes : NULL,
-                                                  payload ? payload->length : 0});
+                                                  payload ? payload->length : 0, false});
         }
     }
     if (has_bug(node, RAFT_BUG_ACK_BEFORE_FSYNC) && storage->synced_ns &&

@@ -152,7 +152,8 @@ static void reopen(struct fixture *fixture)
 
 static void add(struct fixture *fixture, uint64_t index, uint64_t term, const char *text)
 {
-    struct store_entry entry = {term, (const uint8_t *)text, text ? (uint32_t)strlen(text) : 0};
+    struct store_entry entry = {term, (const uint8_t *)text, text ? (uint32_t)strlen(text) : 0,
+                                false};
     store_add_entry(fixture->store, index, &entry);
 }
 
@@ -355,7 +356,7 @@ static void a_forged_batch_in_a_torn_tail_is_cut(void **state)
     batch_make_header(header, 0, 7, body.data, body.length);
     text_append_bytes(&forged, header, sizeof(header));
     text_append_bytes(&forged, body.data, body.length);
-    struct store_entry entry = {3, (const uint8_t *)forged.data, (uint32_t)forged.length};
+    struct store_entry entry = {3, (const uint8_t *)forged.data, (uint32_t)forged.length, false};
     store_add_entry(fixture->store, 5, &entry);
     text_free(&body);
     text_free(&forged);
@@ -605,37 +606,34 @@ static void format_1_opens(void **state)
     assert_string_equal(fixture->replica.texts[3], "second");
 }
 
-/* An intact batch whose items are nonsense: each refused, none read out of bounds. */
+static int play(const void *bytes, size_t length)
+{
+    struct replay replay = {0};
+    uint8_t *copy = memory_allocate(length); /* This lets a sanitizer see the end. */
+    memcpy(copy, bytes, length);
+    int code = batch_play(copy, length, &replay);
+    free(copy);
+    free(replay.entries);
+    return code;
+}
+
 static void nonsense_in_an_intact_batch_is_refused(void **state)
 {
-    struct fixture *fixture = *state;
     struct store_entry noop = {.term = 1};
-    struct store_visitor visitor = {
-        .context = &fixture->replica, .hard_state = take_hard_state, .entry = take_entry};
-    uint64_t last = 0;
     struct text body = {0};
-    batch_add_entry(&body, 2, &noop); /* a gap */
-    assert_int_equal(batch_play((const uint8_t *)body.data, body.length, &visitor, &last),
-                     -EBADMSG);
+    (void)state;
+    batch_add_entry(&body, 2, &noop); /* It leaves a gap. */
+    assert_int_equal(play(body.data, body.length), -EBADMSG);
     text_clear(&body);
-    batch_add_truncation(&body, 1); /* of nothing */
-    assert_int_equal(batch_play((const uint8_t *)body.data, body.length, &visitor, &last),
-                     -EBADMSG);
+    batch_add_truncation(&body, 1); /* There is nothing to truncate. */
+    assert_int_equal(play(body.data, body.length), -EBADMSG);
     text_clear(&body);
     batch_add_hard_state(&body, 1, 0);
     batch_add_entry(&body, 1, &noop);
-    for (size_t length = 1; length < body.length; length++) {
-        uint8_t *copy = memory_allocate(length); /* so that a sanitizer sees the end */
-        memcpy(copy, body.data, length);
-        last = 0;
-        int code = batch_play(copy, length, &visitor, &last);
-        assert_int_equal(code, length == 10 ? 0 : -EBADMSG);
-        free(copy);
-    }
-    text_clear(&body);
-    text_append_bytes(&body, "\x09", 1); /* an unknown item */
-    assert_int_equal(batch_play((const uint8_t *)body.data, body.length, &visitor, &last),
-                     -EBADMSG);
+    batch_add_checkpoint(&body, 1, 1);
+    for (size_t length = 1; length < body.length; length++)
+        assert_int_equal(play(body.data, length), length == 10 || length == 32 ? 0 : -EBADMSG);
+    assert_int_equal(play("\x09", 1), -EBADMSG); /* This item is unknown. */
     text_free(&body);
 }
 
