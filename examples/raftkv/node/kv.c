@@ -14,7 +14,13 @@
  *
  * The first argument of an EXEC holds its watched keys, each as version u64, length u16 and
  * bytes. The second holds its commands. Both are validated before any command runs, so invalid
- * input changes nothing. */
+ * input changes nothing.
+ *
+ * A snapshot walks the table a few buckets at a time, while commands go on. A key whose version is
+ * above the snapshot's index has changed since, and the walk skips it. Instead, the first command
+ * that changes or deletes a key ahead of the walk saves the old value (copy on write). The walk
+ * goes by groups of keys with the same low bits of their hash, because a key stays in its group
+ * when the table grows. */
 #include "examples/raftkv/node/kv.h"
 
 #include <assert.h>
@@ -23,28 +29,36 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/random.h"
 #include "proxy/base/text.h"
 
 struct item {
     struct item *next;
     uint64_t hash;
-    uint64_t version; /* the log index that wrote it last */
+    uint64_t version; /* The entry with this index wrote the key last. */
     uint8_t *value;
     size_t value_length;
     size_t key_length;
     uint8_t key[];
 };
 
-enum { FIRST_BUCKETS = 64, MOVES_PER_KEY = 2, WATCH_HEAD_BYTES = 10, DELETED = 4096 };
+enum { FIRST_BUCKETS = 64, MOVES_PER_KEY = 2, WATCH_HEAD_BYTES = 10 };
 
 struct kv {
     struct item **buckets;
-    size_t bucket_count; /* a power of two */
-    struct item **old;   /* half as many; NULL when all have been moved */
-    size_t moved;        /* of the old ones */
+    size_t bucket_count; /* This is a power of two. */
+    struct item **old;   /* The old table has half as many buckets. It is NULL once it is empty. */
+    size_t moved;        /* So many old buckets have been moved. */
+    size_t freed;        /* kv_destroy_some has emptied so many buckets. */
     size_t count;
-    uint64_t index;            /* of the entry that is being applied */
-    uint64_t deleted[DELETED]; /* the last one that deleted a key with such a hash */
+    uint64_t index; /* This entry is being applied. */
+    struct {
+        kv_save_fn save; /* This is NULL unless a snapshot is being taken. */
+        void *context;
+        uint64_t index;
+        size_t groups, next_group;
+    } saving;
+    uint64_t deleted[KV_DELETION_SLOTS]; /* Each slot has the index of its last deletion. */
 };
 
 struct command {
@@ -86,27 +100,40 @@ static void move_buckets(struct kv *kv, size_t count)
     }
 }
 
-void kv_clear(struct kv *kv)
+/* Frees the items of so many buckets. Returns true when all buckets are empty. */
+static bool free_buckets(struct kv *kv, size_t count)
 {
-    move_buckets(kv, SIZE_MAX);
-    for (size_t i = 0; i < kv->bucket_count; i++) {
-        while (kv->buckets[i]) {
-            struct item *item = kv->buckets[i];
-            kv->buckets[i] = item->next;
+    move_buckets(kv, count);
+    for (; !kv->old && kv->freed < kv->bucket_count && count > 0; kv->freed++, count--) {
+        while (kv->buckets[kv->freed]) {
+            struct item *item = kv->buckets[kv->freed];
+            kv->buckets[kv->freed] = item->next;
             free_item(item);
         }
     }
-    kv->count = 0;
+    return kv->freed == kv->bucket_count;
+}
+
+void kv_clear(struct kv *kv)
+{
+    free_buckets(kv, SIZE_MAX);
+    kv->count = kv->freed = 0;
     memset(kv->deleted, 0, sizeof(kv->deleted));
+}
+
+bool kv_destroy_some(struct kv *kv, size_t buckets)
+{
+    if (!free_buckets(kv, buckets))
+        return false;
+    free(kv->buckets);
+    free(kv);
+    return true;
 }
 
 void kv_destroy(struct kv *kv)
 {
-    if (!kv)
-        return;
-    kv_clear(kv);
-    free(kv->buckets);
-    free(kv);
+    if (kv)
+        kv_destroy_some(kv, SIZE_MAX);
 }
 
 size_t kv_count(const struct kv *kv)
@@ -127,7 +154,7 @@ static uint64_t hash_of(const struct resp_argument *key)
     return hash ^ (hash >> 32);
 }
 
-/* The link that points to the item of key, or to NULL where it belongs. */
+/* Returns the link to the key's item, or the NULL link where that item would go. */
 static struct item **find(struct kv *kv, const struct resp_argument *key, uint64_t hash)
 {
     size_t old = hash & (kv->bucket_count / 2 - 1);
@@ -146,20 +173,39 @@ uint64_t kv_get_version(struct kv *kv, const struct resp_argument *key)
 {
     uint64_t hash = hash_of(key);
     const struct item *item = *find(kv, key, hash);
-    return item ? item->version : kv->deleted[hash % DELETED];
+    return item ? item->version : kv->deleted[hash % KV_DELETION_SLOTS];
 }
 
 static void grow(struct kv *kv)
 {
-    assert(!kv->old); /* as many keys ago as there are old buckets */
+    assert(!kv->old); /* The keys added since the last growth have moved all old buckets. */
     kv->old = kv->buckets;
     kv->moved = 0;
     kv->bucket_count *= 2;
     kv->buckets = memory_allocate_zeroed(kv->bucket_count, sizeof(*kv->buckets));
 }
 
+/* Saves an item, unless it has changed since the snapshot began. Returns the bytes saved. */
+static size_t save(const struct kv *kv, const struct item *item)
+{
+    if (item->version > kv->saving.index)
+        return 0;
+    kv->saving.save(kv->saving.context,
+                    &(struct kv_item){.key = {item->key, item->key_length},
+                                      .value = {item->value, item->value_length},
+                                      .version = item->version});
+    return item->key_length + item->value_length;
+}
+
+static void save_before_change(const struct kv *kv, const struct item *item)
+{
+    if (kv->saving.save && (item->hash & (kv->saving.groups - 1)) >= kv->saving.next_group)
+        save(kv, item);
+}
+
 static void set_value(const struct kv *kv, struct item *item, const void *bytes, size_t length)
 {
+    save_before_change(kv, item);
     uint8_t *value = memory_allocate(length ? length : 1);
     if (length)
         memcpy(value, bytes, length);
@@ -176,6 +222,7 @@ static void put(struct kv *kv, const struct resp_argument *key, const void *byte
     if (!*link) {
         struct item *item = memory_allocate_zeroed(1, sizeof(*item) + key->length);
         item->hash = hash;
+        item->version = kv->index;
         item->key_length = key->length;
         if (key->length)
             memcpy(item->key, key->bytes, key->length);
@@ -196,8 +243,9 @@ static bool drop(struct kv *kv, const struct resp_argument *key)
     struct item *item = *link;
     if (!item)
         return false;
+    save_before_change(kv, item);
     *link = item->next;
-    kv->deleted[item->hash % DELETED] = kv->index;
+    kv->deleted[item->hash % KV_DELETION_SLOTS] = kv->index;
     free_item(item);
     kv->count--;
     return true;
@@ -209,7 +257,7 @@ static bool same_bytes(const struct item *item, const struct resp_argument *valu
            (value->length == 0 || memcmp(item->value, value->bytes, value->length) == 0);
 }
 
-/* A whole decimal number of 64 bits as Redis wants it: no spaces, no plus, no leading zero. */
+/* Like Redis, this accepts no spaces, no plus sign and no leading zeros. */
 static bool parse_integer(const uint8_t *bytes, size_t length, int64_t *value)
 {
     char digits[24], again[24];
@@ -254,7 +302,7 @@ static void compare_and_swap(struct kv *kv, const struct resp_argument *argument
     resp_write_integer(reply, swap);
 }
 
-/* As Redis does it: a missing key counts as "". */
+/* As in Redis, a missing key counts as "". */
 static void append(struct kv *kv, const struct resp_argument *key, const struct resp_argument *more,
                    struct bytes *reply)
 {
@@ -265,6 +313,7 @@ static void append(struct kv *kv, const struct resp_argument *key, const struct 
         return;
     }
     if (item && more->length) {
+        save_before_change(kv, item);
         item->value = memory_resize(item->value, length, 1);
         memcpy(item->value + item->value_length, more->bytes, more->length);
         item->value_length = length;
@@ -275,7 +324,7 @@ static void append(struct kv *kv, const struct resp_argument *key, const struct 
     resp_write_integer(reply, (int64_t)length);
 }
 
-/* room: bytes that the value may have. */
+/* A value of more than `room` bytes gives an error. */
 static void get(struct kv *kv, const struct resp_argument *key, size_t room, struct bytes *reply)
 {
     const struct item *item = *find(kv, key, hash_of(key));
@@ -318,7 +367,7 @@ size_t kv_decode_watch(const uint8_t *watches, size_t length, struct resp_argume
     return length - WATCH_HEAD_BYTES < key->length ? 0 : WATCH_HEAD_BYTES + key->length;
 }
 
-/* How many bytes the command at the front of them takes; 0: there is none. */
+/* Returns the size of the first command, or 0 if it is invalid. */
 static size_t decode(const uint8_t *bytes, size_t length, struct command *command)
 {
     static const size_t wanted[KV_OPERATION_END] = {
@@ -346,7 +395,7 @@ static size_t decode(const uint8_t *bytes, size_t length, struct command *comman
     return at;
 }
 
-/* Of an EXEC: how many there are; -1 when that is none of its arguments. */
+/* Returns the number of commands in an EXEC, or -1 if any is invalid. */
 static int count_commands(const struct resp_argument *commands)
 {
     struct command command;
@@ -360,7 +409,7 @@ static int count_commands(const struct resp_argument *commands)
     return count;
 }
 
-/* False when that is none of an EXEC's arguments. */
+/* Returns false if the watched keys are invalid. */
 static bool compare_versions(struct kv *kv, const struct resp_argument *watches, bool *changed)
 {
     *changed = false;
@@ -376,7 +425,7 @@ static bool compare_versions(struct kv *kv, const struct resp_argument *watches,
     return true;
 }
 
-/* Any command but an EXEC. room: as get has it. */
+/* Runs any command but EXEC. `room` limits the value of a GET. */
 static void run(struct kv *kv, const struct command *command, size_t room, struct bytes *reply)
 {
     const struct resp_argument *arguments = command->arguments;
@@ -420,7 +469,7 @@ static void run_all(struct kv *kv, const struct resp_argument *commands, struct 
     }
 }
 
-/* False when the arguments make no sense. */
+/* Returns false if the arguments are invalid. */
 static bool execute(struct kv *kv, const struct resp_argument *arguments, struct bytes *reply)
 {
     bool changed;
@@ -448,4 +497,69 @@ bool kv_apply(struct kv *kv, const uint8_t *command, size_t length, struct bytes
     if (!known)
         resp_write_error(reply, "ERR the log holds a command that this version doesn't know");
     return known;
+}
+
+/* ---------------------------------------------------------------------------- snapshots --- */
+
+void kv_begin_saving(struct kv *kv, uint64_t index, kv_save_fn save_item, void *context)
+{
+    kv->saving.save = save_item;
+    kv->saving.context = context;
+    kv->saving.index = index;
+    kv->saving.groups = kv->bucket_count / 2; /* A group then covers whole buckets of `old` too. */
+    kv->saving.next_group = 0;
+}
+
+/* Returns the cost of saving a bucket, in bytes. An empty one takes some time as well. */
+static size_t save_bucket(const struct kv *kv, const struct item *item)
+{
+    size_t cost = sizeof(item);
+    for (; item; item = item->next)
+        cost += sizeof(*item) + save(kv, item);
+    return cost;
+}
+
+bool kv_save_more(struct kv *kv, size_t bytes)
+{
+    size_t groups = kv->saving.groups;
+    for (size_t cost = 0; cost < bytes && kv->saving.next_group < groups; kv->saving.next_group++) {
+        for (size_t i = kv->saving.next_group; i < kv->bucket_count; i += groups) {
+            cost += save_bucket(kv, kv->buckets[i]);
+            if (kv->old && i >= kv->moved && i < kv->bucket_count / 2)
+                cost += save_bucket(kv, kv->old[i]);
+        }
+    }
+    return kv->saving.next_group == groups;
+}
+
+void kv_end_saving(struct kv *kv)
+{
+    kv->saving.save = NULL;
+}
+
+bool kv_restore(struct kv *kv, const struct kv_item *item)
+{
+    size_t count = kv->count;
+    kv->index = item->version;
+    put(kv, &item->key, item->value.bytes, item->value.length);
+    return kv->count > count;
+}
+
+uint64_t *kv_deletions(struct kv *kv)
+{
+    return kv->deleted;
+}
+
+uint64_t kv_digest(struct kv *kv)
+{
+    uint64_t digest = 0;
+    move_buckets(kv, SIZE_MAX);
+    for (size_t i = 0; i < kv->bucket_count; i++)
+        for (const struct item *item = kv->buckets[i]; item; item = item->next)
+            digest += random_draw(
+                item->hash, item->version,
+                (uint32_t)hash_of(&(struct resp_argument){item->value, item->value_length}));
+    for (size_t slot = 0; slot < KV_DELETION_SLOTS; slot++)
+        digest += kv->deleted[slot] ? random_draw(slot, kv->deleted[slot], 0) : 0;
+    return digest;
 }

@@ -442,6 +442,62 @@ static void nonsense_changes_nothing(void **state)
     kv_destroy(kv);
 }
 
+static void restore_item(void *copy, const struct kv_item *item)
+{
+    assert_true(kv_restore(copy, item)); /* No key is saved twice. */
+}
+
+/* Applies the same random command to `kv` and, unless it is NULL, to `twin`. */
+static void write_at_random(struct kv *kv, struct kv *twin, uint64_t index, uint64_t seed)
+{
+    static const enum kv_operation operations[] = {KV_SET, KV_SET, KV_APPEND,
+                                                   KV_DEL, KV_CAS, KV_INCR};
+    static const size_t counts[] = {2, 2, 2, 1, 3, 1};
+    size_t choice = random_draw(seed, index, 0) % 6;
+    char key[8];
+    int length = snprintf(key, sizeof(key), "%d", (int)(random_draw(seed, index, 1) % index));
+    const struct resp_argument arguments[] = {
+        {(const uint8_t *)key, (size_t)length},
+        {(const uint8_t *)"1", random_draw(seed, index, 2) % 2},
+        {(const uint8_t *)"2", 1}};
+    struct bytes command = {0}, reply = {0};
+    kv_encode(&command, operations[choice], arguments, counts[choice]);
+    for (struct kv *each = kv; each; each = each == kv ? twin : NULL) {
+        kv_set_index(each, index);
+        assert_true(kv_apply(each, bytes_get(&command), bytes_length(&command), &reply));
+    }
+    bytes_free(&command);
+    bytes_free(&reply);
+}
+
+/* The table grows several times during each walk, which can also begin during a rehash. */
+static void a_saved_state_is_that_of_its_beginning(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed < 600; seed += 7) {
+        struct kv *kv = kv_create(), *twin = kv_create(), *copy = kv_create();
+        uint64_t index = 0;
+        while (index < seed)
+            write_at_random(kv, twin, ++index, seed);
+        assert_int_equal(kv_digest(twin) == kv_digest(copy), kv_count(twin) == 0);
+        memcpy(kv_deletions(copy), kv_deletions(kv), KV_DELETION_SLOTS * sizeof(uint64_t));
+        kv_begin_saving(kv, index, restore_item, copy);
+        while (!kv_save_more(kv, 1))
+            for (unsigned i = 0; i < 20; i++)
+                write_at_random(kv, NULL, ++index, seed);
+        write_at_random(kv, NULL, ++index, seed);
+        kv_end_saving(kv);
+        assert_int_equal(kv_count(copy), kv_count(twin));
+        assert_int_equal(kv_digest(copy), kv_digest(twin));
+        assert_int_not_equal(kv_digest(copy), kv_digest(kv));
+        assert_false(kv_destroy_some(kv, 8));
+        while (!kv_destroy_some(kv, 8))
+            continue;
+        kv_destroy(twin);
+        kv_destroy(copy);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -458,6 +514,7 @@ int main(void)
         cmocka_unit_test(the_answer_of_an_exec_has_a_bound),
         cmocka_unit_test(a_damaged_exec_changes_nothing),
         cmocka_unit_test(nonsense_changes_nothing),
+        cmocka_unit_test(a_saved_state_is_that_of_its_beginning),
     };
     return cmocka_run_group_tests_name("examples/raftkv/node/kv", tests, NULL, NULL);
 }
