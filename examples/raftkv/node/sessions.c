@@ -101,8 +101,7 @@ static void write_once(struct sessions *sessions, struct sessions_entry *entry, 
 {
     uint64_t sequence = bytes_read_number(command.bytes + 9, 8);
     const uint8_t *write = command.bytes + COMMAND_BYTES;
-    bool is_retry = sequence == entry->sequence;
-    (void)bugs;
+    bool is_retry = sequence == entry->sequence && !(bugs & 1u << RAFT_BUG_RETRY_APPLIED_TWICE);
     if (sequence < entry->sequence) {
         resp_write_error(reply,
                          "OUTDATED session %" PRIu64 " has already reached write %" PRIu64
@@ -160,7 +159,8 @@ void sessions_apply(struct sessions *sessions, struct kv *kv, uint32_t bugs, uin
 
 void sessions_encode(const struct sessions *sessions, uint32_t bugs, struct bytes *out)
 {
-    (void)bugs;
+    if (bugs & 1u << RAFT_BUG_SNAPSHOT_WITHOUT_SESSIONS)
+        return;
     for (size_t i = 0; i < sessions->count; i++) {
         const struct sessions_entry *entry = &sessions->entries[i];
         bytes_append_number(out, entry->id, 8);

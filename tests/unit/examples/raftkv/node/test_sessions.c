@@ -164,6 +164,18 @@ static void an_invalid_snapshot_is_refused(void **state)
     bytes_free(&snapshot);
 }
 
+static void the_planted_bugs_repeat_a_write_and_lose_a_session(void **state)
+{
+    struct machine *machine = *state;
+    uint64_t id = open_session(machine);
+    machine->bugs = raft_bug_by_name("retry-applied-twice");
+    assert_string_equal(increment(machine, id, 1), ":1\r\n");
+    assert_string_equal(increment(machine, id, 1), ":2\r\n");
+    machine->bugs = raft_bug_by_name("snapshot-without-sessions");
+    take_snapshot_and_load_it(machine);
+    expect_error(increment(machine, id, 1), "-NOSESSION ");
+}
+
 #define SESSIONS_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -174,6 +186,7 @@ int main(void)
         SESSIONS_TEST(the_least_recently_used_session_expires_also_after_a_snapshot),
         SESSIONS_TEST(large_replies_expire_only_each_other),
         SESSIONS_TEST(an_invalid_snapshot_is_refused),
+        SESSIONS_TEST(the_planted_bugs_repeat_a_write_and_lose_a_session),
     };
     return cmocka_run_group_tests_name("examples/raftkv/sessions", tests, NULL, NULL);
 }
