@@ -17,6 +17,8 @@
 
 enum { ROUNDS_MAX = 100000 }; /* A turn with more rounds than this would never end. */
 
+enum { FILE_OPERATION_NS = 1000000 };
+
 struct connection {
     struct connection *next;
     unsigned number;
@@ -35,6 +37,7 @@ struct raftkv {
     struct connection *connections;
     struct bytes frame; /* the one that is being sent */
     int64_t wall_ns;
+    uint64_t job_due_ns; /* The next file operation of the background job happens then. */
 };
 
 static bool is_injected(const struct raftkv *raftkv, int code)
@@ -337,18 +340,32 @@ static bool respond_clients(struct raftkv *raftkv)
     return again || raftkv->node.waiting_count > waiting;
 }
 
+/* Performs the next file operation of the node's background job, if that is due. */
+static void run_job(struct raftkv *raftkv)
+{
+    struct node *node = &raftkv->node;
+    struct store_job *job = snapshot_job(node);
+    if (job && node->now_ns >= raftkv->job_due_ns && store_job_step(job))
+        snapshot_finish_job(node);
+}
+
 static bool turn(void *context, struct sim_time time, int *status)
 {
     struct raftkv *raftkv = context;
     struct node *node = &raftkv->node;
     unsigned rounds = 0;
     set_time(raftkv, time);
+    run_job(raftkv);
     for (bool again = !node->ended; again;) {
         node_turn(node);
         if (++rounds == ROUNDS_MAX)
             node_fail(node, "is stuck in a busy loop");
         again = !node->ended && (respond_clients(raftkv) || node_can_go_on(node));
     }
+    if (node->now_ns >= raftkv->job_due_ns)
+        raftkv->job_due_ns = node->now_ns + FILE_OPERATION_NS;
+    if (node->snapshots.failure)
+        raftkv->disk_failed = is_injected(raftkv, node->snapshots.failure);
     if (node->exit_code == NODE_EXIT_FAILED && !raftkv->disk_failed)
         sim_violate(raftkv->monitor.invariants, "no internal error",
                     raftkv->places[raftkv->options.self], "stops with an error: see its log");
@@ -358,7 +375,9 @@ static bool turn(void *context, struct sim_time time, int *status)
 
 static uint64_t next_due_ns(const void *context)
 {
-    return node_next_due_ns(&((const struct raftkv *)context)->node);
+    const struct raftkv *raftkv = context;
+    uint64_t due = node_next_due_ns(&raftkv->node);
+    return raftkv->node.snapshots.busy && raftkv->job_due_ns < due ? raftkv->job_due_ns : due;
 }
 
 static void read_status(void *context, struct sim_time time, struct text *out)

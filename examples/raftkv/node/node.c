@@ -63,6 +63,7 @@ int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns
         .seed = setup->seed,
         .election_timeout_ns = options->election_timeout_ns,
         .heartbeat_ns = options->heartbeat_ns,
+        .chunk_bytes = (uint32_t)options->snapshot_chunk,
         .bugs = options->bugs,
         .lease_reads = options->lease_reads,
         .drift_ppb = options->drift_ppb,
@@ -90,6 +91,7 @@ void node_start(struct node *node, uint64_t now_ns)
 void node_close(struct node *node)
 {
     requests_close(node);
+    snapshot_close(node);
     raft_actions_free(&node->actions);
     raft_destroy(node->raft);
     kv_destroy(node->kv);
@@ -142,6 +144,8 @@ static void send_messages(struct node *node)
 {
     for (size_t i = 0; i < node->actions.message_count; i++) {
         const struct raft_message *message = &node->actions.messages[i];
+        if (!snapshot_fill_chunk(node, message))
+            return;
         if (!node->outlet.send(node->outlet.context, message))
             requests_note_unsent(node, message);
     }
@@ -198,6 +202,7 @@ static void rebuild_state(struct node *node)
     kv_clear(node->kv);
     sessions_clear(&node->sessions);
     node->applied_index = 0;
+    snapshot_restore(node);
 }
 
 /* What is committed, or as much of it as a turn may take: after a start that is the whole log. Not
@@ -230,6 +235,7 @@ static void perform(struct node *node)
     apply_committed(node, actions->overwritten_first > 0);
     for (size_t i = 0; i < actions->read_count; i++)
         requests_note_read(node, &actions->reads[i]);
+    snapshot_note_chunks(node, actions);
     note_transitions(node);
     raft_actions_clear(actions);
 }
@@ -262,6 +268,8 @@ void node_turn(struct node *node)
     requests_submit(node, &node->actions);
     node_step(node, tick, &node->actions);
     perform(node);
+    if (!node->ended && snapshot_advance(node))
+        perform(node);
     if (node->ended)
         return;
     note_quorum(node);
@@ -270,7 +278,8 @@ void node_turn(struct node *node)
 
 bool node_can_go_on(const struct node *node)
 {
-    return node->applied_index < raft_commit_index(node->raft) || requests_can_go_on(node);
+    return node->applied_index < raft_commit_index(node->raft) || requests_can_go_on(node) ||
+           snapshot_can_go_on(node);
 }
 
 uint64_t node_next_due_ns(const struct node *node)

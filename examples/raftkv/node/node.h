@@ -15,7 +15,7 @@
 #include "examples/raftkv/core/raft.h"
 #include "examples/raftkv/node/kv.h"
 #include "examples/raftkv/node/options.h"
-#include "examples/raftkv/node/sessions.h"
+#include "examples/raftkv/node/snapshot.h"
 #include "proxy/base/error.h"
 #include "proxy/base/log.h"
 
@@ -57,6 +57,7 @@ struct node {
     struct raft_actions actions;
     struct kv *kv;
     struct sessions sessions;
+    struct snapshots snapshots;
     uint64_t applied_index;
     uint64_t skipped_index; /* A snapshot stood in for the entries up to this one. */
     uint64_t origin;

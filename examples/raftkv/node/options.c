@@ -62,6 +62,8 @@ static const struct option_row rows[] = {
      option_read_flag, AT(join)},
     {"--snapshot-bytes", "SIZE", "minimum growth of the log between two snapshots",
      option_read_size, AT(snapshot_bytes), .fallback = "4MiB"},
+    {"--snapshot-chunk", "SIZE", "size of the pieces in which a snapshot is sent", option_read_size,
+     AT(snapshot_chunk), .fallback = "256KiB"},
     {"--election-timeout", "TIME", "a follower starts an election after 1 to 2 times this",
      option_read_duration, AT(election_timeout_ns), .fallback = "300ms"},
     {"--heartbeat", "TIME", "heartbeat interval, at most half the timeout", option_read_duration,
@@ -118,6 +120,8 @@ static int check(struct raftkv_options *options, struct error *error)
                             "must be between 1ms and half of the election timeout");
     if (options->work_ns > 60 * NS_PER_S)
         return error_set_at(error, -EINVAL, "--work", "must be at most 60s");
+    if (options->snapshot_chunk < 16 || options->snapshot_chunk > 1 << 20)
+        return error_set_at(error, -EINVAL, "--snapshot-chunk", "must be between 16B and 1MiB");
     if (options->join && options->common.node_count == 0)
         return error_set_at(error, -EINVAL, "--join",
                             "needs --peers: list the nodes that founded the cluster");

@@ -15,6 +15,7 @@ struct raftkv_options {
     struct common_options common; /* This must be the first member. */
     uint8_t self;                 /* This is common.node_count if the node is not a founder. */
     bool join;                    /* With an empty directory, the node waits to be added. */
+    uint64_t snapshot_chunk;      /* A snapshot is encoded and sent in pieces of this size. */
     uint64_t snapshot_bytes;      /* The log grows by at least this much between snapshots. */
     uint64_t election_timeout_ns;
     uint64_t heartbeat_ns;

@@ -7,7 +7,8 @@
 
 struct storage {
     struct node *node;
-    struct store *store; /* Close it with store_close. */
+    struct store *store;  /* Close it with store_close. */
+    uint64_t incarnation; /* It is 0 for a founder. */
     uint64_t synced_ns;
 };
 

@@ -125,6 +125,8 @@ int server_open(struct server *server, const struct raftkv_options *options, str
     if (!code)
         code = open_store(server, error);
     if (!code)
+        code = writer_open(&server->writer, server->loop, error);
+    if (!code)
         code = open_peers(server, random[1], error);
     if (!code)
         code = connections_listen(&server->clients, server->loop, &options->common.client_address,
@@ -141,6 +143,7 @@ void server_close(struct server *server)
 {
     connections_close(&server->clients);
     peers_close(&server->peers);
+    writer_close(&server->writer);
     node_close(&server->node);
     store_close(server->storage.store);
     if (server->loop)
@@ -153,7 +156,10 @@ void server_close(struct server *server)
 /* True when there is more to do at once. */
 static bool finish_turn(struct server *server)
 {
-    node_turn(&server->node);
+    writer_collect(&server->writer, &server->node);
+    if (!server->node.ended)
+        node_turn(&server->node);
+    writer_start(&server->writer, &server->node);
     return !server->node.ended && (clients_flush(server) || node_can_go_on(&server->node));
 }
 

@@ -7,6 +7,7 @@
 #include "examples/common/net/connection.h"
 #include "examples/common/net/peers.h"
 #include "examples/raftkv/node/storage.h"
+#include "examples/raftkv/server/writer.h"
 
 enum {
     CLIENTS_MAX = 16384,       /* fewer when the limit of descriptors is low */
@@ -43,6 +44,7 @@ struct server {
     struct node node;
     struct loop *loop;
     struct storage storage;
+    struct writer writer;
     volatile sig_atomic_t stop; /* set by signals */
     struct connection_list clients;
     struct peers peers;

@@ -43,6 +43,7 @@ static void defaults_are_those_of_the_manual(void **state)
     assert_int_equal(options.heartbeat_ns, 50000000);
     assert_int_equal(options.work_ns, 0);
     assert_int_equal(options.snapshot_bytes, 4 << 20);
+    assert_int_equal(options.snapshot_chunk, RAFT_CHUNK_BYTES);
     assert_false(options.exit_on_minority);
     assert_int_equal(options.bugs, 0);
     assert_false(options.lease_reads);

@@ -1,0 +1,86 @@
+/* Takes snapshots, reads them for followers, and receives them. snapshot.c explains how. */
+#ifndef RAFTKV_NODE_SNAPSHOT_H
+#define RAFTKV_NODE_SNAPSHOT_H
+
+#include "examples/common/store/store.h"
+#include "examples/raftkv/node/snapshot_file.h"
+
+struct node;
+
+enum snapshot_phase {
+    SNAPSHOT_IDLE,
+    SNAPSHOT_TAKING,
+    SNAPSHOT_TAKEN, /* The last job of the node's own snapshot has been started. */
+    SNAPSHOT_RECEIVING,
+    SNAPSHOT_RECEIVED, /* The last job of the leader's snapshot has been started. */
+};
+
+/* A snapshot stays open while it is needed, even after a newer one has taken its name. */
+struct snapshot_handle {
+    uint64_t index; /* This is 0 for a snapshot that was abandoned. */
+    int file;
+};
+
+struct snapshots {
+    uint64_t index;            /* The current snapshot has this index. */
+    uint64_t taken, installed; /* These count since the start of the process. */
+    int failure;               /* A file operation has failed with this negative errno. */
+
+    struct store *store; /* A node without a store takes no snapshots. */
+    struct store_files files;
+    struct snapshot_handle *handles;
+    size_t handle_count;
+    uint64_t wanted;  /* snapshot_request has asked for a snapshot that covers this index. */
+    struct kv *trash; /* This replaced state machine is being freed. */
+
+    struct store_job job;
+    bool busy; /* The job has been started, and only its runner may touch it. */
+    bool recycling;
+    struct bytes writing; /* The job writes these bytes. */
+
+    /* The rest describes the one snapshot that is being taken or received. */
+    enum snapshot_phase phase;
+    int file;         /* It is valid once `written` is not 0. */
+    uint64_t written; /* So many bytes have been given to jobs. */
+    struct bytes out; /* These bytes follow them. */
+    bool complete;    /* No further bytes will be added to `out`. */
+    struct raft_snapshot taking;
+    uint32_t checksum;  /* It covers the bytes that have been given to jobs. */
+    uint64_t log_bytes; /* The log had this size when the node began to take the snapshot. */
+    struct snapshot_reader reader;
+    uint64_t commit_index;     /* This was the commit index when the first chunk came. */
+    struct raft_chunk *chunks; /* Those from `chunks_read` on have not been parsed yet. */
+    size_t chunk_count, chunks_read;
+};
+
+/* Makes a complete snapshot file the node's state. This is the store's visitor at startup. */
+int snapshot_load(void *node, const uint8_t *bytes, size_t size, struct store_position *position,
+                  struct error *error);
+/* Begins to work with a store that has just been opened in snapshots.files. */
+int snapshot_open(struct node *node, struct store *store, struct error *error);
+/* Frees everything. The job must not be running. */
+void snapshot_close(struct node *node);
+
+/* Asks for a snapshot of all that has been applied. It exists when snapshots.index says so. */
+void snapshot_request(struct node *node);
+/* Does a bounded amount of work, after the actions of a turn have been performed. Returns true if
+ * it has added actions, which must be performed at once. */
+bool snapshot_advance(struct node *node);
+/* Returns whether another turn could do more work at once. */
+bool snapshot_can_go_on(const struct node *node);
+
+/* Fills in the chunk of an InstallSnapshot message. Returns false if the node has failed. */
+bool snapshot_fill_chunk(struct node *node, const struct raft_message *message);
+/* Queues the chunks of the actions. */
+void snapshot_note_chunks(struct node *node, const struct raft_actions *actions);
+/* Gives the received snapshot its final name and makes it the node's state. */
+int snapshot_install(struct node *node, struct error *error);
+/* Resets the state machine to the current snapshot. Only planted bugs make this necessary. */
+void snapshot_restore(struct node *node);
+
+/* Returns the job that must run in the background, or NULL. When it is over, call
+ * snapshot_finish_job and give the node a turn. */
+struct store_job *snapshot_job(struct node *node);
+void snapshot_finish_job(struct node *node);
+
+#endif
