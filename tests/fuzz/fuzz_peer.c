@@ -1,6 +1,6 @@
-/* Frames between nodes. The input is taken as it is, and once more with each checksum made right,
- * so that the checks behind it are reached; what decodes is encoded again and must give the same
- * frame, and is given to a Raft core, which must survive it. */
+/* Fuzzes the frames between nodes. The input is read as it is, and again with correct checksums, so
+ * that the checks behind them are reached. A message that decodes must encode to the same frame,
+ * and a Raft core must survive it. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +68,8 @@ static void seal(uint8_t *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct raft_config config = {.node_count = 3,
+                                 .names = {"n1", "n2", "n3"},
+                                 .upgraded = true,
                                  .election_timeout_ns = UINT64_C(100000000),
                                  .heartbeat_ns = UINT64_C(20000000)};
     struct raft_actions actions = {0};

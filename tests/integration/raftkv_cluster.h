@@ -1,9 +1,9 @@
-/* raftkv as processes: three nodes to be killed, stopped and damaged, without severd.
+/* Runs three raftkv processes, n1 to n3, that a test can kill, stop and damage without severd. A
+ * test can also start n4, which is not in --peers.
  *
- *     127.R.S.1   127.R.S.2   127.R.S.3      R and S from this process's id, so that runs don't
- *        n1          n2          n3          collide; clients on 6379, peers on 16379 of each
- *
- * For tests whose main finds the program, and lists them by CLUSTER_TEST. */
+ * Node N has the address 127.R.S.N, where R and S come from the test's process ID so that runs do
+ * not collide. It accepts clients on port 6379 and peers on port 16379. The test's main function
+ * sets `program`, and lists the tests with CLUSTER_TEST. */
 #ifndef SEVER_TESTS_INTEGRATION_RAFTKV_CLUSTER_H
 #define SEVER_TESTS_INTEGRATION_RAFTKV_CLUSTER_H
 
@@ -24,13 +24,14 @@
 #include "tests/integration/raftkv.h"
 #include "tests/lib/files.h"
 
-enum { NODES = 3, REPLY_MAX = 8192, PATIENCE_MS = 20000 };
+enum { NODES = 3, SLOTS = NODES + 1, REPLY_MAX = 8192, PATIENCE_MS = 20000 };
 
 struct cluster {
     char directory[64];
-    char host[NODES][32];
+    char host[SLOTS][32];
     char peers[256];
-    pid_t pid[NODES];
+    pid_t pid[SLOTS];
+    bool joins[SLOTS];    /* The node is started with --join. */
     const char *extra[4]; /* more options, NULL-terminated */
     rlim_t descriptors;   /* hard limit; 0: as it is */
 };
@@ -51,6 +52,8 @@ static inline void start_node(unsigned i)
     size_t count = 9;
     for (size_t e = 0; e < 4 && cluster.extra[e]; e++)
         argv[count++] = cluster.extra[e];
+    if (cluster.joins[i])
+        argv[count++] = "--join";
     pid_t parent = getpid();
     pid_t pid = fork();
     assert_compare(pid, >=, 0);
@@ -107,8 +110,9 @@ static inline int set_up(void **state)
     unsigned id = (unsigned)getpid() * 16 + turn++;
     unsigned second = id / 250 % 100 + 128, third = id % 250 + 1;
     size_t used = 0;
-    for (unsigned i = 0; i < NODES; i++) {
+    for (unsigned i = 0; i < SLOTS; i++)
         snprintf(cluster.host[i], sizeof(cluster.host[i]), "127.%u.%u.%u", second, third, i + 1);
+    for (unsigned i = 0; i < NODES; i++) {
         used += (size_t)snprintf(cluster.peers + used, sizeof(cluster.peers) - used,
                                  "%sn%u=%s:16379", i ? "," : "", i + 1, cluster.host[i]);
     }
@@ -118,10 +122,10 @@ static inline int set_up(void **state)
 static inline int tear_down(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < NODES; i++)
+    for (unsigned i = 0; i < SLOTS; i++)
         if (cluster.pid[i])
             kill(cluster.pid[i], SIGCONT);
-    for (unsigned i = 0; i < NODES; i++)
+    for (unsigned i = 0; i < SLOTS; i++)
         kill_node(i, SIGKILL);
     files_end(cluster.directory);
     return 0;
@@ -209,7 +213,7 @@ static inline bool info_has(unsigned i, const char *line)
 static inline void show_logs(void)
 {
     char line[512], path[96];
-    for (unsigned i = 0; i < NODES; i++) {
+    for (unsigned i = 0; i < SLOTS; i++) {
         snprintf(path, sizeof(path), "%s/n%u.log", cluster.directory, i + 1);
         FILE *file = fopen(path, "r");
         while (file && fgets(line, sizeof(line), file))
@@ -237,16 +241,16 @@ static inline unsigned await_leader(unsigned allowed)
 {
     uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
     while (monotonic_now_ns() < end) {
-        unsigned leader = NODES;
+        unsigned leader = SLOTS;
         bool ready = true;
-        for (unsigned i = 0; i < NODES; i++) {
+        for (unsigned i = 0; i < SLOTS; i++) {
             if (!(allowed & (1u << i)))
                 continue;
             if (info_has(i, "role:leader"))
                 leader = i;
             ready = ready && info_has(i, "quorum:yes") && !info_has(i, "leader:none");
         }
-        if (ready && leader < NODES)
+        if (ready && leader < SLOTS)
             return leader;
         monotonic_sleep_until(monotonic_now_ns() + 10 * NS_PER_MS);
     }

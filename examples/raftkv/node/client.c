@@ -12,6 +12,8 @@
 
 #include <assert.h>
 
+#include "examples/raftkv/node/admin.h"
+
 void client_note_response(struct client *client)
 {
     client->session.dirty = true;
@@ -69,6 +71,13 @@ static bool may_submit(const struct client *client, enum request_kind kind)
 static void submit(struct client *client, enum request_kind kind, struct bytes *body,
                    size_t response_size)
 {
+    struct bytes refusal = {0};
+    if (node_refuses(client->node, &refusal)) {
+        respond_now(client, &refusal);
+        bytes_free(&refusal);
+        bytes_free(body);
+        return;
+    }
     struct request *request = request_create(client->node, client, kind, body);
     if (!request) {
         respond_error(client, "NOTDONE too many requests are waiting, try again");
@@ -156,6 +165,17 @@ static bool run_session_command(struct client *client, const struct resp_command
     return true;
 }
 
+/* A RAFT command runs after the client's earlier requests, and before its later ones. */
+static bool run_admin_command(struct client *client, const struct resp_command *command)
+{
+    if (client->first)
+        return false;
+    client->queued_kind = REQUEST_LOCAL;
+    enqueue(client, admin_begin(client, command));
+    client_note_response(client);
+    return true;
+}
+
 /* Removes "ONCE id sequence" from the front of a command. Returns what is wrong, or NULL. */
 static const char *take_once(struct resp_command *command, bool in_transaction, struct once *once)
 {
@@ -197,6 +217,8 @@ static bool run_command(struct session *session, const struct resp_command *comm
         return run_data_command(client, known, command, once);
     if (resp_is_word(name, "SESSION") && !transaction->open)
         return run_session_command(client, command);
+    if (resp_is_word(name, "RAFT") && !transaction->open)
+        return run_admin_command(client, command);
     if (client->first && resp_is_word(name, "WATCH"))
         return false; /* it is to see what the writes before it did */
     if (transaction->open && !transaction_has_command(name))

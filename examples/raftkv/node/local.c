@@ -5,18 +5,34 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/version.h"
 
-/* "n1=connected,n2=down" */
+/* Writes the states of the connections, such as "n1=connected,n2=down". */
 static void describe_peers(const struct node *node, struct bytes *out)
 {
     static const char *const names[] = {"down", "connecting", "connected"};
+    const struct raft_membership *membership = raft_get_membership(node->raft);
     const char *separator = "";
-    for (uint8_t i = 0; i < node->options->common.node_count; i++) {
-        if (i == node->options->self)
+    for (uint8_t i = 0; i < membership->count; i++) {
+        const struct raft_member *member = &membership->members[i];
+        if (member->node == node->options->self)
             continue;
-        bytes_append_format(out, "%s%s=%s", separator, node->options->common.nodes[i].name,
-                            names[node->outlet.link(node->outlet.context, i)]);
+        bytes_append_format(out, "%s%s=%s", separator, member->name,
+                            names[node->outlet.link(node->outlet.context, member->node)]);
         separator = ",";
     }
+}
+
+static void describe_members(const struct node *node, bool voters, struct bytes *out)
+{
+    const struct raft_membership *membership = raft_get_membership(node->raft);
+    const char *separator = "";
+    bytes_append_format(out, "%s:", voters ? "members" : "learners");
+    for (uint8_t i = 0; i < membership->count && !node_awaits_membership(node); i++) {
+        if (membership->members[i].voter != voters)
+            continue;
+        bytes_append_format(out, "%s%s", separator, membership->members[i].name);
+        separator = ",";
+    }
+    bytes_append_format(out, "\r\n");
 }
 
 void node_describe(const struct node *node, struct bytes *text)
@@ -37,6 +53,14 @@ void node_describe(const struct node *node, struct bytes *text)
                         status.commit_index, node->applied_index);
     bytes_append_format(text, "log_last_index:%" PRIu64 "\r\nlog_last_term:%" PRIu64 "\r\n",
                         status.last_index, status.last_term);
+    bytes_append_format(text, "log_first_index:%" PRIu64 "\r\nsnapshot_index:%" PRIu64 "\r\n",
+                        raft_first_index(node->raft), raft_get_snapshot(node->raft)->index);
+    bytes_append_format(text, "snapshots_taken:%" PRIu64 "\r\nsnapshots_installed:%" PRIu64 "\r\n",
+                        node->snapshots.taken, node->snapshots.installed);
+    describe_members(node, true, text);
+    describe_members(node, false, text);
+    bytes_append_format(text, "membership_index:%" PRIu64 "\r\n",
+                        raft_get_membership(node->raft)->index);
     bytes_append_format(text, "cluster:%s\r\npeers:", node->cluster);
     describe_peers(node, text);
     bytes_append_format(text, "\r\n\r\n# Clients\r\nconnected_clients:%u\r\n", node->client_count);

@@ -1,13 +1,15 @@
 /* Runs one turn of a node.
  *
  * Messages from peers go to the Raft core as they arrive, and commands from clients become
- * waiting requests. Then node_turn does three things.
+ * waiting requests. Then node_turn does four things.
  *
  *   1. It submits the waiting requests to the core as one batch, and ticks the core.
- *   2. It persists all state changes of the turn at once.
- *   3. Only then does it send messages, apply committed entries, and respond to requests.
+ *   2. A leader sends its new entries, so that the followers' disks work in parallel with its own
+ *      (thesis 10.2.1).
+ *   3. It persists all state changes of the turn at once.
+ *   4. Only then does it send the other messages, apply committed entries, and respond to requests.
  *
- * Raft's safety depends on the order of steps 2 and 3. If step 2 fails, the state of the disk is
+ * Raft's safety depends on the order of steps 3 and 4. If step 3 fails, the state of the disk is
  * unknown, and the node stops.
  *
  * Committed entries are applied for a few milliseconds at a time, so a node that replays its
@@ -19,16 +21,36 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "examples/raftkv/node/request.h"
+#include "examples/raftkv/node/admin.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/text.h"
 #include "proxy/base/units.h"
 
 enum { APPLY_TURN_MS = 5, APPLY_LOOK = 32 /* entries between two looks at the clock */ };
 
 const char *node_name(const struct node *node, uint8_t other)
 {
-    const struct common_options *common = &node->options->common;
-    return other < common->node_count ? common->nodes[other].name : "none";
+    return other < RAFT_NUMBERS_MAX ? raft_node_name(node->raft, other) : "none";
+}
+
+bool node_awaits_membership(const struct node *node)
+{
+    return node->status.standing == RAFT_OUTSIDER && raft_get_membership(node->raft)->index == 0;
+}
+
+bool node_refuses(const struct node *node, struct bytes *reply)
+{
+    const char *self = node->options->common.id;
+    if (node->shutdown.deadline_ns)
+        resp_write_error(reply, "NOTDONE %s is shutting down: use another node", self);
+    else if (node->status.standing == RAFT_OUTSIDER)
+        resp_write_error(reply,
+                         "NOQUORUM %s is not a member of the cluster: use another node, or send "
+                         "RAFT ADD to one",
+                         self);
+    else
+        return false;
+    return true;
 }
 
 bool node_reaches(const struct node *node, uint8_t other)
@@ -57,7 +79,7 @@ int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns
               struct error *error)
 {
     const struct raftkv_options *options = setup->options;
-    const struct raft_config config = {
+    struct raft_config config = {
         .self = options->self,
         .node_count = options->common.node_count,
         .seed = setup->seed,
@@ -68,6 +90,9 @@ int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns
         .lease_reads = options->lease_reads,
         .drift_ppb = options->drift_ppb,
     };
+    for (uint8_t i = 0; i < options->common.node_count; i++)
+        config.names[i] = options->common.nodes[i].name;
+    config.names[options->self] = options->common.id;
     memset(node, 0, sizeof(*node));
     node->options = options;
     node->outlet = setup->outlet;
@@ -86,10 +111,12 @@ int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns
 void node_start(struct node *node, uint64_t now_ns)
 {
     node->started_ns = node->quorum_lost_ns = now_ns;
+    node->status = raft_get_status(node->raft, now_ns);
 }
 
 void node_close(struct node *node)
 {
+    admin_settle(node); /* It frees the commands, because their clients are gone. */
     requests_close(node);
     snapshot_close(node);
     raft_actions_free(&node->actions);
@@ -127,7 +154,7 @@ void node_note_part(struct node *node, uint8_t from)
     node_step(node, event, &node->actions);
 }
 
-/* Step 2 of a turn. False: fatal. */
+/* Returns false if the node has failed. */
 static bool persist(struct node *node)
 {
     struct error error; /* not zeroed whole: this is every turn */
@@ -140,10 +167,12 @@ static bool persist(struct node *node)
     return false;
 }
 
-static void send_messages(struct node *node)
+static void send_messages(struct node *node, bool early)
 {
     for (size_t i = 0; i < node->actions.message_count; i++) {
         const struct raft_message *message = &node->actions.messages[i];
+        if (raft_may_send_early(&node->actions, message) != early)
+            continue;
         if (!snapshot_fill_chunk(node, message))
             return;
         if (!node->outlet.send(node->outlet.context, message))
@@ -162,6 +191,9 @@ static void log_transition(const struct node *node, const struct raft_transition
     else if (transition->cause == RAFT_CAUSE_NO_QUORUM)
         node_log(node, LOG_LEVEL_INFO, "%s steps down in term %" PRIu64 ": no quorum for %s", self,
                  term, timeout);
+    else if (transition->cause == RAFT_CAUSE_REMOVED)
+        node_log(node, LOG_LEVEL_INFO, "%s steps down in term %" PRIu64 ": it has been removed",
+                 self, term);
     else if (transition->from == RAFT_LEADER)
         node_log(node, LOG_LEVEL_INFO, "%s steps down: it saw the higher term %" PRIu64, self,
                  term);
@@ -223,9 +255,10 @@ static void apply_committed(struct node *node, bool whole)
 static void perform(struct node *node)
 {
     struct raft_actions *actions = &node->actions;
-    if (!persist(node))
+    send_messages(node, true);
+    if (node->ended || !persist(node))
         return;
-    send_messages(node);
+    send_messages(node, false);
     for (size_t i = 0; i < actions->proposal_count; i++)
         requests_note_proposal(node, &actions->proposals[i]);
     if (actions->overwritten_first)
@@ -235,15 +268,34 @@ static void perform(struct node *node)
     apply_committed(node, actions->overwritten_first > 0);
     for (size_t i = 0; i < actions->read_count; i++)
         requests_note_read(node, &actions->reads[i]);
+    for (size_t i = 0; i < actions->change_count; i++) {
+        admin_note_answer(node, &actions->changes[i]);
+        shutdown_note_answer(node, &actions->changes[i]);
+    }
     snapshot_note_chunks(node, actions);
     note_transitions(node);
     raft_actions_clear(actions);
+}
+
+static void log_membership(struct node *node)
+{
+    const struct raft_membership *membership = raft_get_membership(node->raft);
+    struct text names = {0};
+    for (uint8_t i = 0; i < membership->count; i++)
+        text_append(&names, "%s%s%s", i ? ", " : "", membership->members[i].name,
+                    membership->members[i].voter ? "" : " (learner)");
+    node_log(node, LOG_LEVEL_INFO, "%s uses the membership of index %" PRIu64 ": %s",
+             node->options->common.id, membership->index, text_get(&names));
+    text_free(&names);
+    node->logged_membership = membership->index;
 }
 
 static void note_quorum(struct node *node)
 {
     uint64_t now = node->now_ns;
     node->status = raft_get_status(node->raft, now);
+    if (node->status.standing == RAFT_OUTSIDER)
+        node->had_quorum = false; /* A removed node has no majority that it could lose. */
     if (node->status.quorum) {
         node->quorum_lost_ns = 0;
         node->had_quorum = node->had_quorum || node->status.leader != RAFT_NONE;
@@ -266,6 +318,9 @@ void node_turn(struct node *node)
     const struct raft_event tick = {.type = RAFT_EVENT_TICK};
     note_quorum(node);
     requests_submit(node, &node->actions);
+    admin_submit(node);
+    if (node->shutdown.deadline_ns)
+        shutdown_submit(node);
     node_step(node, tick, &node->actions);
     perform(node);
     if (!node->ended && snapshot_advance(node))
@@ -274,6 +329,11 @@ void node_turn(struct node *node)
         return;
     note_quorum(node);
     requests_settle(node);
+    admin_settle(node);
+    if (raft_get_membership(node->raft)->index != node->logged_membership)
+        log_membership(node);
+    if (node->shutdown.deadline_ns)
+        shutdown_settle(node);
 }
 
 bool node_can_go_on(const struct node *node)
@@ -285,7 +345,8 @@ bool node_can_go_on(const struct node *node)
 uint64_t node_next_due_ns(const struct node *node)
 {
     uint64_t due = raft_next_due_ns(node->raft);
-    bool watches = node->first_request || node->options->exit_on_minority;
+    bool watches = node->first_request || node->admin_commands || node->shutdown.deadline_ns ||
+                   node->options->exit_on_minority;
     uint64_t soon = node->now_ns + 10 * NS_PER_MS;
     if (node->first_queued && node->worked_ns < soon)
         soon = node->worked_ns;

@@ -48,6 +48,13 @@ struct node_setup {
 };
 
 struct request;
+struct admin_command;
+
+struct node_shutdown {
+    uint64_t deadline_ns; /* It is 0 until node_begin_stop. */
+    uint64_t linger_ns;   /* Until then, other nodes may still take this one for their leader. */
+    bool handing_over, no_successor;
+};
 
 struct node {
     const struct raftkv_options *options;
@@ -85,6 +92,10 @@ struct node {
     bool check_overwritten; /* the leadership changed while writes were out */
     uint64_t large_ns;      /* when a part of a large message was last sent or received */
 
+    struct admin_command *admin_commands; /* These are the open RAFT commands. */
+    struct node_shutdown shutdown;
+    uint64_t logged_membership; /* This is the index of the membership that was logged last. */
+
     uint32_t client_count;
     uint64_t next_client_id;
     struct resp_command command; /* the one that is being read: too large for a stack */
@@ -96,6 +107,10 @@ int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns
 void node_start(struct node *node, uint64_t now_ns); /* its time begins */
 /* Clients are closed before. Fine for a zeroed one. */
 void node_close(struct node *node);
+
+/* Begins an orderly shutdown (shutdown.c), after which the node ends with the exit code 0. Send the
+ * responses of its last turn, too. */
+void node_begin_stop(struct node *node);
 
 void node_set_time(struct node *node, uint64_t now_ns); /* of all that comes until the next one */
 /* A message of another node, which it may change. */
@@ -118,5 +133,9 @@ void node_log(const struct node *node, enum log_level level, const char *format,
     __attribute__((format(printf, 3, 4)));
 const char *node_name(const struct node *node, uint8_t other); /* "none" for RAFT_NONE */
 bool node_reaches(const struct node *node, uint8_t other);
+/* Returns whether the node was started with --join and has not yet received a membership. */
+bool node_awaits_membership(const struct node *node);
+/* Writes an error and returns true if the node is shutting down or is not a member. */
+bool node_refuses(const struct node *node, struct bytes *reply);
 
 #endif

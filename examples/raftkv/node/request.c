@@ -44,7 +44,7 @@
 enum { SLOTS_FIRST = 64 };
 
 /* While large values are on their way, what waits behind them gets more time. */
-static uint64_t request_timeout_ns(const struct node *node)
+uint64_t request_timeout_ns(const struct node *node)
 {
     uint64_t timeout = 3 * node->options->election_timeout_ns;
     if (timeout < NS_PER_S)
@@ -254,7 +254,10 @@ static void refuse_no_quorum(struct node *node, struct request *request)
     uint64_t lost = node->quorum_lost_ns;
     uint64_t for_ms = lost ? (node->now_ns - lost) / NS_PER_MS : 0;
     const char *self = node->options->common.id;
-    unsigned needed = raft_quorum(node->raft);
+    const struct raft_membership *membership = raft_get_membership(node->raft);
+    unsigned needed = raft_quorum(node->raft), voters = 0;
+    for (uint8_t i = 0; i < membership->count; i++)
+        voters += membership->members[i].voter;
     if (node->status.quorum)
         resp_write_error(&request->reply, "NOQUORUM %s can't reach %s", self,
                          node->status.leader == RAFT_NONE ? "a majority (no leader yet)"
@@ -263,8 +266,7 @@ static void refuse_no_quorum(struct node *node, struct request *request)
         resp_write_error(&request->reply,
                          "NOQUORUM %s can't reach a majority (%u of %u nodes needed, %u reachable, "
                          "for %" PRIu64 " ms)",
-                         self, needed, node->options->common.node_count, node->status.reachable,
-                         for_ms);
+                         self, needed, voters, node->status.reachable, for_ms);
     finish(node, request);
 }
 

@@ -60,6 +60,7 @@ bool request_is_answered(const struct request *request);
  * that no more than one client's room is ever filled with values. */
 void request_append_response(struct node *node, struct request *request, struct bytes *out);
 void request_destroy(struct request *request); /* an answered one */
+uint64_t request_timeout_ns(const struct node *node);
 
 void requests_open(struct node *node);
 void requests_close(struct node *node); /* clients are gone */

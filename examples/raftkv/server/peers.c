@@ -161,7 +161,7 @@ bool peers_send(struct server *server, const struct raft_message *message)
 {
     struct dialer *dialer = &server->peers.dialers[message->to];
     struct outgoing *outgoing = &server->outgoing[message->to];
-    if (dialer->state != NODE_LINK_UP)
+    if (!links_use(server, message->to))
         return false;
     struct queued_frame *frame = memory_allocate_zeroed(1, sizeof(*frame));
     message_write_frame(&frame->bytes, message);
@@ -205,6 +205,8 @@ static bool take_frame(struct incoming *incoming, const struct frame *frame)
 {
     struct server *server = incoming->peers->context;
     struct bytes *parts = &incoming->parts;
+    if (!links_is_current(incoming))
+        return false;
     if (frame->kind != FRAME_PART)
         return take_message(incoming, frame);
     node_note_part(&server->node, incoming->node);
@@ -220,9 +222,16 @@ static bool take_frame(struct incoming *incoming, const struct frame *frame)
     }
 }
 
+/* Any node of the cluster may connect, even if this one has not heard of it (thesis 4.1). */
+static uint8_t identify(struct peers *peers, const char *name)
+{
+    return raft_meet(((struct server *)peers->context)->node.raft, name, NULL);
+}
+
 const struct peers_handler peers_handler = {.take = take_frame,
                                             .refuse = warn_of,
                                             .connected = note_connected,
+                                            .identify = identify,
                                             .acknowledged = note_acknowledged,
                                             .refill = take_next,
                                             .closed = drop_queues,

@@ -93,21 +93,6 @@ static int open_node(struct server *server, uint64_t origin, uint64_t seed, stru
     return node_open(&server->node, &setup, monotonic_now_ns(), error);
 }
 
-static int open_peers(struct server *server, uint64_t seed, struct error *error)
-{
-    const struct common_options *common = &server->options->common;
-    server->peers = (struct peers){.handler = &peers_handler,
-                                   .context = server,
-                                   .loop = server->loop,
-                                   .options = common,
-                                   .cluster = server->node.cluster,
-                                   .nodes = common->nodes,
-                                   .node_count = common->node_count,
-                                   .timeout_ns = server->options->election_timeout_ns,
-                                   .random.key = seed};
-    return peers_open(&server->peers, error);
-}
-
 int server_open(struct server *server, const struct raftkv_options *options, struct error *error)
 {
     memset(server, 0, sizeof(*server));
@@ -126,22 +111,22 @@ int server_open(struct server *server, const struct raftkv_options *options, str
         code = open_store(server, error);
     if (!code)
         code = writer_open(&server->writer, server->loop, error);
-    if (!code)
-        code = open_peers(server, random[1], error);
+    if (!code) {
+        node_start(&server->node, monotonic_now_ns());
+        code = links_open(server, random[1], error);
+    }
     if (!code)
         code = connections_listen(&server->clients, server->loop, &options->common.client_address,
                                   error);
-    if (code) {
+    if (code)
         server_close(server);
-        return code;
-    }
-    node_start(&server->node, monotonic_now_ns());
-    return 0;
+    return code;
 }
 
 void server_close(struct server *server)
 {
     connections_close(&server->clients);
+    loop_timer_cancel(&server->links_timer);
     peers_close(&server->peers);
     writer_close(&server->writer);
     node_close(&server->node);
@@ -153,21 +138,23 @@ void server_close(struct server *server)
 
 /* --------------------------------------------------------------------------------- running --- */
 
-/* True when there is more to do at once. */
+/* Returns true if there is more to do at once. */
 static bool finish_turn(struct server *server)
 {
+    if (server->stop)
+        node_begin_stop(&server->node);
     writer_collect(&server->writer, &server->node);
     if (!server->node.ended)
         node_turn(&server->node);
     writer_start(&server->writer, &server->node);
-    return !server->node.ended && (clients_flush(server) || node_can_go_on(&server->node));
+    return server->node.exit_code == 0 && (clients_flush(server) || node_can_go_on(&server->node));
 }
 
 int server_run(struct server *server)
 {
     struct node *node = &server->node;
-    bool again = true; /* the first turn only takes the time */
-    while (!server->stop && !node->ended) {
+    bool again = true; /* The first turn does not wait for an event. */
+    while (server->stop < 2 && !node->ended) {
         int code = loop_turn(server->loop, again ? 0 : node_next_due_ns(node));
         if (code)
             node_fail(node, strerror(-code));

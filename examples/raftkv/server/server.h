@@ -45,15 +45,18 @@ struct server {
     struct loop *loop;
     struct storage storage;
     struct writer writer;
-    volatile sig_atomic_t stop; /* set by signals */
+    volatile sig_atomic_t stop; /* The first signal sets it to 1, and the second to 2. */
     struct connection_list clients;
     struct peers peers;
-    struct outgoing outgoing[RAFT_NODES_MAX];
+    struct outgoing outgoing[PEERS_MAX];
+    struct node_option dialled[PEERS_MAX]; /* The name is empty if the node is not dialled. */
+    uint64_t used_ns[PEERS_MAX];           /* This is when the node last had a message to get. */
+    struct loop_timer links_timer;
 };
 
-/* Opens store, sockets and core. On failure what was opened is closed. */
+/* Opens the node, its store and its sockets. After a failure, nothing remains open. */
 int server_open(struct server *server, const struct raftkv_options *options, struct error *error);
-/* Runs until server->stop, or until the node ends; returns the exit status. */
+/* Runs until the node has ended or a second signal has arrived. Returns the exit status. */
 int server_run(struct server *server);
 void server_close(struct server *server);
 
@@ -65,5 +68,12 @@ extern const struct peers_handler peers_handler;
 /* These implement `send` and `room` of the node's outlet (node.h). */
 bool peers_send(struct server *server, const struct raft_message *message);
 size_t peers_room(const struct server *server, uint8_t node);
+
+/* Listens for the other nodes, and from then on keeps the connections that the node needs. */
+int links_open(struct server *server, uint64_t seed, struct error *error);
+/* Notes that there is a message for a node. Returns whether its connection is up. */
+bool links_use(struct server *server, uint8_t node);
+/* Returns false if the number of the connection's node has since been given to another name. */
+bool links_is_current(const struct incoming *incoming);
 
 #endif

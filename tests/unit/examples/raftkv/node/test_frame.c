@@ -190,6 +190,47 @@ static void sealed_nonsense_is_refused(void **state)
     raft_payload_release(entries[1].payload);
 }
 
+static void new_messages_come_back_and_are_checked(void **state)
+{
+    (void)state;
+    struct raft_payload *payload = raft_payload_create("bytes", 5);
+    static const struct {
+        enum raft_message_type type;
+        enum raft_entry_type entry_type;
+        uint32_t count;
+        bool valid;
+    } cases[] = {
+        {RAFT_MESSAGE_APPEND, RAFT_ENTRY_MEMBERSHIP, 2, true},
+        {RAFT_MESSAGE_SNAPSHOT, RAFT_ENTRY_COMMAND, 0, true},
+        {RAFT_MESSAGE_SNAPSHOT, RAFT_ENTRY_COMMAND, 1, true},
+        {RAFT_MESSAGE_SNAPSHOT, RAFT_ENTRY_COMMAND, 2, false},
+        {RAFT_MESSAGE_CHANGE, RAFT_ENTRY_COMMAND, 1, true},
+        {RAFT_MESSAGE_CHANGE, RAFT_ENTRY_COMMAND, 0, false},
+        {RAFT_MESSAGE_PROPOSE, RAFT_ENTRY_MEMBERSHIP, 1, false},
+        {RAFT_MESSAGE_TIMEOUT_NOW, RAFT_ENTRY_COMMAND, 0, true},
+        {RAFT_MESSAGE_TIMEOUT_NOW, RAFT_ENTRY_COMMAND, 1, false},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct bytes bytes = {0};
+        struct raft_entry entry = {.type = cases[i].entry_type, .payload = payload};
+        struct raft_entry entries[] = {entry, entry};
+        const struct raft_message message = {.type = cases[i].type,
+                                             .incarnation = UINT64_MAX - i,
+                                             .entries = entries,
+                                             .entry_count = cases[i].count};
+        message_write_frame(&bytes, &message);
+        assert_int_equal(read_whole(&bytes), cases[i].valid ? 1 : -EBADMSG);
+        assert_int_equal(decoded.incarnation, cases[i].valid ? message.incarnation : 0);
+        for (uint32_t k = 0; k < decoded.entry_count; k++) {
+            assert_int_equal(decoded.entries[k].type, entry.type);
+            assert_memory_equal(decoded.entries[k].payload->bytes, "bytes", 5);
+        }
+        raft_message_release(&decoded);
+        bytes_free(&bytes);
+    }
+    raft_payload_release(payload);
+}
+
 static void impossible_lengths_are_refused_at_once(void **state)
 {
     (void)state;
@@ -210,6 +251,7 @@ int main(void)
         cmocka_unit_test(hello_and_ack_come_back),
         cmocka_unit_test(any_flipped_bit_is_noticed),
         cmocka_unit_test(sealed_nonsense_is_refused),
+        cmocka_unit_test(new_messages_come_back_and_are_checked),
         cmocka_unit_test(impossible_lengths_are_refused_at_once),
     };
     return cmocka_run_group_tests_name("examples/common/frame", tests, NULL, NULL);

@@ -234,7 +234,7 @@ static int lead(struct fixture *fixture, const char *name, uint64_t term)
 
 static void stop(struct loop_timer *timer)
 {
-    loop_container(timer, struct fixture, patience)->server.stop = true;
+    loop_container(timer, struct fixture, patience)->server.stop = 2;
 }
 
 static void who_sees_committed_entries_overwritten_stops(void **state)
