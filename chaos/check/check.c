@@ -17,33 +17,46 @@ enum check_verdict check_worse(enum check_verdict a, enum check_verdict b)
 }
 
 /* Nodes on one side are joined by a chain of links that are open both ways. */
-void check_sides(const bool *cut, const bool *alive, size_t count, uint8_t *side)
+uint8_t check_side_of_group(const bool *group, const uint8_t *membership, size_t count)
 {
-    size_t component[RULESET_NODES_MAX], size[RULESET_NODES_MAX] = {0};
-    size_t queue[RULESET_NODES_MAX];
-    assert(count <= RULESET_NODES_MAX);
+    size_t inside[CHECK_NO_MEMBER + 1] = {0}, outside[CHECK_NO_MEMBER + 1] = {0};
     for (size_t i = 0; i < count; i++)
-        component[i] = SIZE_MAX;
+        (group[i] ? inside : outside)[membership[i]]++;
+    if (inside[CHECK_MEMBER] > outside[CHECK_MEMBER] + outside[CHECK_MAYBE_MEMBER])
+        return CHECK_SIDE_MAJORITY;
+    return inside[CHECK_MEMBER] + inside[CHECK_MAYBE_MEMBER] <= outside[CHECK_MEMBER]
+               ? CHECK_SIDE_MINORITY
+               : CHECK_SIDE_NONE;
+}
+
+void check_sides(const bool *cut, const bool *alive, const uint8_t *membership, size_t count,
+                 uint8_t *side)
+{
+    bool unvisited[RULESET_NODES_MAX];
+    assert(count <= RULESET_NODES_MAX);
+    for (size_t i = 0; i < count; i++) {
+        unvisited[i] = alive[i] && membership[i] != CHECK_NO_MEMBER;
+        side[i] = CHECK_SIDE_NONE;
+    }
     for (size_t first = 0; first < count; first++) {
-        size_t waiting = 0;
-        if (!alive[first] || component[first] != SIZE_MAX)
+        if (!unvisited[first])
             continue;
-        component[first] = first;
-        queue[waiting++] = first;
-        while (waiting > 0) {
-            size_t here = queue[--waiting];
-            size[first]++;
+        bool component[RULESET_NODES_MAX] = {0};
+        uint8_t found[RULESET_NODES_MAX] = {(uint8_t)first};
+        size_t size = 1;
+        unvisited[first] = false;
+        for (size_t k = 0; k < size; k++) {
+            size_t here = found[k];
+            component[here] = true;
             for (size_t other = 0; other < count; other++) {
-                if (!alive[other] || component[other] != SIZE_MAX || cut[here * count + other] ||
-                    cut[other * count + here])
+                if (!unvisited[other] || cut[here * count + other] || cut[other * count + here])
                     continue;
-                component[other] = first;
-                queue[waiting++] = other;
+                unvisited[other] = false;
+                found[size++] = (uint8_t)other;
             }
         }
+        uint8_t result = check_side_of_group(component, membership, count);
+        for (size_t k = 0; k < size; k++)
+            side[found[k]] = result;
     }
-    for (size_t i = 0; i < count; i++)
-        side[i] = !alive[i]                        ? CHECK_SIDE_NONE
-                  : 2 * size[component[i]] > count ? CHECK_SIDE_MAJORITY
-                                                   : CHECK_SIDE_MINORITY;
 }

@@ -78,6 +78,9 @@ enum check_exit {
     CHECK_EXIT_UNEXPECTED, /* it crashed, or it exited although it had a majority */
     CHECK_EXIT_DISK, /* it exited after a disk fault, and counts like a node that a step killed */
 };
+/* A member is a voter. While a change is under way, the membership is any set that has all nodes
+ * with CHECK_MEMBER and some with CHECK_MAYBE_MEMBER. Only certain members owe anything. */
+enum check_membership { CHECK_MEMBER, CHECK_MAYBE_MEMBER, CHECK_NO_MEMBER };
 struct check_period { /* between two changes of the ruleset or of the set of live nodes */
     uint64_t begin_ns, end_ns;
     bool faulty; /* a partition, fault or clock offset is in force, or a node is down or paused */
@@ -86,6 +89,7 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
      * nodes that can all reach each other both ways), CHECK_SIDE_NONE when not, or node is down */
     uint8_t side[RULESET_NODES_MAX];
     bool alive[RULESET_NODES_MAX];
+    uint8_t membership[RULESET_NODES_MAX]; /* an enum check_membership */
     /* The partitions alone leave the node without a majority, whichever nodes are alive. */
     bool cut_off[RULESET_NODES_MAX];
     /* An enum check_exit, which lasts until the node is restarted. A node that has shut down and is
@@ -209,11 +213,15 @@ void check_offsets(const struct history *history, struct check_result *result);
 void check_unique(const struct history *history, struct check_result *result);
 void check_echoes(const struct history *history, struct check_result *result);
 
+/* Returns CHECK_SIDE_MAJORITY if the group is a majority of every possible membership,
+ * CHECK_SIDE_MINORITY if it is a majority of none, and otherwise CHECK_SIDE_NONE. */
+uint8_t check_side_of_group(const bool *group, const uint8_t *membership, size_t count);
 /* Sides of a link matrix: node i's side when cut[i * count + j] says that i->j is cut. A component
  * is a set of live nodes that reach one another both ways over open links, directly or by way of
- * others; the one with more than half of *all* nodes is the majority. Nodes that are not alive get
- * CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
-void check_sides(const bool *cut, const bool *alive, size_t count, uint8_t *side);
+ * others, and its side is that of check_side_of_group. Nodes that are not alive or are certainly no
+ * members belong to no component, and get CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
+void check_sides(const bool *cut, const bool *alive, const uint8_t *membership, size_t count,
+                 uint8_t *side);
 
 /* Checks one expectation that needs no search, as EXPERIMENTS.md defines it. An operation belongs
  * to the node that it asked and to the period in which it began. An expectation that nothing in the

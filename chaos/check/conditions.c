@@ -27,7 +27,7 @@ struct fault {
 static bool has_node_down(const struct check_timeline *timeline, const struct check_period *period)
 {
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (!period->alive[node])
+        if (!period->alive[node] && period->membership[node] != CHECK_NO_MEMBER)
             return true;
     return false;
 }
@@ -147,6 +147,12 @@ bool coverage_write_was_at_risk(struct coverage *coverage)
 
 /* ---- after the faults ------------------------------------------------------------------------ */
 
+static bool is_live_member_at_end(const struct check_timeline *timeline, size_t node)
+{
+    return timeline->count && timeline->periods[timeline->count - 1].alive[node] &&
+           timeline->periods[timeline->count - 1].membership[node] == CHECK_MEMBER;
+}
+
 static bool was_cut_off(const struct check_timeline *timeline, size_t node)
 {
     for (size_t i = 0; i < timeline->count; i++)
@@ -164,7 +170,7 @@ bool coverage_convergence_was_read(struct coverage *coverage)
     if (checker->expectation->phase != EXPERIMENT_PHASE_AFTER || !checker->faults)
         return true;
     for (size_t node = 0; node < timeline->node_count; node++) {
-        if (!was_cut_off(timeline, node) || !timeline->periods[timeline->count - 1].alive[node])
+        if (!was_cut_off(timeline, node) || !is_live_member_at_end(timeline, node))
             continue;
         size_t reads = 0;
         for (size_t i = 0; i < checker->history->count; i++) {
@@ -320,8 +326,7 @@ bool coverage_terms_were_reported(struct coverage *coverage)
         reported[timeline->roles[i].node] |= timeline->roles[i].term > 0;
     for (size_t node = 0; node < timeline->node_count; node++) {
         nodes += reported[node];
-        if (!reported[node] && timeline->count &&
-            timeline->periods[timeline->count - 1].alive[node])
+        if (!reported[node] && is_live_member_at_end(timeline, node))
             return coverage_missing(coverage,
                                     "%s never reported a term; make 'role' answer with one on "
                                     "every node, as in \"follower 7\"",

@@ -6,6 +6,8 @@
  *
  * Under random faults, the episodes are the windows of owed.h instead. A window that ends before
  * the deadline without a result is ignored. */
+#include <string.h>
+
 #include "chaos/check/owed.h"
 
 struct episode {
@@ -120,11 +122,12 @@ static uint64_t find_resignation(const struct checker *checker, struct episode *
 /* The survivor of a pair counts as a majority, because such clusters have an outside arbiter. */
 static bool has_majority(const struct check_timeline *timeline, const struct check_period *period)
 {
-    size_t able = 0;
-    for (size_t node = 0; node < timeline->node_count; node++)
-        able += !is_lost(period, node);
-    return period->partitioned || timeline->node_count == 2 ? able > 0
-                                                            : 2 * able > timeline->node_count;
+    size_t count = timeline->node_count;
+    if (period->partitioned)
+        return memchr(period->side, CHECK_SIDE_MAJORITY, count) != NULL;
+    return count == 2 ? period->alive[0] || period->alive[1]
+                      : check_side_of_group(period->alive, period->membership, count) ==
+                            CHECK_SIDE_MAJORITY;
 }
 
 /* Whether the other nodes were expected to elect a leader by the deadline. They were not if they

@@ -1,5 +1,7 @@
 /* The expectations about the nodes themselves, which can fail although no client saw anything
  * wrong: "no node crashes", "all nodes come back" and "logs never match". */
+#include <string.h>
+
 #include "chaos/check/collections.h"
 #include "chaos/check/owed.h"
 
@@ -66,9 +68,11 @@ void checker_come_back(struct checker *checker)
             return;
         }
     }
-    checker_conclude(checker, CHECK_PASS, "every node was running at the end");
+    checker_conclude(checker, CHECK_PASS, "every %s was running at the end",
+                     memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"
+                                                                                     : "node");
     for (size_t node = 0; node < timeline->node_count && !blame_silence(checker, node); node++) {
-        if (!last->alive[node])
+        if (!last->alive[node] && last->membership[node] != CHECK_NO_MEMBER)
             checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s %s", timeline->nodes[node],
                              last->restarting[node]
                                  ? "was still starting when the run ended; end all faults earlier"

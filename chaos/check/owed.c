@@ -7,7 +7,19 @@ enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
 
 bool owed_is_in_majority(const struct check_period *period, size_t node)
 {
-    return period->undisturbed && period->alive[node] && period->side[node] != CHECK_SIDE_MINORITY;
+    return period->undisturbed && period->alive[node] &&
+           period->side[node] != CHECK_SIDE_MINORITY && period->membership[node] == CHECK_MEMBER;
+}
+
+bool owed_is_member(const struct check_timeline *timeline, size_t node, uint64_t from_ns,
+                    uint64_t until_ns)
+{
+    const struct check_period *periods = timeline->periods;
+    size_t first = SORTED_SEARCH(at, 0, timeline->count, periods[at].end_ns <= from_ns);
+    for (size_t i = first; i < timeline->count && periods[i].begin_ns <= until_ns; i++)
+        if (periods[i].membership[node] != CHECK_MEMBER)
+            return false;
+    return true;
 }
 
 /* A restarted node may complete a majority before Sever has seen it respond. */

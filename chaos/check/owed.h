@@ -20,6 +20,10 @@ struct owed_window {
 /* Returns whether the node belongs to a majority that can work undisturbed. */
 bool owed_is_in_majority(const struct check_period *period, size_t node);
 
+/* Returns whether the node was certainly a member during the whole interval. */
+bool owed_is_member(const struct check_timeline *timeline, size_t node, uint64_t from_ns,
+                    uint64_t until_ns);
+
 /* Finds the next window in which the same nodes form an undisturbed majority. */
 bool owed_next_majority(const struct check_timeline *timeline, struct owed_window *window);
 /* Finds the next time that the node spends without a majority (see checker_end_of_stay). Under

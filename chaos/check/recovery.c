@@ -124,9 +124,9 @@ struct node_writes {
     size_t answered, acknowledged, failed; /* before the first fault */
 };
 
-/* Returns how many services it filled in: one for each live node, and perhaps one for the cluster.
- */
-static size_t list_services(const struct checker *checker, const struct check_period *last,
+/* Returns how many services it filled in: one for each live member, and perhaps one for the
+ * cluster. */
+static size_t list_services(const struct checker *checker, const struct calm *calm,
                             struct service *services, size_t *live)
 {
     const struct check_timeline *timeline = checker->timeline;
@@ -152,7 +152,8 @@ static size_t list_services(const struct checker *checker, const struct check_pe
             nodes[node].failed >= (nodes[node].ever_acknowledged ? REPLICA_REFUSALS_MIN : 1);
     *live = 0;
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (last->alive[node] || last->restarting[node])
+        if ((calm->last->alive[node] || calm->last->restarting[node]) &&
+            owed_is_member(timeline, node, calm->healed_ns, calm->end_ns))
             services[(*live)++] = (struct service){.node = timeline->nodes[node],
                                                    .writes = !has_replica && nodes[node].sent > 0};
     services[*live] = (struct service){.writes = true};
@@ -268,7 +269,7 @@ static void name_absent_nodes(struct checker *checker)
     struct text names = {0};
     size_t count = 0, length = strlen(checker->result->summary);
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (last->exit[node] == CHECK_EXIT_SHUTDOWN)
+        if (last->exit[node] == CHECK_EXIT_SHUTDOWN && last->membership[node] == CHECK_MEMBER)
             text_append(&names, "%s%s", count++ ? ", " : "", timeline->nodes[node]);
     if (count > 0)
         snprintf(checker->result->summary + length, sizeof(checker->result->summary) - length,
@@ -282,7 +283,7 @@ static void check_services(struct checker *checker, const struct calm *calm)
     uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
     struct service services[EXPERIMENT_NODES_MAX + 1];
     struct recovery recoveries[EXPERIMENT_NODES_MAX + 1] = {0};
-    size_t live, count = list_services(checker, calm->last, services, &live), slowest = 0;
+    size_t live, count = list_services(checker, calm, services, &live), slowest = 0;
     if (live == 0) {
         checker_conclude(checker, CHECK_UNKNOWN,
                          "not tested: no node was running at the end; add a 'restart' step");

@@ -143,12 +143,14 @@ static bool is_owed(const struct checker *checker, const char *name, uint64_t be
 {
     const struct experiment_expectation *expectation = checker->expectation;
     bool minority = expectation->side == EXPERIMENT_SIDE_MINORITY;
-    if (!expectation->at_most && owed_meets_stall(checker, begun_ns, settled_ns))
+    size_t node = checker_node_index(checker, name);
+    if (!expectation->at_most && (owed_meets_stall(checker, begun_ns, settled_ns) ||
+                                  (node != CHECKER_NO_NODE &&
+                                   !owed_is_member(checker->timeline, node, begun_ns, settled_ns))))
         return false;
     if (!expectation->random_faults || expectation->phase == EXPERIMENT_PHASE_BEFORE ||
         (expectation->at_most && !minority))
         return true;
-    size_t node = checker_node_index(checker, name);
     if (node == CHECKER_NO_NODE || expectation->at_most)
         return node != CHECKER_NO_NODE &&
                owed_throughout(checker->timeline, node, true, begun_ns, begun_ns);

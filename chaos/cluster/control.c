@@ -10,6 +10,7 @@
 #include "chaos/cluster/commands.h"
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/membership.h"
 #include "chaos/cluster/rules.h"
 #include "proxy/base/array.h"
 #include "proxy/wire/codec.h"
@@ -218,6 +219,22 @@ static int poll_command(void *context, const struct experiment_step *step, size_
     return commands_poll(cluster_of(context), step, node, evidence);
 }
 
+static bool membership(void *context, size_t node, struct cluster_membership *out)
+{
+    return cluster_get_membership(cluster_of(context), node, out);
+}
+
+static int send_request(void *context, size_t slot, enum experiment_action action, size_t node,
+                        size_t subject, struct error *error)
+{
+    return cluster_send_request(cluster_of(context), slot, action, node, subject, error);
+}
+
+static int poll_request(void *context, size_t slot, struct text *reply)
+{
+    return cluster_poll_request(cluster_of(context), slot, reply);
+}
+
 struct cluster cluster_control_open(struct cluster_control *control, struct real_cluster *cluster)
 {
     static const struct cluster_operations operations = {
@@ -240,6 +257,9 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .confirm = confirm,
         .start_command = start_command,
         .poll_command = poll_command,
+        .membership = membership,
+        .send_request = send_request,
+        .poll_request = poll_request,
     };
     control->cluster = cluster;
     for (size_t i = 0; i < cluster->node_count; i++)

@@ -206,6 +206,12 @@ static void await_server(struct cluster_disk *disk)
         disk->has_failed = true;
 }
 
+void cluster_end_disk(struct real_cluster *cluster, size_t i)
+{
+    cluster->nodes[i].disk.affected_before = cluster_count_disk(cluster, i);
+    await_server(&cluster->nodes[i].disk);
+}
+
 void cluster_free_disks(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {

@@ -6,6 +6,7 @@
 #include "chaos/cluster/commands.h"
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/membership.h"
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/stop.h"
 #include "chaos/experiment/type.h"
@@ -104,7 +105,10 @@ static int signal_node(struct real_cluster *cluster, const struct experiment_ste
     bool pauses = step->action == EXPERIMENT_PAUSE, resumes = step->action == EXPERIMENT_RESUME;
     if (step->action == EXPERIMENT_STOP)
         return cluster_begin_stop(cluster, i, error);
-    int code = step->command.count ? commands_replace(cluster, step, i, error) : 0;
+    struct experiment_step changed = *step;
+    if (step->wipes)
+        changed.command = cluster->experiment->cluster.launches[i].joining;
+    int code = changed.command.count ? commands_replace(cluster, &changed, i, error) : 0;
     if (code == 0)
         code = nodes->begin(cluster, i, step->action, error);
     if (code < 0)
@@ -144,7 +148,9 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
                    ? code
                    : require_silence(cluster, i, still_serves(cluster, i), "powered off", error);
     }
-    if (!node->silence_test.cluster)
+    if (step->wipes && (code = nodes_started.complete(cluster, i, EXPERIMENT_KILL, error)) == 0)
+        code = cluster_wipe(cluster, i, error);
+    if (code == 0 && !node->silence_test.cluster)
         code = cluster->network->nodes->complete(cluster, i, step->action, error);
     if (code == 0 && step->action == EXPERIMENT_PAUSE && !node->silence_test.cluster)
         code = start_silence_test(cluster, i, error);

@@ -89,6 +89,7 @@ struct cluster_node {
     _Atomic uint64_t since_ns;         /* when something was last done to it */
     _Atomic uint64_t unanswered_ns;    /* since when the observer has awaited its status, or 0 */
     _Atomic uint64_t answered_ns;      /* when the observer sent the last query that it answered */
+    struct cluster_membership membership; /* as it last reported it; see membership.c */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* of the last signal */
 };
 
@@ -123,11 +124,12 @@ struct real_cluster {
     uint64_t blackout_ns; /* when all nodes were last without power at once, or 0 */
     struct crash_watch crashes;
     struct cluster_command *commands; /* those that `run` steps have started, the latest first */
-    struct template_place *places;    /* per node */
-    struct address *public_addresses; /* per node */
-    struct cluster_clients *clients;  /* those of system: client, and then those of each probe */
-    struct process load;              /* the workload's command */
-    struct programs *programs;        /* theirs */
+    struct resp_client *requests[CLUSTER_REQUESTS_MAX]; /* those of steps such as `add` */
+    struct template_place *places;                      /* per node */
+    struct address *public_addresses;                   /* per node */
+    struct cluster_clients *clients; /* those of system: client, and then those of each probe */
+    struct process load;             /* the workload's command */
+    struct programs *programs;       /* theirs */
     struct address
         *client_addresses; /* per client; NULL: they are where cluster_go_to_client goes */
 };

@@ -17,6 +17,7 @@
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/membership.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/placeholders.h"
@@ -150,6 +151,7 @@ void cluster_free_nodes(struct real_cluster *cluster)
     for (size_t i = 0; i < cluster->node_count; i++)
         cluster_end_silence_test(&cluster->nodes[i]);
     commands_free(cluster);
+    cluster_free_requests(cluster);
     cluster_clients_free(cluster);
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/membership.h"
 #include "chaos/driver/driver.h"
 #include "proxy/base/monotonic.h"
 
@@ -80,6 +81,8 @@ static void look(struct watched *self, void *client)
     if (code == 0 &&
         (system == EXPERIMENT_ETCD || system == EXPERIMENT_RAFTKV || system == EXPERIMENT_POSTGRES))
         atomic_store(&observer->cluster->nodes[self->node].answered_ns, asked_ns);
+    if (code == 0 && observer->cluster->experiment->cluster.membership.is_described)
+        cluster_note_membership(observer->cluster, self->node, &info);
     if (code == 0)
         digest(self, &info);
     else if (code !=

@@ -289,7 +289,8 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"subnet", read_subnet},
                  {"dns", read_dns},
                  {"disk", reader_read_disk_options},
-                 {"privileged", read_privileged}};
+                 {"privileged", read_privileged},
+                 {"membership", reader_read_membership}};
     int result = 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !result; i++) {
         const struct document_node *part = document_get(cluster, parts[i].key);
@@ -320,7 +321,7 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
         "also",          "overrides", "first",      "user",   "network",
         "minority_exit", "private",   "privileged", "subnet", "start",
         "once",          "client",    "adopt",      "dns",    "simulate_startup",
-        "disk"};
+        "disk",          "membership"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;

@@ -264,7 +264,7 @@ int experiment_parse_cluster(const char *text, size_t length, const char *file,
     return parse(text, length, file, &no_overrides, NULL, experiment, read_cluster_alone, error);
 }
 
-static void free_words(struct experiment_words *words)
+void experiment_free_words(struct experiment_words *words)
 {
     for (size_t i = 0; i < words->count; i++)
         free(words->items[i]);
@@ -277,16 +277,17 @@ void experiment_free_step(struct experiment_step *step)
         free(step->groups[i].members);
     free(step->groups);
     free(step->text);
-    free_words(&step->command);
+    experiment_free_words(&step->command);
 }
 
 static void free_launch(struct experiment_launch *launch)
 {
-    free_words(&launch->command);
-    free_words(&launch->init);
-    free_words(&launch->files);
+    experiment_free_words(&launch->command);
+    experiment_free_words(&launch->joining);
+    experiment_free_words(&launch->init);
+    experiment_free_words(&launch->files);
     for (size_t i = 0; i < launch->also_count; i++)
-        free_words(&launch->also[i].command);
+        experiment_free_words(&launch->also[i].command);
     free(launch->also);
 }
 
@@ -299,9 +300,11 @@ void experiment_free(struct experiment *experiment)
         free(cluster->environment[i].key);
         free(cluster->environment[i].value);
     }
-    free_words(&cluster->private_directories);
-    free_words(&cluster->once);
-    free_words(&cluster->targets);
+    experiment_free_words(&cluster->private_directories);
+    for (size_t i = 0; i < EXPERIMENT_ADMIN_REQUESTS; i++)
+        experiment_free_words(&cluster->membership.requests[i]);
+    experiment_free_words(&cluster->once);
+    experiment_free_words(&cluster->targets);
     experiment_free_client(&cluster->client);
     free(cluster->launches);
     free(cluster->environment);
@@ -317,10 +320,10 @@ void experiment_free(struct experiment *experiment)
     for (size_t i = 0; i < experiment->probe_count; i++)
         experiment_free_client(&experiment->probes[i].client);
     free(experiment->probes);
-    free_words(&experiment->workload.command);
-    free_words(&experiment->requirements);
+    experiment_free_words(&experiment->workload.command);
+    experiment_free_words(&experiment->requirements);
     free(experiment->expected_failure);
-    free_words(&experiment->assignments);
+    experiment_free_words(&experiment->assignments);
     free(experiment->steps);
     free(experiment->expectations);
     free(experiment->name);

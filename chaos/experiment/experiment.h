@@ -69,6 +69,7 @@ struct experiment_launch {
     struct experiment_words files;         /* paths from the experiment's directory, no templates */
     struct experiment_process *also;
     size_t also_count;
+    struct experiment_words joining; /* the command with the membership's `join` arguments */
 };
 
 /* What a client of `system: client` can be asked: by the workload, and about its node. */
@@ -117,6 +118,16 @@ struct experiment_client {
  * nodes that it has adopted. */
 enum experiment_network { EXPERIMENT_ROUTES, EXPERIMENT_LAB, EXPERIMENT_ADOPT };
 
+enum { EXPERIMENT_ADMIN_REQUESTS = 4 }; /* the actions from EXPERIMENT_ADD on */
+
+struct experiment_membership {
+    bool is_described; /* If this is false, so is everything else. */
+    bool can_wipe;
+    size_t spares; /* The last nodes are no members at first. Their commands have `join`. */
+    /* The request of each action, in the Redis protocol. It has no words if the file lacks it. */
+    struct experiment_words requests[EXPERIMENT_ADMIN_REQUESTS];
+};
+
 struct experiment_cluster {
     enum experiment_system system;
     bool speaks; /* Otherwise there is no `system`, and only ports show that a node is up. */
@@ -147,6 +158,7 @@ struct experiment_cluster {
     /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */
     bool has_disks;
     struct disk_options disk;
+    struct experiment_membership membership;
 };
 
 /* When what was refused, or not answered, is asked again. */
@@ -237,6 +249,10 @@ enum experiment_action {
     EXPERIMENT_RUN,
     EXPERIMENT_POWER_OFF, /* Its parameters are in `disk`, as are those of the next action. */
     EXPERIMENT_DISK,
+    EXPERIMENT_ADD, /* This action and the following ones send a request to the cluster. */
+    EXPERIMENT_REMOVE,
+    EXPERIMENT_TRANSFER,
+    EXPERIMENT_SNAPSHOT,
 };
 
 enum experiment_shape {
@@ -268,8 +284,9 @@ struct experiment_step {
     enum experiment_shape shape;     /* split, cut */
     bool both_ways;                  /* split, cut and faults */
     struct experiment_words command; /* run, and restart if it changes the command */
-    uint64_t within_ns;              /* the time limit of stop and run */
-    struct ruleset_fault fault;      /* type and parameters */
+    uint64_t within_ns;              /* the time limit of stop, run and requests */
+    bool wipes;                 /* A restart empties the directory, and uses the joining command. */
+    struct ruleset_fault fault; /* type and parameters */
     struct clock_rule clock;
     struct disk_fault disk;
     struct experiment_programs except; /* clock: who may keep true time */
@@ -340,6 +357,7 @@ int experiment_parse_cluster(const char *text, size_t length, const char *file,
                              struct experiment *experiment, struct error *error);
 void experiment_free(struct experiment *experiment);
 void experiment_free_step(struct experiment_step *step); /* frees what the step owns */
+void experiment_free_words(struct experiment_words *words);
 
 /* "routes", "lab" or "adopt". -EINVAL. */
 int experiment_parse_network(const char *text, enum experiment_network *network,

@@ -35,6 +35,9 @@ static const struct {
     [NEMESIS_DISK_ERROR] = {"disk-error", EXPERIMENT_DISK, .disk = DISK_WRITE_ERROR,
                             DISK_FSYNC_ERROR},
     [NEMESIS_CORRUPTION] = {"corruption", EXPERIMENT_DISK, .disk = DISK_CORRUPT, DISK_TRUNCATE},
+    [NEMESIS_MEMBERSHIP] = {"membership", .action = EXPERIMENT_ADD},
+    [NEMESIS_SNAPSHOT] = {"snapshot", .action = EXPERIMENT_SNAPSHOT},
+    [NEMESIS_TRANSFER] = {"transfer", .action = EXPERIMENT_TRANSFER},
 };
 
 const char *nemesis_kind_name(enum nemesis_kind kind)
@@ -44,8 +47,9 @@ const char *nemesis_kind_name(enum nemesis_kind kind)
 
 enum nemesis_kind nemesis_kind_of(const struct experiment_step *step)
 {
-    enum experiment_action action =
-        step_is_partition(step->action) ? EXPERIMENT_SPLIT : step->action;
+    enum experiment_action action = step_is_partition(step->action)     ? EXPERIMENT_SPLIT
+                                    : step->action == EXPERIMENT_REMOVE ? EXPERIMENT_ADD
+                                                                        : step->action;
     for (unsigned kind = 0; kind < NEMESIS_KINDS && !step_ends_fault(step); kind++)
         if (kinds[kind].action == action && step->disk.kind >= kinds[kind].disk &&
             step->disk.kind <= kinds[kind].last_disk &&
@@ -89,6 +93,11 @@ int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, 
 /* Returns why no run of this cluster can have the kind, or NULL. */
 static const char *find_obstacle(const struct reader *reader, unsigned kind)
 {
+    const struct experiment_words *requests = reader->experiment->cluster.membership.requests;
+    if (kind == NEMESIS_MEMBERSHIP && !(requests[0].count && requests[1].count))
+        return "the cluster's 'membership' needs the keys 'add' and 'remove'";
+    if (kind > NEMESIS_MEMBERSHIP && !requests[kinds[kind].action - EXPERIMENT_ADD].count)
+        return "the cluster's 'membership' needs a key of that name";
     if (kinds[kind].needs_links && reader->experiment->cluster.node_count == 1)
         return "it needs a cluster of at least two nodes";
     if (kind == NEMESIS_CLOCK && reader_adopts(reader))
@@ -192,8 +201,9 @@ int reader_read_nemesis(const struct reader *reader, const struct document_node 
     int result = node->kind == DOCUMENT_MAP ? read_options(reader, node) : 0;
     if (result)
         return result;
-    for (unsigned kind = 0; !nemesis->kinds_are_listed && kind <= NEMESIS_POWER_OFF; kind++)
-        nemesis->kinds |= find_obstacle(reader, kind) ? 0 : 1U << kind;
+    for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
+        if (kinds[kind].action != EXPERIMENT_DISK && !find_obstacle(reader, kind))
+            nemesis->kinds |= 1U << kind;
     if (!experiment->duration_ns)
         experiment->duration_ns = DEFAULT_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
     uint64_t least_ns = LEAST_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;

@@ -23,10 +23,13 @@ enum nemesis_kind {
     NEMESIS_LOSS,
     NEMESIS_CLOCK,
     NEMESIS_POWER_OFF,
-    NEMESIS_SLOW_DISK, /* This kind and the following ones are drawn only if the file lists them. */
+    NEMESIS_SLOW_DISK, /* This kind and the next three are drawn only if the file lists them. */
     NEMESIS_DISK_FULL,
     NEMESIS_DISK_ERROR,
     NEMESIS_CORRUPTION,
+    NEMESIS_MEMBERSHIP, /* This kind and the following ones need the cluster's key `membership`. */
+    NEMESIS_SNAPSHOT,
+    NEMESIS_TRANSFER,
     NEMESIS_KINDS
 };
 

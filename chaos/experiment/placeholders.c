@@ -59,13 +59,13 @@ static void add_addresses(struct variables *variables, const struct experiment_c
     }
 }
 
-/* Everybody's entry. */
+/* Joins the entries of all nodes except the spares. */
 static int expand_peers(const struct experiment_cluster *cluster,
                         const struct template_place *places, size_t node, char **peers,
                         struct error *error)
 {
     struct text list = {0};
-    for (size_t i = 0; i < cluster->node_count; i++) {
+    for (size_t i = 0; i < cluster->node_count - cluster->membership.spares; i++) {
         char *entry;
         struct variables variables = {0};
         add_addresses(&variables, cluster, places, node);

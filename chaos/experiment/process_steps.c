@@ -1,4 +1,5 @@
-/* Reads the steps `stop`, `restart` and `run`. Each has a short form, and a long form as a map. */
+/* Reads the steps `stop`, `restart` and `run`, and those that send a request. Each has a short
+ * form, and a long form as a map. */
 #include <stdlib.h>
 
 #include "chaos/experiment/reader.h"
@@ -6,6 +7,7 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define STOP_WITHIN_NS (10 * SECOND_NS)
+#define ADMIN_WITHIN_NS (10 * SECOND_NS)
 #define RUN_WITHIN_NS (30 * SECOND_NS)
 #define WITHIN_MAX_NS (3600 * SECOND_NS)
 
@@ -19,13 +21,13 @@ static int read_within(const struct reader *reader, const struct document_node *
                   : 0;
 }
 
-/* Reads the nodes from a map with the given two keys, or from the value itself if it is no map. */
+/* Reads the nodes from a map with the given keys, or from the value itself if it is no map. */
 static int read_nodes(const struct reader *reader, const struct document_node *value,
-                      const char *const keys[2], struct experiment_step *step)
+                      const char *const *keys, size_t count, struct experiment_step *step)
 {
     if (value->kind != DOCUMENT_MAP)
         return reader_read_nodes(reader, value, step);
-    int result = reader_check_map(reader, value, step_action_name(step->action), keys, 2, 1);
+    int result = reader_check_map(reader, value, step_action_name(step->action), keys, count, 1);
     return result ? result : reader_read_nodes(reader, document_get(value, "node"), step);
 }
 
@@ -37,16 +39,52 @@ int reader_read_stop(const struct reader *reader, const struct document_node *va
         return reader_refuse(reader, value,
                              "an adopted node can't be stopped, because sever did not start its "
                              "processes: use kill, or let sever start the cluster");
-    int result = read_nodes(reader, value, keys, step);
+    int result = read_nodes(reader, value, keys, 2, step);
     return result ? result : read_within(reader, value, STOP_WITHIN_NS, step);
+}
+
+int reader_read_admin(const struct reader *reader, const struct document_node *value,
+                      struct experiment_step *step)
+{
+    static const char *const keys[] = {"node", "within"};
+    if (!reader->experiment->cluster.membership.requests[step->action - EXPERIMENT_ADD].count)
+        return reader_refuse(reader, value,
+                             "this step needs the key '%s' in the cluster's 'membership': the "
+                             "request that Sever sends for it",
+                             step_action_name(step->action));
+    int result = read_nodes(reader, value, keys, 2, step);
+    if (!result && step->action == EXPERIMENT_TRANSFER &&
+        (step->groups->count > 1 || step->groups->members->kind > EXPERIMENT_NODE_FOLLOWER))
+        return reader_refuse(reader, value, "only one node can lead: write its name, or follower");
+    return result ? result : read_within(reader, value, ADMIN_WITHIN_NS, step);
+}
+
+static int read_wipe(const struct reader *reader, const struct document_node *value,
+                     struct experiment_step *step)
+{
+    static const char *const flags[] = {"false", "true"};
+    const struct document_node *wipe = document_get(value, "wipe");
+    unsigned flag = 0;
+    int result = wipe ? reader_one_of(reader, wipe, "wipe", flags, 2, &flag) : 0;
+    step->wipes = flag;
+    if (flag && document_get(value, "command"))
+        return reader_refuse(reader, wipe,
+                             "a wiped node gets the 'join' arguments: remove 'command'");
+    if (flag && !reader->experiment->cluster.membership.can_wipe)
+        return reader_refuse(reader, wipe,
+                             "'wipe' needs the key 'join' in the cluster's 'membership', and nodes "
+                             "without 'files' or 'init'");
+    return result;
 }
 
 int reader_read_restart(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {
-    static const char *const keys[] = {"node", "command"};
+    static const char *const keys[] = {"node", "command", "wipe"};
     const struct document_node *command = document_get(value, "command");
-    int result = read_nodes(reader, value, keys, step);
+    int result = read_nodes(reader, value, keys, 3, step);
+    if (!result)
+        result = read_wipe(reader, value, step);
     if (result || !command)
         return result;
     if (reader_adopts(reader))

@@ -125,6 +125,11 @@ int reader_read_restart(const struct reader *reader, const struct document_node 
                         struct experiment_step *step);
 int reader_read_run(const struct reader *reader, const struct document_node *value,
                     struct experiment_step *step);
+/* Reads the value of `add`, `remove`, `transfer` or `snapshot`, as step->action says. */
+int reader_read_admin(const struct reader *reader, const struct document_node *value,
+                      struct experiment_step *step);
+/* Reads the cluster's key `membership`, after the nodes' commands and the system. */
+int reader_read_membership(const struct reader *reader, const struct document_node *map);
 /* The maps of `delay`, `loss`, `rate` and `fault` -> step->fault and its link. */
 int reader_read_delay(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step);

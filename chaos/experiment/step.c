@@ -18,14 +18,16 @@ static const char *const selector_words[EXPERIMENT_NODE_KINDS] = {
 const char *step_action_name(enum experiment_action action)
 {
     static const char *const names[] = {
-        [EXPERIMENT_SPLIT] = "split",     [EXPERIMENT_ISOLATE] = "isolate",
-        [EXPERIMENT_CUT] = "cut",         [EXPERIMENT_HEAL] = "heal",
-        [EXPERIMENT_CLEAR] = "clear",     [EXPERIMENT_FAULT] = "fault",
-        [EXPERIMENT_CLOCK] = "clock",     [EXPERIMENT_KILL] = "kill",
-        [EXPERIMENT_PAUSE] = "pause",     [EXPERIMENT_RESUME] = "resume",
-        [EXPERIMENT_RESTART] = "restart", [EXPERIMENT_STOP] = "stop",
-        [EXPERIMENT_RUN] = "run",         [EXPERIMENT_POWER_OFF] = "power-off",
-        [EXPERIMENT_DISK] = "disk",
+        [EXPERIMENT_SPLIT] = "split",       [EXPERIMENT_ISOLATE] = "isolate",
+        [EXPERIMENT_CUT] = "cut",           [EXPERIMENT_HEAL] = "heal",
+        [EXPERIMENT_CLEAR] = "clear",       [EXPERIMENT_FAULT] = "fault",
+        [EXPERIMENT_CLOCK] = "clock",       [EXPERIMENT_KILL] = "kill",
+        [EXPERIMENT_PAUSE] = "pause",       [EXPERIMENT_RESUME] = "resume",
+        [EXPERIMENT_RESTART] = "restart",   [EXPERIMENT_STOP] = "stop",
+        [EXPERIMENT_RUN] = "run",           [EXPERIMENT_POWER_OFF] = "power-off",
+        [EXPERIMENT_DISK] = "disk",         [EXPERIMENT_ADD] = "add",
+        [EXPERIMENT_REMOVE] = "remove",     [EXPERIMENT_TRANSFER] = "transfer",
+        [EXPERIMENT_SNAPSHOT] = "snapshot",
     };
     return names[action];
 }
@@ -33,6 +35,11 @@ const char *step_action_name(enum experiment_action action)
 bool step_is_partition(enum experiment_action action)
 {
     return action == EXPERIMENT_SPLIT || action == EXPERIMENT_ISOLATE || action == EXPERIMENT_CUT;
+}
+
+bool step_sends_request(enum experiment_action action)
+{
+    return action >= EXPERIMENT_ADD;
 }
 
 bool step_ends_fault(const struct experiment_step *step)
@@ -46,7 +53,7 @@ bool step_ends_fault(const struct experiment_step *step)
 bool step_lasts(const struct experiment_step *step)
 {
     return !step_ends_fault(step) && step->action != EXPERIMENT_RUN &&
-           !disk_fault_damages(step->disk.kind);
+           !step_sends_request(step->action) && !disk_fault_damages(step->disk.kind);
 }
 
 bool step_recalls_nodes(const struct experiment_step *step)
@@ -184,7 +191,7 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
 {
     bool same = a->at_ns == b->at_ns && a->for_ns == b->for_ns && a->action == b->action &&
                 strcmp(a->name, b->name) == 0 && a->group_count == b->group_count &&
-                a->shape == b->shape && a->both_ways == b->both_ways &&
+                a->shape == b->shape && a->wipes == b->wipes && a->both_ways == b->both_ways &&
                 a->command.count == b->command.count && a->within_ns == b->within_ns &&
                 same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&
                 a->except.count == b->except.count && same_disk(&a->disk, &b->disk);

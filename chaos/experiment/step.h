@@ -9,6 +9,8 @@
 const char *step_action_name(enum experiment_action action);
 /* Returns true for split, isolate and cut. */
 bool step_is_partition(enum experiment_action action);
+/* Returns true for add, remove, transfer and snapshot. */
+bool step_sends_request(enum experiment_action action);
 /* Returns true for heal, clear, resume, restart, and a step that restores a clock or a disk. */
 bool step_ends_fault(const struct experiment_step *step);
 /* Returns true if the step begins a fault that a later step can end. */

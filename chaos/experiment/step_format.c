@@ -159,7 +159,7 @@ static void append_clock(struct text *out, const struct experiment_step *step)
     text_append(out, step->except.count ? "]}" : "}");
 }
 
-/* Appends the map of a stop, a run, or a restart with a command. */
+/* Appends the map of a stop, a run, a request, or a restart with a command or a wipe. */
 static void append_process(struct text *out, const struct experiment_step *step)
 {
     text_append(out, "{");
@@ -177,7 +177,7 @@ static void append_process(struct text *out, const struct experiment_step *step)
         text_append(out, ", within: ");
         append_number(out, RULESET_PARAMETER_NS, step->within_ns);
     }
-    text_append(out, "}");
+    text_append(out, step->wipes ? ", wipe: true}" : "}");
 }
 
 static void append_disk(struct text *out, const struct experiment_step *step)
@@ -202,7 +202,7 @@ void step_format_action(const struct experiment_step *step, struct text *out)
     else if (step->action == EXPERIMENT_DISK || step->disk.torn || step->disk.seed ||
              step->disk.path[0])
         append_disk(out, step);
-    else if (step->command.count || step->within_ns)
+    else if (step->command.count || step->within_ns || step->wipes)
         append_process(out, step);
     else
         append_groups(out, step);

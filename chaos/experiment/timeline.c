@@ -118,6 +118,10 @@ static const struct action actions[] = {
     {"run", EXPERIMENT_RUN, reader_read_run},
     {"power-off", EXPERIMENT_POWER_OFF, reader_read_disk},
     {"disk", EXPERIMENT_DISK, reader_read_disk},
+    {"add", EXPERIMENT_ADD, reader_read_admin},
+    {"remove", EXPERIMENT_REMOVE, reader_read_admin},
+    {"transfer", EXPERIMENT_TRANSFER, reader_read_admin},
+    {"snapshot", EXPERIMENT_SNAPSHOT, reader_read_admin},
 };
 enum { ACTIONS = sizeof(actions) / sizeof(actions[0]) };
 
@@ -150,7 +154,7 @@ static int find_action(const struct reader *reader, const struct document_node *
         return reader_refuse(reader, node,
                              "the step has no action: add one of split, isolate, cut, heal, clear, "
                              "delay, loss, rate, fault, clock, kill, pause, resume, restart, "
-                             "stop, run, power-off, disk");
+                             "stop, run, power-off, disk, add, remove, transfer, snapshot");
     return 0;
 }
 

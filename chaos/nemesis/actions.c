@@ -53,6 +53,8 @@ static void describe(struct play *play)
     selection_describe(step, &play->selection, play->view.nodes, &play->became);
     if (step->action == EXPERIMENT_RESTART && step->command.count)
         text_append(&play->became, " with a new command");
+    if (step->wipes)
+        text_append(&play->became, " with an empty directory");
     disk_fault_format(&step->disk, &play->became);
 }
 
@@ -348,6 +350,28 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
     return result;
 }
 
+/* A member that forgot its votes and its log would break any protocol. Shrinking may have dropped
+ * the node's removal, so in a replay such a step only has no effect. */
+static int wipe(struct play *play, struct error *error)
+{
+    for (size_t i = 0; i < play->view.count; i++) {
+        if (!play->record->nodes[i] || play->nemesis->state.membership[i] == CHECK_NO_MEMBER)
+            continue;
+        if (!play->nemesis->setup.experiment->random_faults)
+            return error_set(error, -EINVAL,
+                             "%s may still be a member, so it can't be wiped: remove it first",
+                             play->view.nodes[i]);
+        nemesis_set_proof(play->nemesis, play->index, NEMESIS_UNPROVED, "a member is never wiped");
+        return 0;
+    }
+    return send_signal(play, error);
+}
+
+static int send_requests(struct play *play, struct error *error)
+{
+    return nemesis_start_requests(play->nemesis, play->index, error);
+}
+
 static int run_command(struct play *play, struct error *error)
 {
     return nemesis_start_commands(play->nemesis, play->index, play->view.leader, error);
@@ -390,7 +414,13 @@ static int dispatch(struct play *play, struct error *error)
     case EXPERIMENT_PAUSE:
     case EXPERIMENT_RESUME:
     case EXPERIMENT_RESTART:
-        action = cluster->signal ? send_signal : NULL;
+        action = !cluster->signal ? NULL : play->step->wipes ? wipe : send_signal;
+        break;
+    case EXPERIMENT_ADD:
+    case EXPERIMENT_REMOVE:
+    case EXPERIMENT_TRANSFER:
+    case EXPERIMENT_SNAPSHOT:
+        action = play->nemesis->membership ? send_requests : NULL;
         break;
     }
     return action ? action(play, error)
@@ -410,6 +440,8 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
         play->view.running |= state == CLUSTER_RUNNING ? select_bit(i) : 0;
         play->view.paused |= state == CLUSTER_PAUSED ? select_bit(i) : 0;
     }
+    if (nemesis->membership)
+        play->view.outsiders = ~nemesis->membership->committed.voters;
     return select_step(record->step, &play->view, memory, &stream, &play->selection, error);
 }
 

@@ -39,12 +39,67 @@ size_t cluster_find_node(const struct experiment_cluster *cluster, const char *n
     return node;
 }
 
+static uint64_t read_number(const struct text *info, const char *field)
+{
+    char digits[24];
+    resp_info_field(text_get(info), info->length, field, digits, sizeof(digits));
+    return strtoull(digits, NULL, 10);
+}
+
+static uint64_t read_names(const struct experiment_cluster *cluster, const struct text *info,
+                           const char *field)
+{
+    char names[EXPERIMENT_NODES_MAX * RULESET_NAME_MAX];
+    uint64_t nodes = 0;
+    resp_info_field(text_get(info), info->length, field, names, sizeof(names));
+    for (char *name = names, *end; *name; name = end) {
+        end = name + strcspn(name, ",");
+        if (*end)
+            *end++ = '\0';
+        nodes |= UINT64_C(1) << cluster_find_node(cluster, name);
+    }
+    return nodes & ((UINT64_C(1) << cluster->node_count) - 1);
+}
+
+void cluster_info_membership(const struct experiment_cluster *cluster, const struct text *info,
+                             struct cluster_membership *membership)
+{
+    *membership = (struct cluster_membership){
+        read_names(cluster, info, "members"), read_names(cluster, info, "learners"),
+        read_number(info, "membership_index"), read_number(info, "commit_index"),
+        read_number(info, "snapshot_index")};
+}
+
+/* The request names the address at which the other nodes reach the subject. */
+int cluster_format_request(const struct experiment_cluster *cluster,
+                           const struct template_place *places, enum experiment_action action,
+                           size_t subject, struct text *out, struct error *error)
+{
+    const struct experiment_words *request = &cluster->membership.requests[action - EXPERIMENT_ADD];
+    struct template_place *seen = memory_copy(places, cluster->node_count, sizeof(*places));
+    char **words = NULL;
+    memcpy(seen[subject].own, seen[subject].seen, sizeof(seen->own));
+    int code = template_expand_words(cluster, seen, subject, "", request, "cluster.membership",
+                                     &words, error);
+    if (code == 0)
+        resp_append_command(out, (const char *const *)words, request->count);
+    template_free_words(words);
+    free(seen);
+    return code;
+}
+
+void cluster_append_names(const struct experiment_cluster *cluster, uint64_t nodes,
+                          struct text *out)
+{
+    for (size_t i = 0, count = 0; i < cluster->node_count; i++)
+        if (nodes >> i & 1)
+            text_append(out, "%s%s", count++ ? "," : "", cluster->nodes[i]);
+}
+
 bool cluster_info_leads(const struct experiment_cluster *cluster, const struct text *info,
                         uint64_t *term)
 {
-    char digits[24];
-    resp_info_field(text_get(info), info->length, "term", digits, sizeof(digits));
-    *term = strtoull(digits, NULL, 10);
+    *term = read_number(info, "term");
     return cluster->leader_line &&
            resp_info_has_line(text_get(info), info->length, cluster->leader_line);
 }

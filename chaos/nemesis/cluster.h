@@ -17,12 +17,13 @@
 #include <stdint.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/placeholders.h"
 #include "chaos/nemesis/proof.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
 
-enum { CLUSTER_EXIT_TEXT_MAX = 512 };
+enum { CLUSTER_EXIT_TEXT_MAX = 512, CLUSTER_REQUESTS_MAX = 64 };
 
 /* This stands for the host where a command can run on a node or on the host. A cluster that
  * runs commands therefore has no more nodes than an experiment. */
@@ -73,6 +74,13 @@ struct cluster_exit {
     int status;                       /* The exit status, or -1 if a signal ended it. */
     bool node_survives;               /* Only one of its processes has crashed. */
     char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
+};
+
+/* What one node knows about the membership. The sets have one bit for each node. */
+struct cluster_membership {
+    uint64_t voters, learners; /* of the latest one in its log. A spare has no voters. */
+    uint64_t index;            /* of that log entry, or 0 for the founders */
+    uint64_t commit_index, snapshot_index;
 };
 
 struct cluster_operations {
@@ -127,7 +135,8 @@ struct cluster_operations {
     /* Begins to kill, power off, stop, pause, resume or restart nodes, as step->action says, and
      * does not wait for them. The nemesis has checked that their states allow it. A restart first
      * kills a node that is not down, and uses step->command from then on if there is one. A node
-     * that is already down can lose power, too. Its seed is step->disk.seed plus its number. */
+     * that is already down can lose power, too. Its seed is step->disk.seed plus its number. With
+     * step->wipes, a restart empties the directory, and uses the joining command from then on. */
     int (*signal)(void *context, const struct experiment_step *step, const bool *nodes,
                   struct error *error);
     /* Returns 0 and fills *outcome once the step is complete on this node, and -EAGAIN until then.
@@ -144,6 +153,18 @@ struct cluster_operations {
      * success or -ECHILD for a failure. It is required together with start_command. */
     int (*poll_command)(void *context, const struct experiment_step *step, size_t node,
                         struct text *evidence);
+
+    /* Reads what a running node knows, or has reported a moment ago. Returns false if that is
+     * unknown. The nemesis asks every node 50 times a second if the experiment has `membership`. */
+    bool (*membership)(void *context, size_t node, struct cluster_membership *membership);
+    /* Sends the request of an action about `subject` directly to `node`, and does not wait for the
+     * reply. It abandons the earlier request in this slot, which is below CLUSTER_REQUESTS_MAX. It
+     * is required together with `membership`, as is the next function. */
+    int (*send_request)(void *context, size_t slot, enum experiment_action action, size_t node,
+                        size_t subject, struct error *error);
+    /* Returns -EAGAIN until there is a reply. Then it appends the reply's text, and returns 0, or
+     * -EREMOTE for an error reply or a lost connection. */
+    int (*poll_request)(void *context, size_t slot, struct text *reply);
 };
 
 struct cluster {
@@ -162,5 +183,15 @@ size_t cluster_find_node(const struct experiment_cluster *cluster, const char *n
 /* Returns whether a node's INFO text has the experiment's leader line, and reads its term. */
 bool cluster_info_leads(const struct experiment_cluster *cluster, const struct text *info,
                         uint64_t *term);
+/* Reads the membership from a node's INFO text. What the text lacks is 0. */
+void cluster_info_membership(const struct experiment_cluster *cluster, const struct text *info,
+                             struct cluster_membership *membership);
+/* Appends the request of an action about `subject` in the Redis protocol. */
+int cluster_format_request(const struct experiment_cluster *cluster,
+                           const struct template_place *places, enum experiment_action action,
+                           size_t subject, struct text *out, struct error *error);
+/* Appends the names of a set of nodes, with commas between them. */
+void cluster_append_names(const struct experiment_cluster *cluster, uint64_t nodes,
+                          struct text *out);
 
 #endif

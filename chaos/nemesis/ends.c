@@ -150,7 +150,7 @@ static bool ends_overdue_nodes(struct search *search, size_t index)
 {
     const struct nemesis *nemesis = search->nemesis;
     const struct experiment_step *end = nemesis->records[index].step;
-    if (!step_ends_fault(end) || select_needs_leader(end, &nemesis->memory))
+    if (!step_ends_fault(end) || end->wipes || select_needs_leader(end, &nemesis->memory))
         return false;
     node_set nodes = nemesis_preview(nemesis, &nemesis->records[index], SELECT_NO_LEADER);
     for (size_t i = 0, fault; i < nemesis->state.count; i++) {

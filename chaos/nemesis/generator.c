@@ -51,18 +51,31 @@ uint64_t generator_duration(struct generator *generator, uint64_t low_ns, uint64
     return generator_spread(generator, low_ms, high_ns / NS_PER_MS) * NS_PER_MS;
 }
 
+node_set generator_draw_one(struct generator *generator, node_set nodes)
+{
+    for (uint64_t skip = nodes ? generator_below(generator, select_size(nodes)) : 0; skip; skip--)
+        nodes &= nodes - 1;
+    return nodes & ~(nodes - 1);
+}
+
+node_set generator_find_faulty(const struct generator *generator)
+{
+    node_set faulty = generator->all & ~generator->healthy;
+    for (size_t i = 0; i < generator->node_count; i++)
+        faulty |= generator->nodes[i].faulty_until_ns > generator->now_ns ? select_bit(i) : 0;
+    return faulty & ~generator->outsiders;
+}
+
 node_set generator_victims(struct generator *generator, size_t first, size_t count,
                            node_set candidates)
 {
     const struct experiment_nemesis *options = generator->options;
-    node_set victims = 0, faulty = generator->all & ~generator->healthy;
-    for (size_t i = 0; i < generator->node_count; i++)
-        faulty |= generator->nodes[i].faulty_until_ns > generator->now_ns ? select_bit(i) : 0;
-    candidates &= ~(node_set)options->spared;
+    node_set victims = 0, faulty = generator_find_faulty(generator);
+    candidates &= ~(options->spared | (count < generator->node_count ? generator->outsiders : 0));
     for (size_t node = first; candidates && select_size(victims) < count;
          node = generator_below(generator, generator->node_count)) {
         size_t harmed = select_size(faulty | victims | select_bit(node));
-        if (!options->spares_majority || 2 * harmed < generator->node_count)
+        if (!options->spares_majority || 2 * harmed < select_size(generator->voters))
             victims |= candidates & select_bit(node);
         candidates &= ~select_bit(node);
     }
@@ -117,8 +130,9 @@ const struct experiment_step *generator_add(struct generator *generator,
     struct nemesis *nemesis = generator->nemesis;
     bool is_network = step_is_partition(step.action) || step.action == EXPERIMENT_FAULT;
     bool has_two_groups = is_network && !step.shape;
-    uint64_t end_ns = generator->now_ns + step.for_ns;
-    if (step.for_ns) {
+    uint64_t *length_ns = step_sends_request(step.action) ? &step.within_ns : &step.for_ns;
+    uint64_t end_ns = generator->now_ns + *length_ns;
+    if (*length_ns) {
         end_ns = end_ns < generator->limit_ns ? end_ns : generator->limit_ns;
         while (end_ns >= generator->now_ns + NS_PER_MS && is_instant_taken(nemesis, end_ns))
             end_ns -= NS_PER_MS;
@@ -129,7 +143,7 @@ const struct experiment_step *generator_add(struct generator *generator,
         nemesis->step_count >= EXPERIMENT_STEPS_MAX)
         return NULL;
     step.at_ns = generator->now_ns;
-    step.for_ns = end_ns - step.at_ns;
+    *length_ns = end_ns - step.at_ns;
     step.line = generator->options->line;
     step.column = generator->options->column;
     add_group(generator, &step, first);
@@ -137,11 +151,15 @@ const struct experiment_step *generator_add(struct generator *generator,
         add_group(generator, &step, second);
     if (is_network)
         name_step(nemesis, &step);
-    else if (!step_is_setting(step.action))
+    else if (!step_is_setting(step.action) && !step_sends_request(step.action))
         generator->healthy &= ~victims;
-    for (size_t i = 0; i < generator->node_count; i++)
+    for (size_t i = 0; i < generator->node_count && step.action < EXPERIMENT_TRANSFER; i++)
         if (select_has(victims, i) && generator->nodes[i].faulty_until_ns < end_ns)
             generator->nodes[i].faulty_until_ns = end_ns;
+    if (step.action == EXPERIMENT_ADD || step.action == EXPERIMENT_REMOVE) {
+        generator->voters &= ~victims;
+        generator->outsiders &= ~victims;
+    }
     struct text text = {0};
     step_format_action(&step, &text);
     step.text = text.data;
@@ -253,6 +271,11 @@ static void react(struct generator *generator, enum pattern_trigger trigger, siz
     if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
         find_owed_kinds(generator) || generator->now_ns < generator->lull.until_ns)
         return;
+    if (trigger == PATTERN_ELECTED && generator->now_ns < generator->on_election_until_ns) {
+        subject->plan = generator->on_election;
+        subject->plan_ns = generator->on_election_until_ns = generator->now_ns;
+        return;
+    }
     size_t offset = generator_below(generator, generator->pattern_count);
     for (size_t k = 0; k < generator->pattern_count; k++) {
         size_t i = (offset + k) % generator->pattern_count;
@@ -363,11 +386,16 @@ static bool begin_turn(struct generator *generator)
     const struct nemesis *nemesis = generator->nemesis;
     generator->now_ns = nemesis_timeline_ns(nemesis);
     generator->limit_ns = generator->end_ns;
-    generator->healthy = 0;
-    for (size_t i = 0; i < generator->node_count; i++)
+    generator->healthy = generator->voters = generator->outsiders = 0;
+    for (size_t i = 0; i < generator->node_count; i++) {
         if (nemesis->state.alive[i] &&
             nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING)
             generator->healthy |= select_bit(i);
+        if (nemesis->state.membership[i] == CHECK_MEMBER)
+            generator->voters |= select_bit(i);
+        else if (nemesis->state.membership[i] == CHECK_NO_MEMBER)
+            generator->outsiders |= select_bit(i);
+    }
     for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
         const struct nemesis_record *record = &nemesis->records[i];
         /* A generated step may be queued behind an end that waits. Its nodes still look healthy. */

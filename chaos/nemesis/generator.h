@@ -21,7 +21,7 @@ struct pattern {
     void (*inject)(struct generator *generator, size_t node);
 };
 
-enum { PATTERNS_MAX = 32 };
+enum { PATTERNS_MAX = 48 };
 extern const struct pattern patterns[];
 extern const size_t pattern_count;
 
@@ -31,7 +31,7 @@ struct generator {
     const struct experiment_nemesis *options;
     struct random_stream random;
     size_t node_count;
-    size_t pattern_count; /* Unused disk patterns are left out, so they do not change a seed. */
+    size_t pattern_count; /* Unused patterns are left out, so they do not change a seed. */
     uint64_t end_ns;      /* when the quiet time begins */
 
     /* The seed draws these once. */
@@ -40,14 +40,21 @@ struct generator {
     bool is_patient;                /* Most faults are skipped while there is no leader. */
 
     /* These describe the present turn. */
-    uint64_t now_ns, limit_ns; /* A new fault has to end before the limit. */
-    node_set all, healthy;     /* A healthy node runs, responds, and has no signal coming. */
-    bool needs_proof;          /* The next fault should be certain to have an effect. */
-    bool has_started;          /* This is false in the first turn. */
+    uint64_t now_ns, limit_ns;  /* A new fault has to end before the limit. */
+    node_set all, healthy;      /* A healthy node runs, responds, and has no signal coming. */
+    node_set voters, outsiders; /* These nodes are certainly members, or certainly none. */
+    bool needs_proof;           /* The next fault should be certain to have an effect. */
+    bool has_started;           /* This is false in the first turn. */
 
     uint64_t next_fault_ns, next_poll_ns;
     size_t exit_count;                   /* of the exits that it has seen */
     const struct experiment_step *chase; /* the partition that has cut off the last new leader */
+    void (*on_election)(struct generator *generator, size_t node); /* It replaces one reaction. */
+    uint64_t on_election_until_ns;
+    struct generator_rival { /* the leader that was cut off with an uncommitted removal */
+        const struct experiment_step *cut;
+        node_set leader, voters, removed;
+    } rival;
     struct {
         uint64_t at_ns, length_ns; /* The length is 0 unless a lull is still to come. */
         uint64_t until_ns;         /* There are no reactions before this time. */
@@ -79,7 +86,13 @@ bool generator_chance(struct generator *generator, unsigned percent);
 uint64_t generator_spread(struct generator *generator, uint64_t low, uint64_t high);
 /* Works like generator_spread for a duration. The result is a positive number of milliseconds. */
 uint64_t generator_duration(struct generator *generator, uint64_t low_ns, uint64_t high_ns);
-/* Draws up to `count` of the candidates that `spare` allows, beginning with `first` if it can. */
+/* Returns one of the nodes, or none if there are none. */
+node_set generator_draw_one(struct generator *generator, node_set nodes);
+/* Returns the nodes that may be members, and that are unhealthy or the target of an active
+ * fault. */
+node_set generator_find_faulty(const struct generator *generator);
+/* Draws up to `count` of the candidates that `spare` allows, beginning with `first` if it can.
+ * It draws only nodes that may be members, unless `count` is the number of all nodes. */
 node_set generator_victims(struct generator *generator, size_t first, size_t count,
                            node_set candidates);
 /* Completes a step with up to two groups of nodes, and adds it to the timeline. It shortens the
@@ -89,5 +102,11 @@ const struct experiment_step *generator_add(struct generator *generator,
                                             node_set first, node_set second);
 /* Ends the fault of a step before its time. */
 void generator_end(struct generator *generator, const struct experiment_step *step);
+
+/* The first of these is in patterns.c, and the others are in membership_patterns.c. */
+typedef void pattern_fn(struct generator *generator, size_t node);
+pattern_fn pattern_delay_links, pattern_change_members, pattern_change_twice,
+    pattern_strand_learner, pattern_interrupt_change, pattern_snapshot, pattern_lag_past_snapshot,
+    pattern_transfer;
 
 #endif

@@ -28,6 +28,26 @@ struct nemesis_node {
     uint64_t minority_ns; /* when it was last known to be without a majority */
 };
 
+/* A step that sends requests has one for each of its nodes. */
+struct nemesis_request {
+    size_t record, subject;
+    uint64_t deadline_ns; /* This is 0 once the request is closed. */
+    uint64_t retry_ns;
+    uint64_t snapshot_index; /* that the subject had at first */
+    int asked;               /* the node whose reply is awaited, or SELECT_NO_LEADER */
+    bool was_accepted;
+    char outcome[200]; /* of the last attempt */
+};
+
+struct nemesis_membership {
+    struct cluster_membership committed;
+    struct cluster_membership reports[EXPERIMENT_NODES_MAX]; /* the last one of each node */
+    struct nemesis_request requests[CLUSTER_REQUESTS_MAX];
+    size_t slot_count; /* The later slots have never been used. */
+    bool is_changing;  /* An open add, remove or transfer counts as a fault. */
+    uint64_t next_look_ns;
+};
+
 struct nemesis {
     struct nemesis_setup setup;
     const struct cluster_operations *cluster;
@@ -40,7 +60,8 @@ struct nemesis {
     uint64_t origin_ns;          /* Time 0 of the timeline, which moves when a step is late. */
     struct select_memory memory; /* of the experiment's own steps */
     struct generator *generator; /* the random nemesis, or NULL */
-    size_t command_count;        /* of the commands that are still running */
+    struct nemesis_membership *membership; /* NULL unless the experiment describes it */
+    size_t command_count;                  /* of the commands that are still running */
 
     struct nemesis_rule *rules;
     size_t rule_count;
@@ -109,6 +130,15 @@ void nemesis_poll_damage(struct nemesis *nemesis, bool last);
 void nemesis_settle_disk(struct nemesis *nemesis, size_t node);
 /* Returns whether an injected error or damaged file gives the node a good reason to exit. */
 bool nemesis_disk_has_failed(const struct nemesis *nemesis, size_t node);
+
+/* ---- membership.c ---------------------------------------------------------------------------- */
+
+void nemesis_begin_membership(struct nemesis *nemesis);
+/* Sends the requests of an add, remove, transfer or snapshot step. */
+int nemesis_start_requests(struct nemesis *nemesis, size_t record, struct error *error);
+/* Observes the membership and pursues the open requests, if it is time to. At the `last` look, it
+ * closes all of them. */
+int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *error);
 
 /* ---- network.c ------------------------------------------------------------------------------- */
 

@@ -34,6 +34,7 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     nemesis->state.count = experiment->cluster.node_count;
     for (size_t i = 0; i < nemesis->state.count; i++)
         nemesis->state.alive[i] = true;
+    nemesis_begin_membership(nemesis);
     nemesis_state_changed(nemesis, setup->start_ns);
     nemesis->generator = generator_create(nemesis);
     return nemesis;
@@ -60,6 +61,7 @@ void nemesis_destroy(struct nemesis *nemesis)
     for (size_t i = 0; i < nemesis->rule_count; i++)
         cluster_rule_free(&nemesis->rules[i].rule);
     free(nemesis->generator);
+    free(nemesis->membership);
     free(nemesis->records);
     free(nemesis->rules);
     free(nemesis->exits);
@@ -116,6 +118,7 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
     if (nemesis->finished)
         return;
     nemesis_derive_cuts(nemesis);
+    nemesis->state.faults += nemesis->membership && nemesis->membership->is_changing;
     for (size_t i = 0; i < nemesis->state.count; i++)
         nemesis->state.faults += nemesis->nodes[i].disk != DISK_HEALTHY;
     periods_change(&nemesis->periods, at_ns, &nemesis->state);
@@ -140,12 +143,13 @@ static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
            (!last->undisturbed || (periods->count > 1 && last->begin_ns + EXIT_GRACE_NS >= at_ns));
 }
 
-/* A node without a majority may shut down, but it may not crash. Shutting down can take a moment,
- * and the heal may come first. */
+/* A node without a majority may shut down, as may one that is no member, but it may not crash.
+ * Shutting down can take a moment, and the heal may come first. */
 static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     uint64_t since_ns = nemesis->nodes[exit->node].minority_ns;
     bool in_minority = nemesis->side[exit->node] == CHECK_SIDE_MINORITY ||
+                       nemesis->state.membership[exit->node] != CHECK_MEMBER ||
                        (since_ns && exit->at_ns <= since_ns + EXIT_GRACE_NS);
     return (in_minority || was_disturbed(nemesis, exit->at_ns)) && !exit->node_survives &&
            nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->status);
@@ -292,6 +296,8 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error)
         }
     }
     int code = check_cluster(nemesis, error);
+    if (code == 0)
+        code = nemesis_follow_membership(nemesis, false, error);
     if (code == 0 && now_ns >= nemesis->next_proof_ns) {
         nemesis->next_proof_ns = now_ns + PROOF_INTERVAL_NS;
         if (nemesis->cluster->has_read_damage)
@@ -308,7 +314,9 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
     nemesis_note_exits(nemesis);
     nemesis_poll_commands(nemesis, true);
     nemesis_poll_damage(nemesis, true);
-    int code = nemesis_stage_end(nemesis, true, "", error);
+    int code = nemesis_follow_membership(nemesis, true, error);
+    if (code == 0)
+        code = nemesis_stage_end(nemesis, true, "", error);
     if (code == 0)
         code = nemesis_stage_end(nemesis, false, "", error);
     for (size_t i = 0; i < nemesis->state.count; i++) {

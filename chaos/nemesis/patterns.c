@@ -11,22 +11,19 @@ static uint64_t draw_length_ns(struct generator *generator)
     return generator_duration(generator, longest_ns / (generator->needs_proof ? 2 : 8), longest_ns);
 }
 
+static size_t count_minority(const struct generator *generator)
+{
+    return (select_size(generator->all & ~generator->outsiders) - 1) / 2;
+}
+
 /* Returns one node, a minority, or a majority, in falling order of probability. */
 static size_t draw_count(struct generator *generator)
 {
-    size_t minority = (generator->node_count - 1) / 2;
+    size_t minority = count_minority(generator);
     uint64_t draw = generator_below(generator, 100);
     if (draw < 55 || minority == 0)
         return 1;
     return draw < 85 ? minority : minority + 1;
-}
-
-/* Returns one of the nodes, or none if there are none. */
-static node_set draw_one(struct generator *generator, node_set nodes)
-{
-    for (uint64_t skip = nodes ? generator_below(generator, select_size(nodes)) : 0; skip; skip--)
-        nodes &= nodes - 1;
-    return nodes & ~(nodes - 1);
 }
 
 /* ---- the network ----------------------------------------------------------------------------- */
@@ -76,14 +73,14 @@ static void cut_partly(struct generator *generator, size_t node)
     }
     bool bridges = shape <= 2 && count >= shape_min_nodes(SHAPE_BRIDGE);
     node_set victims = generator_victims(generator, node, bridges ? count / 2 : 1, generator->all);
-    node_set others = generator->all & ~victims, one = draw_one(generator, others);
+    node_set others = generator->all & ~victims, one = generator_draw_one(generator, others);
     add_link(generator, step, victims, bridges ? others & ~one : one, 40);
 }
 
 /* Cuts off a new leader, and lets the previous one back in with a log that has diverged. */
 static void chase_leader(struct generator *generator, size_t node)
 {
-    size_t count = generator_chance(generator, 50) ? 1 : (generator->node_count - 1) / 2;
+    size_t count = generator_chance(generator, 50) ? 1 : count_minority(generator);
     node_set victims = generator_victims(generator, node, count ? count : 1, generator->all);
     struct experiment_step step = draw_partition(generator);
     step.for_ns = generator->length_ns;
@@ -99,12 +96,12 @@ static void add_link_fault(struct generator *generator, size_t node, struct rule
     node_set victims = generator_victims(generator, node, draw_count(generator), generator->all);
     node_set others = generator->all & ~victims;
     if (!generator->needs_proof && generator_chance(generator, 25))
-        others = draw_one(generator, others);
+        others = generator_draw_one(generator, others);
     add_link(generator, step, victims, others, 60);
 }
 
 /* A long delay in one direction delivers messages after they have become stale. */
-static void delay_links(struct generator *generator, size_t node)
+void pattern_delay_links(struct generator *generator, size_t node)
 {
     uint64_t interval_ns = generator->options->interval_ns;
     uint64_t delay_ns = generator_duration(generator, interval_ns / 25, interval_ns * 2);
@@ -167,7 +164,7 @@ static void crash_one(struct generator *generator, size_t node)
 
 static void crash_the_others(struct generator *generator, size_t laggard)
 {
-    signal_nodes(generator, EXPERIMENT_KILL, laggard, (generator->node_count - 1) / 2,
+    signal_nodes(generator, EXPERIMENT_KILL, laggard, count_minority(generator),
                  draw_length_ns(generator));
     for (size_t i = 0; i < generator->node_count; i++)
         if (select_has(generator->healthy, i) && generator_chance(generator, 70))
@@ -180,7 +177,7 @@ static void depend_on_laggards(struct generator *generator, size_t node)
 {
     uint64_t interval_ns = generator->options->interval_ns;
     uint64_t room_ns = generator->limit_ns - generator->now_ns;
-    size_t minority = (generator->node_count - 1) / 2;
+    size_t minority = count_minority(generator);
     if (generator->needs_proof || minority == 0 ||
         generator->limit_ns < generator->now_ns + 5 * interval_ns) {
         crash(generator, node);
@@ -298,7 +295,7 @@ static void lose_power_twice(struct generator *generator, size_t node)
 static void lose_power_in_partition(struct generator *generator, size_t node)
 {
     node_set laggards =
-        generator_victims(generator, node, (generator->node_count - 1) / 2, generator->all);
+        generator_victims(generator, node, count_minority(generator), generator->all);
     struct experiment_step cut = {.action = EXPERIMENT_CUT, .for_ns = draw_length_ns(generator)};
     const struct experiment_step *step =
         generator->options->kinds >> NEMESIS_PARTITION & 1 && !generator->needs_proof
@@ -362,7 +359,7 @@ static void damage_file(struct generator *generator, size_t node)
     node_set damaged = 0;
     for (size_t i = 0; i < generator->node_count; i++)
         damaged |= generator->nemesis->nodes[i].is_damaged ? select_bit(i) : 0;
-    bool may_spread = !damaged || select_size(damaged) < (generator->node_count - 1) / 2;
+    bool may_spread = !damaged || select_size(damaged) < count_minority(generator);
     node_set victim = generator_victims(
         generator, node, 1, generator->healthy & (may_spread ? generator->all : damaged));
     struct experiment_step kill = {.action = EXPERIMENT_KILL, .for_ns = draw_length_ns(generator)};
@@ -372,7 +369,7 @@ static void damage_file(struct generator *generator, size_t node)
         generator_add(generator, damage, victim, victim, 0);
 }
 
-/* The rows of the disk faults come last, in the order of their kinds. */
+/* The rows of the disk faults and of the requests come last, in the order of their kinds. */
 const struct pattern patterns[] = {
     {NEMESIS_DELAY, PATTERN_START, 60, slow_network},
     {NEMESIS_PARTITION, PATTERN_TIMER, 85, cut_off},
@@ -382,16 +379,16 @@ const struct pattern patterns[] = {
     {NEMESIS_KILL, PATTERN_TIMER, 40, depend_on_laggards},
     {NEMESIS_PAUSE, PATTERN_TIMER, 40, pause_some},
     {NEMESIS_PAUSE, PATTERN_TIMER, 40, pause_all},
-    {NEMESIS_DELAY, PATTERN_TIMER, 50, delay_links},
+    {NEMESIS_DELAY, PATTERN_TIMER, 50, pattern_delay_links},
     {NEMESIS_LOSS, PATTERN_TIMER, 30, lose_packets},
     {NEMESIS_CLOCK, PATTERN_TIMER, 25, shift_clock},
     {NEMESIS_PARTITION, PATTERN_ELECTED, 50, chase_leader},
     {NEMESIS_KILL, PATTERN_ELECTED, 25, crash_one},
     {NEMESIS_KILL, PATTERN_ELECTED, 20, crash_briefly},
     {NEMESIS_PAUSE, PATTERN_ELECTED, 15, pause_some},
-    {NEMESIS_DELAY, PATTERN_ELECTED, 20, delay_links},
+    {NEMESIS_DELAY, PATTERN_ELECTED, 20, pattern_delay_links},
     {NEMESIS_KILL, PATTERN_VOTED, 35, crash_briefly},
-    {NEMESIS_DELAY, PATTERN_VOTED, 15, delay_links},
+    {NEMESIS_DELAY, PATTERN_VOTED, 15, pattern_delay_links},
     {NEMESIS_POWER_OFF, PATTERN_TIMER, 60, lose_power},
     {NEMESIS_POWER_OFF, PATTERN_TIMER, 30, lose_power_briefly},
     {NEMESIS_POWER_OFF, PATTERN_TIMER, 30, lose_power_twice},
@@ -402,6 +399,14 @@ const struct pattern patterns[] = {
     {NEMESIS_DISK_FULL, PATTERN_TIMER, 60, fill_disk},
     {NEMESIS_DISK_ERROR, PATTERN_TIMER, 60, fail_disk},
     {NEMESIS_CORRUPTION, PATTERN_TIMER, 60, damage_file},
+    {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 50, pattern_change_members},
+    {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 30, pattern_change_twice},
+    {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 30, pattern_strand_learner},
+    {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 30, pattern_interrupt_change},
+    {NEMESIS_MEMBERSHIP, PATTERN_ELECTED, 20, pattern_change_members},
+    {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_snapshot},
+    {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_lag_past_snapshot},
+    {NEMESIS_TRANSFER, PATTERN_TIMER, 40, pattern_transfer},
 };
 const size_t pattern_count = sizeof(patterns) / sizeof(patterns[0]);
 _Static_assert(sizeof(patterns) / sizeof(patterns[0]) <= PATTERNS_MAX, "raise PATTERNS_MAX");

@@ -19,9 +19,11 @@ void periods_state_sides(const struct periods_state *state, uint8_t *side)
     memset(side, CHECK_SIDE_NONE, state->count);
     if (!is_partitioned(state))
         return;
-    check_sides(state->cut, state->alive, state->count, side);
+    check_sides(state->cut, state->alive, state->membership, state->count, side);
     for (size_t i = 0; i < state->count; i++) {
-        if (state->quit[i] && !state->alive[i])
+        if (state->membership[i] != CHECK_MEMBER)
+            side[i] = CHECK_SIDE_NONE;
+        else if (state->quit[i] && !state->alive[i])
             side[i] = CHECK_SIDE_MINORITY;
     }
 }
@@ -38,26 +40,29 @@ static void find_cut_off(const struct periods_state *state, bool *cut_off)
     bool all[RULESET_NODES_MAX];
     uint8_t side[RULESET_NODES_MAX];
     memset(all, true, sizeof(all));
-    check_sides(state->cut, all, state->count, side);
+    check_sides(state->cut, all, state->membership, state->count, side);
     for (size_t i = 0; i < state->count; i++)
         cut_off[i] = side[i] == CHECK_SIDE_MINORITY;
 }
 
 static bool is_undisturbed(const struct periods_state *state, const struct check_period *period)
 {
-    size_t count = state->count, members = 0;
+    size_t count = state->count;
+    uint8_t side[RULESET_NODES_MAX];
+    if (period->degraded)
+        return false;
+    check_sides(state->cut, state->alive, state->membership, count, side);
     for (size_t i = 0; i < count; i++) {
-        if (!state->alive[i] || period->side[i] == CHECK_SIDE_MINORITY)
-            continue;
-        members++;
-        for (size_t k = 0; k < count; k++) {
-            bool outside = period->side[k] == CHECK_SIDE_MINORITY || period->cut_off[k];
-            if (k != i && (state->alive[k] || state->restarting[k]) &&
+        for (size_t k = 0; side[i] == CHECK_SIDE_MAJORITY && k < count; k++) {
+            bool outside = side[k] == CHECK_SIDE_MINORITY ||
+                           period->side[k] == CHECK_SIDE_MINORITY || period->cut_off[k];
+            if (k != i && state->membership[k] != CHECK_NO_MEMBER &&
+                (state->alive[k] || state->restarting[k]) &&
                 (state->cut[i * count + k] != outside || state->cut[k * count + i] != outside))
                 return false;
         }
     }
-    return !period->degraded && 2 * members > count;
+    return memchr(side, CHECK_SIDE_MAJORITY, count) != NULL;
 }
 
 static struct check_period describe(uint64_t at_ns, const struct periods_state *state)
@@ -73,8 +78,10 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
         period.restarting[i] = state->restarting[i] && !state->alive[i];
         restarting |= period.restarting[i];
         period.exit[i] = state->exit[i];
+        period.membership[i] = state->membership[i];
         period.degraded |= state->shifted[i];
-        bool down = !state->alive[i] && !state->restarting[i];
+        bool down =
+            !state->alive[i] && !state->restarting[i] && state->membership[i] != CHECK_NO_MEMBER;
         otherwise |= (down && state->exit[i] != CHECK_EXIT_SHUTDOWN) || state->shifted[i];
     }
     period.faulty = otherwise || restarting;
@@ -94,6 +101,7 @@ static bool looks_the_same(const struct check_period *a, const struct check_peri
            memcmp(a->restarting, b->restarting, sizeof(a->restarting)) == 0 &&
            a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
            memcmp(a->alive, b->alive, sizeof(a->alive)) == 0 &&
+           memcmp(a->membership, b->membership, sizeof(a->membership)) == 0 &&
            memcmp(a->cut_off, b->cut_off, sizeof(a->cut_off)) == 0 &&
            memcmp(a->exit, b->exit, sizeof(a->exit)) == 0;
 }
@@ -103,7 +111,7 @@ static bool looks_the_same(const struct check_period *a, const struct check_peri
 static void extend_fault_to_restart(struct periods *periods, const struct periods_state *state)
 {
     for (size_t node = 0; node < state->count; node++) {
-        if (state->exit[node] != CHECK_EXIT_NONE)
+        if (state->exit[node] != CHECK_EXIT_NONE || state->membership[node] == CHECK_NO_MEMBER)
             continue;
         for (size_t i = periods->count;
              i-- > 0 && periods->items[i].exit[node] == CHECK_EXIT_SHUTDOWN;) {

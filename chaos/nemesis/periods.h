@@ -16,6 +16,7 @@ struct periods_state {
     bool shifted[RULESET_NODES_MAX];                 /* its clock is off */
     bool quit[RULESET_NODES_MAX];                    /* see periods_state_sides */
     uint8_t exit[RULESET_NODES_MAX];                 /* as in struct check_period */
+    uint8_t membership[RULESET_NODES_MAX];           /* as in struct check_period */
     unsigned faults;                                 /* delays, losses, rates in force */
     bool changing;                                   /* as in struct check_period */
 };
@@ -23,7 +24,8 @@ struct periods_state {
 /* The sides of this state, per node. A node that ended by itself on a side without majority
  * (`quit`) has left its service the hard way, which is one of the right things to do there: it
  * stays on that side until the cuts end, and what clients ask it counts as asked of the minority.
- * Other nodes that are not alive are on no side. All zero when no link is cut. */
+ * Other nodes that are not alive, or not certainly members, are on no side. All zero when no link
+ * is cut. */
 void periods_state_sides(const struct periods_state *state, uint8_t *side);
 
 /* Records that a node has exited by itself while it was on `side`. */

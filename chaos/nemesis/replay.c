@@ -64,7 +64,7 @@ static bool merge_node_end(struct replay *replay, size_t end)
             continue;
         if (step_ends_fault(&steps[i]) || step_end_action(steps[i].action) != steps[end].action ||
             memcmp(nodes, replay->records[i].nodes, sizeof(replay->records[i].nodes)) != 0 ||
-            steps[end].command.count || !may_come_first(replay, end))
+            steps[end].command.count || steps[end].wipes || !may_come_first(replay, end))
             return false;
         steps[i].for_ns = steps[end].at_ns - steps[i].at_ns;
         return true;

@@ -236,8 +236,12 @@ static int begin_first(struct nemesis *nemesis, struct error *error)
         return fail(nemesis, index, -ENOENT, error);
     }
     node_set nodes = nemesis_preview(nemesis, record, leader);
+    bool awaits_removal = record->step->wipes && !nemesis->setup.experiment->random_faults &&
+                          now_ns < record->began_ns + within_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
-        if (select_has(nodes, i) && nemesis->nodes[i].unconfirmed)
+        if (select_has(nodes, i) &&
+            (nemesis->nodes[i].unconfirmed ||
+             (awaits_removal && nemesis->state.membership[i] == CHECK_MAYBE_MEMBER)))
             return -EAGAIN;
     }
     return begin(nemesis, index, leader, error);
@@ -261,6 +265,8 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
     int code = nemesis_observe(nemesis, error);
     size_t played;
     *next_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;
+    if (code == 0 && nemesis->membership && nemesis->membership->next_look_ns < *next_ns)
+        *next_ns = nemesis->membership->next_look_ns;
     if (nemesis->setup.stop && *nemesis->setup.stop)
         return code;
     if (code == 0)

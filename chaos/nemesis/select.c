@@ -21,6 +21,7 @@ struct resolver {
     node_set all;      /* every node of the cluster */
     node_set eligible; /* the nodes whose state allows the action */
     const char *state; /* that state, for messages */
+    node_set members;  /* the nodes that a word can stand for */
     node_set taken;    /* the nodes that the step has selected so far */
 };
 
@@ -85,7 +86,7 @@ static node_set leader_of(const struct select_view *view)
 
 static int pick_follower(struct resolver *resolver, size_t group, node_set *nodes)
 {
-    node_set followers = resolver->view->running & ~leader_of(resolver->view);
+    node_set followers = resolver->view->running & resolver->members & ~leader_of(resolver->view);
     /* The first end of a link is drawn without regard to the second, and again if they collide. */
     if (resolver->step->action == EXPERIMENT_FAULT && group == 0)
         *nodes = draw(resolver, followers, 1) & ~resolver->taken;
@@ -100,14 +101,16 @@ static int pick_follower(struct resolver *resolver, size_t group, node_set *node
 static int pick_quorum(struct resolver *resolver, const struct experiment_selector *selector,
                        size_t group, node_set *nodes)
 {
-    size_t count = resolver->view->count, have = select_size(resolver->selection->groups[group]);
+    size_t count = select_size(resolver->members);
+    size_t have = select_size(resolver->selection->groups[group] & resolver->members);
     size_t wanted = selector->kind == EXPERIMENT_NODE_MINORITY ? (count - 1) / 2 : count / 2 + 1;
     if (have > wanted && selector->kind == EXPERIMENT_NODE_MINORITY)
         return error_set(resolver->error, -EINVAL,
                          "a minority has at most %zu of the %zu nodes, but its group has %zu",
                          wanted, count, have);
     if (have < wanted)
-        *nodes = draw(resolver, resolver->eligible & ~resolver->taken, wanted - have);
+        *nodes = draw(resolver, resolver->eligible & resolver->members & ~resolver->taken,
+                      wanted - have);
     if (have < wanted && !*nodes)
         return error_set(resolver->error, -ENOENT, "'%s' needs %zu nodes%s, but too few are left",
                          step_selector_word(selector), wanted, resolver->state);
@@ -122,6 +125,9 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
     const struct select_view *view = resolver->view;
     bool shares = step->group_count == 1 || step->action == EXPERIMENT_FAULT;
     node_set nodes = resolver->eligible;
+    /* A node that a partition left out would connect its sides as soon as it was added. */
+    if (step->group_count == 1 || kind == EXPERIMENT_NODE_FOLLOWERS)
+        nodes &= resolver->members;
     if (!shares || kind == EXPERIMENT_NODE_REST)
         nodes &= ~resolver->taken;
     if (kind == EXPERIMENT_NODE_FOLLOWERS)
@@ -169,7 +175,8 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
     case EXPERIMENT_NODE_FOLLOWER:
         return pick_follower(resolver, group, nodes);
     case EXPERIMENT_NODE_MORE:
-        *nodes = draw(resolver, resolver->eligible & ~resolver->taken, selector->count);
+        *nodes = draw(resolver, resolver->eligible & resolver->members & ~resolver->taken,
+                      selector->count);
         return *nodes ? 0
                       : error_set(resolver->error, -EINVAL,
                                   "'+%u' selects more nodes than are left", selector->count);
@@ -248,6 +255,9 @@ static void find_eligible(struct resolver *resolver)
     const struct select_view *view = resolver->view;
     enum experiment_action action = resolver->step->action;
     resolver->all = resolver->eligible = ~(node_set)0 >> (RULESET_NODES_MAX - view->count);
+    resolver->members = resolver->all & (action == EXPERIMENT_ADD      ? view->outsiders
+                                         : action == EXPERIMENT_RESUME ? resolver->all
+                                                                       : ~view->outsiders);
     resolver->state = "";
     if (action == EXPERIMENT_KILL) {
         resolver->eligible = view->running | view->paused;
@@ -259,7 +269,8 @@ static void find_eligible(struct resolver *resolver)
         resolver->eligible = view->paused;
         resolver->state = " that are paused";
     } else if (action == EXPERIMENT_PAUSE || action == EXPERIMENT_STOP ||
-               action == EXPERIMENT_RUN || action == EXPERIMENT_CLOCK) {
+               action == EXPERIMENT_RUN || action == EXPERIMENT_CLOCK ||
+               action == EXPERIMENT_SNAPSHOT || action == EXPERIMENT_ADD) {
         resolver->eligible = view->running;
         resolver->state = " that are running";
     }
@@ -305,7 +316,7 @@ int select_step(const struct experiment_step *step, const struct select_view *vi
         fill_shape(&resolver);
     if (step_uses(step, EXPERIMENT_NODE_ALL))
         resolver.after.rest = resolver.all & ~resolver.taken;
-    if (step->action != EXPERIMENT_RUN)
+    if (step->action != EXPERIMENT_RUN && !step_sends_request(step->action))
         *memory = resolver.after;
     return 0;
 }

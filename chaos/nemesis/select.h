@@ -43,7 +43,8 @@ struct select_view {
     const char (*nodes)[RULESET_NAME_MAX];
     size_t count;
     node_set running, paused;
-    int leader; /* an index, or SELECT_NO_LEADER */
+    int leader;         /* an index, or SELECT_NO_LEADER */
+    node_set outsiders; /* These are no voters in the committed membership. */
 };
 
 /* What earlier steps selected. It is all zero at the start of a run. */

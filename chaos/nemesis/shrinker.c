@@ -58,7 +58,7 @@ static bool selects_same_nodes(const struct experiment_step *end,
 
 static bool ends(const struct experiment_step *end, const struct experiment_step *fault)
 {
-    if (!step_ends_fault(end) || !step_lasts(fault) || end->command.count)
+    if (!step_ends_fault(end) || !step_lasts(fault) || end->command.count || end->wipes)
         return false;
     if (step_changes_network(end->action))
         return step_is_ended_by(fault, end);
@@ -110,8 +110,8 @@ static struct experiment_group *describe_by_role(const struct experiment_step *s
             if (strcmp(step->groups[g].members[m].name, leader) == 0 && !leaders++)
                 leader_group = g;
         }
-    if (step_ends_fault(step) || step->shape || named > node_count || leaders > 1 ||
-        (!leaders && named != 1) || node_count == 1)
+    if (step_ends_fault(step) || step->action == EXPERIMENT_ADD || step->shape ||
+        named > node_count || leaders > 1 || (!leaders && named != 1) || node_count == 1)
         return NULL;
     struct experiment_group *groups = memory_allocate_zeroed(step->group_count, sizeof(*groups));
     for (size_t g = 0; g < step->group_count; g++) {

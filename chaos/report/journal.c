@@ -114,6 +114,7 @@ static json_t *encode_exits(const struct report *report)
 static json_t *encode_periods(const struct report *report)
 {
     static const char *const sides[] = {"none", "majority", "minority"};
+    static const char *const members[] = {"yes", "uncertain", "no"};
     json_t *list = json_array();
     for (size_t i = 0; report->periods && i < report->periods->count; i++) {
         const struct check_period *period = &report->periods->items[i];
@@ -126,6 +127,8 @@ static json_t *encode_periods(const struct report *report)
             json_t *node = json_object();
             json_object_set_new(node, "alive", json_boolean(period->alive[n]));
             json_object_set_new(node, "side", json_string(sides[period->side[n]]));
+            if (report->experiment->cluster.membership.is_described)
+                json_object_set_new(node, "member", json_string(members[period->membership[n]]));
             json_object_set_new(nodes, report->experiment->cluster.nodes[n], node);
         }
         json_object_set_new(item, "nodes", nodes);

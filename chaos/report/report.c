@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/cluster.h"
 #include "chaos/report/html/html.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -216,6 +217,35 @@ static void append_harmless(const struct report *report, struct text *out)
                     harmless, steps);
 }
 
+/* A node has joined or left when its membership is certain again, and differs from before. */
+static void append_membership(const struct report *report, struct text *out)
+{
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    const struct periods *periods = report->periods;
+    size_t changes = 0;
+    if (!cluster->membership.is_described || !periods || periods->count == 0)
+        return;
+    uint64_t first = (UINT64_C(1) << (cluster->node_count - cluster->membership.spares)) - 1;
+    uint64_t members = first, uncertain = 0;
+    for (size_t i = 0; i < periods->count; i++) {
+        uncertain = 0;
+        for (size_t node = 0; node < cluster->node_count; node++) {
+            uint8_t now = periods->items[i].membership[node];
+            bool differs = now == (members >> node & 1 ? CHECK_NO_MEMBER : CHECK_MEMBER);
+            uncertain |= (uint64_t)(now == CHECK_MAYBE_MEMBER) << node;
+            members ^= (uint64_t)differs << node;
+            changes += differs;
+        }
+    }
+    text_append(out, "the membership changed %zu time%s, from ", changes, changes == 1 ? "" : "s");
+    cluster_append_names(cluster, first, out);
+    text_append(out, " to ");
+    cluster_append_names(cluster, members, out);
+    text_append(out, "%s", uncertain ? "; a change was unfinished for " : "");
+    cluster_append_names(cluster, uncertain, out);
+    text_append(out, "\n");
+}
+
 /* Says how many seeds were tried, and why this one is reported. */
 static void append_search(const struct report *report, enum report_outcome outcome,
                           struct text *out)
@@ -253,6 +283,7 @@ void report_append_verdict(const struct report *report, struct text *out)
     append_counts(report, out);
     append_probe_counts(report, out);
     append_harmless(report, out);
+    append_membership(report, out);
     for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++) {
         const struct report_result *result = &report->results[i];
         append_line(out, "%s  %s: %s", marks[result->verdict],

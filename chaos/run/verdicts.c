@@ -40,8 +40,9 @@ static void check_fault_kinds(struct report *report)
                   "no fault of the kind '%s' had an effect on the nodes (%zu injected): check that "
                   "they %s, or list other kinds in 'faults'",
                   nemesis_kind_name(kind), tally.injected[kind],
-                  kind >= NEMESIS_POWER_OFF ? "keep their data in {dir}"
-                                            : "use the links that Sever controls");
+                  kind >= NEMESIS_MEMBERSHIP  ? "accept the requests in the cluster's 'membership'"
+                  : kind >= NEMESIS_POWER_OFF ? "keep their data in {dir}"
+                                              : "use the links that Sever controls");
     else
         error_set(&error, -EINVAL,
                   "no fault of the kind '%s' was injected: make the 'duration' longer, or the "

@@ -19,7 +19,7 @@ static void sides(const char *cuts, const char *live, const char *expected)
         cut[(size_t)(p[0] - '1') * count + (size_t)(p[1] - '1')] = true;
     for (size_t i = 0; i < count; i++)
         alive[i] = live[i] == '+';
-    check_sides(cut, alive, count, side);
+    check_sides(cut, alive, (uint8_t[RULESET_NODES_MAX]){0}, count, side);
     for (size_t i = 0; i < count; i++)
         assert_int_equal(side[i], expected[i] == 'M'   ? CHECK_SIDE_MAJORITY
                                   : expected[i] == 'm' ? CHECK_SIDE_MINORITY

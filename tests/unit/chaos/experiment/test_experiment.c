@@ -192,7 +192,8 @@ static const struct refusal bad[] = {
     {"{at: 12s, heal: all}", "{heal: all}", "21:5: a step needs the key 'at'"},
     {"{at: 12s, heal: all}", "{at: 12s}",
      "21:5: the step has no action: add one of split, isolate, cut, heal, clear, delay, loss, "
-     "rate, fault, clock, kill, pause, resume, restart, stop, run, power-off, disk"},
+     "rate, fault, clock, kill, pause, resume, restart, stop, run, power-off, disk, add, remove, "
+     "transfer, snapshot"},
     {"{at: 12s, heal: all}", "{at: 12s, heal: all, kill: n1}",
      "21:26: a step may have only one action, and this one already has 'heal': write two steps "
      "with the same 'at'"},

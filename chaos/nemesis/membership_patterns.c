@@ -1,0 +1,189 @@
+/* The random nemesis's patterns for membership changes, snapshots and transfers of leadership. The
+ * section numbers are those of Ongaro's dissertation.
+ *
+ * Every node keeps running whether it is a member or not, and only a node that is certainly no
+ * member is wiped. Whichever requests take effect, the cluster can serve when the faults end. */
+#include "chaos/nemesis/generator.h"
+
+static size_t index_of(node_set one)
+{
+    return select_size(one - 1);
+}
+
+static node_set find_leader(const struct generator *generator)
+{
+    int leader = nemesis_find_leader(generator->nemesis);
+    return leader == SELECT_NO_LEADER ? 0 : select_bit((size_t)leader);
+}
+
+static node_set draw_some(struct generator *generator, node_set candidates, size_t count)
+{
+    node_set drawn = 0;
+    while (count-- > 0)
+        drawn |= generator_draw_one(generator, candidates & ~drawn);
+    return drawn;
+}
+
+/* A brief request ends before another leader could be elected, so only the present one gets it. */
+static bool request(struct generator *generator, enum experiment_action action, node_set subjects,
+                    bool is_brief)
+{
+    uint64_t interval_ns = generator->options->interval_ns;
+    struct experiment_step step = {.action = action,
+                                   .within_ns = is_brief ? interval_ns / 5 : 3 * interval_ns};
+    if (action == EXPERIMENT_REMOVE)
+        subjects &= ~(node_set)generator->options->spared;
+    /* A change moves the majority, which the faults that are active were chosen to spare. */
+    if (generator->options->spares_majority && action < EXPERIMENT_TRANSFER &&
+        (generator_find_faulty(generator) || select_size(subjects) > 1))
+        return false;
+    return generator_add(generator, step, subjects, subjects, 0) != NULL;
+}
+
+/* Adds a node that is no voter. It sometimes wipes it first, if it is certainly no member. */
+static bool add_one(struct generator *generator)
+{
+    struct experiment_step wipe = {.action = EXPERIMENT_RESTART, .wipes = true};
+    node_set one = generator_draw_one(generator, generator->healthy & ~generator->voters);
+    node_set wiped = one & generator->outsiders & ~(node_set)generator->options->spared;
+    if (generator->nemesis->setup.experiment->cluster.membership.can_wipe &&
+        !generator->options->spares_majority && generator_chance(generator, 30))
+        generator_add(generator, wipe, wiped, wiped, 0);
+    return request(generator, EXPERIMENT_ADD, one, false);
+}
+
+/* Cuts some nodes off from all others. Returns NULL if the nemesis may not do that. */
+static const struct experiment_step *cut_off(struct generator *generator, node_set nodes,
+                                             uint64_t intervals)
+{
+    struct experiment_step step = {.action = EXPERIMENT_CUT,
+                                   .both_ways = true,
+                                   .for_ns = intervals * generator->options->interval_ns};
+    if (!(generator->options->kinds >> NEMESIS_PARTITION & 1) || generator->needs_proof ||
+        generator_victims(generator, 0, generator->node_count, nodes) != nodes)
+        return NULL;
+    return generator_add(generator, step, nodes, nodes, generator->all & ~nodes);
+}
+
+/* ---- membership ------------------------------------------------------------------------------ */
+
+/* Adds a node, or removes one, which is often the given one. It rarely leaves fewer than three
+ * voters, unless the cluster has no more nodes than that. */
+void pattern_change_members(struct generator *generator, size_t node)
+{
+    node_set members = generator->all & ~generator->outsiders;
+    bool is_small = generator->node_count <= 3 || generator_chance(generator, 20);
+    size_t least = is_small && !generator->options->spares_majority ? 2 : 3;
+    bool may_remove = select_size(generator->voters) > least;
+    if (((!may_remove || generator_chance(generator, 50)) && add_one(generator)) || !may_remove)
+        return;
+    if (select_has(members, node) && generator_chance(generator, 60))
+        members = select_bit(node);
+    request(generator, EXPERIMENT_REMOVE, generator_draw_one(generator, members), false);
+}
+
+/* Leaves the leader with a minority, and asks for as many removals as would make that a majority.
+ * The leader may begin only one of them (4.1). Without a partition, it asks for two changes. */
+void pattern_change_twice(struct generator *generator, size_t node)
+{
+    node_set leader = find_leader(generator), voters = generator->voters;
+    size_t count = select_size(voters), near_count = (count - 1) / 2;
+    if (count >= 3 && leader & voters && generator_chance(generator, 70)) {
+        node_set near = leader | draw_some(generator, voters & ~leader, near_count - 1);
+        node_set removed = draw_some(generator, voters & ~near, count - (2 * near_count - 1));
+        if (cut_off(generator, near, 3) && request(generator, EXPERIMENT_REMOVE, removed, true))
+            return;
+    }
+    pattern_change_members(generator, node);
+    pattern_change_members(generator, generator_below(generator, generator->node_count));
+}
+
+/* The leader's side lacks one vote, and has a learner whose vote must not count (4.2.1). */
+void pattern_strand_learner(struct generator *generator, size_t node)
+{
+    node_set leader = find_leader(generator), voters = generator->voters;
+    node_set learner = generator_draw_one(generator, generator->all & ~voters & generator->healthy);
+    if (leader & voters && learner && select_size(voters) >= 2) {
+        node_set near = draw_some(generator, voters & ~leader, select_size(voters) / 2 - 1);
+        if (cut_off(generator, leader | near | learner, 3)) {
+            request(generator, EXPERIMENT_ADD, learner, true);
+            return;
+        }
+    }
+    pattern_change_members(generator, node);
+}
+
+/* This is the second half of pattern_interrupt_change. It gives the old and the new leader half of
+ * the voters each, and asks the new one to remove the old one. */
+static void compete_with_old_leader(struct generator *generator, size_t node)
+{
+    node_set old = generator->rival.leader, voters = generator->rival.voters;
+    node_set near =
+        draw_some(generator, voters & ~old & ~select_bit(node) & ~generator->rival.removed,
+                  select_size(voters) / 2 - 1);
+    if (select_has(old, node) || !cut_off(generator, old | near, 4))
+        return;
+    generator_end(generator, generator->rival.cut);
+    request(generator, EXPERIMENT_REMOVE, old, true);
+    generator->next_fault_ns = generator->now_ns + 3 * generator->options->interval_ns;
+}
+
+/* This is the example that Ongaro posted in 2015. A leader appends a removal that no other node
+ * receives. If its successor makes another change before it has committed an entry of its own term,
+ * the two memberships have disjoint majorities. That needs an even number of voters. */
+void pattern_interrupt_change(struct generator *generator, size_t node)
+{
+    node_set leader = find_leader(generator), voters = generator->voters;
+    bool fits = leader & voters && select_size(voters) >= 4 && select_size(voters) % 2 == 0;
+    const struct experiment_step *cut = fits ? cut_off(generator, leader, 4) : NULL;
+    if (!cut) {
+        pattern_change_members(generator, node);
+        return;
+    }
+    generator->rival = (struct generator_rival){cut, leader, voters,
+                                                generator_draw_one(generator, voters & ~leader)};
+    request(generator, EXPERIMENT_REMOVE, generator->rival.removed, true);
+    generator->on_election = compete_with_old_leader;
+    generator->next_fault_ns = generator->on_election_until_ns = cut->at_ns + cut->for_ns;
+}
+
+/* ---- snapshots and transfers ----------------------------------------------------------------- */
+
+void pattern_snapshot(struct generator *generator, size_t node)
+{
+    node_set nodes = generator->healthy & ~generator->outsiders;
+    if (select_has(nodes, node) && generator_chance(generator, 70))
+        nodes = select_bit(node);
+    request(generator, EXPERIMENT_SNAPSHOT, nodes, false);
+}
+
+/* Late chunks and late replies make the leader send chunks, or the whole snapshot, again. */
+static void compact_the_others(struct generator *generator, size_t laggard)
+{
+    node_set others = generator->voters & ~select_bit(laggard);
+    request(generator, EXPERIMENT_SNAPSHOT, others & generator->healthy, false);
+    if (generator->options->kinds >> NEMESIS_DELAY & 1 && generator_chance(generator, 70))
+        pattern_delay_links(generator, laggard);
+}
+
+/* A follower falls behind. Just before it is back, the other nodes discard their logs (5.1). */
+void pattern_lag_past_snapshot(struct generator *generator, size_t node)
+{
+    node_set laggard = generator_draw_one(generator, generator->voters & ~find_leader(generator));
+    const struct experiment_step *cut =
+        cut_off(generator, laggard, 1 + generator_below(generator, 4));
+    if (!cut) {
+        pattern_snapshot(generator, node);
+        return;
+    }
+    generator->nodes[index_of(laggard)].plan = compact_the_others;
+    generator->nodes[index_of(laggard)].plan_ns = cut->at_ns + cut->for_ns - cut->for_ns / 8;
+}
+
+void pattern_transfer(struct generator *generator, size_t node)
+{
+    node_set followers = generator->voters & ~find_leader(generator);
+    (void)node;
+    request(generator, EXPERIMENT_TRANSFER, generator_draw_one(generator, followers),
+            !generator->needs_proof && generator_chance(generator, 50));
+}
