@@ -24,13 +24,12 @@ timeline() {
 }
 
 # series SYSTEM EXAMPLE OPTION... runs the example with that timeline, and prints a row.
-# The variable `workload` replaces the example's workload.
+# The variable `edit` may hold a sed script that changes the example.
 series() {
     [[ ,${BENCH_ONLY:-$1}, == *,$1,* ]] || return
     local log=$work/$1.log
     {
-        sed -e '/^timeline:/,/^expect:/{/^expect:/!d}' \
-            -e "${workload:+s/^workload: .*/workload: $workload/}" "examples/$2"
+        sed -e '/^timeline:/,/^expect:/{/^expect:/!d}' -e "${edit:-}" "examples/$2"
         echo "paths: {files: '$PWD/examples/${2%/*}', programs: '$PWD'}"
         timeline
     } >"$work/$1.yaml"
@@ -50,6 +49,9 @@ series sqlite sqlite/power-loss.yaml
 # By default, each recovery of PostgreSQL would wait for a thousand slow fsyncs.
 series postgres postgres/power-loss.yaml -- -c recovery_init_sync_method=syncfs
 series etcd etcd/power-loss.yaml
-workload='{kind: set, clients: 24, rate: 600}' series raftkv raftkv/power-loss.yaml
+# Additions to raftkv's set conflict with each other, so few would succeed on a slow disk.
+# The mix has no writes, because replacing a string would hide its lost appends.
+edit='s/^workload: .*/workload: {kind: kv, clients: 12, rate: 200, keys: 3, mix: {read: 1, append: 1}}/
+      s/no acknowledged write lost/linearizable/' series raftkv raftkv/power-loss.yaml
 if [ "$status" = 0 ]; then rm -rf "$work"; else echo "The runs are in $work." >&2; fi
 exit "$status"
