@@ -1,5 +1,7 @@
 $(eval $(call fuzzer,resp,examples/raftkv/node))
 $(eval $(call fuzzer,peer,examples/raftkv/node))
+$(eval $(call fuzzer,snapshot,examples/raftkv/node))
+$(eval $(call fuzzer,log,examples/common/store))
 $(eval $(call fuzzer,apkv,examples/apkv/core))
 $(eval $(call fuzzer,experiment,chaos/experiment))
 $(eval $(call fuzzer,history,chaos/history))
