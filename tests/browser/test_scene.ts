@@ -183,7 +183,9 @@ test('on a dark phone, one finger cuts both stores', async () => {
 
   await follow(page, 'nodes=9&at=4000&steps=' +
     '1000:cut:n1.n2.n3:n4.n5.n6.n7.n8.n9,1000:cut:n4.n5.n6:n7.n8.n9');
-  assert.equal(await page.locator('.card', {hasText: '2 others. A quorum is 5'}).count(), 9);
+  // Between two campaigns, a node may have heard only one of its two neighbours recently.
+  const refusal = /Hears only (1 other|2 others)\. A quorum is 5/;
+  assert.equal(await page.locator('.card', {hasText: refusal}).count(), 9);
   await expectFits(page);
 });
 

@@ -82,6 +82,7 @@ int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns
     struct raft_config config = {
         .self = options->self,
         .node_count = options->common.node_count,
+        .upgraded = true,
         .seed = setup->seed,
         .election_timeout_ns = options->election_timeout_ns,
         .heartbeat_ns = options->heartbeat_ns,
