@@ -45,20 +45,28 @@ static struct minimizer_tally run_batch(struct minimizer *minimizer, size_t enou
     return batch->tally;
 }
 
-static struct minimizer_tally repeat(struct minimizer *minimizer, size_t candidate, unsigned skip,
+/* Only the simulator needs other seeds to get other runs. */
+static struct minimizer_tally repeat(struct minimizer *minimizer, struct minimizer_attempt attempt,
                                      size_t count, size_t enough)
 {
-    uint64_t seed = shrinker_best(minimizer->shrinker)->seed + skip;
     minimizer->batch.count = 0;
-    for (size_t i = 0; i < count; i++)
-        ARRAY_APPEND(minimizer->batch.attempts, minimizer->batch.count,
-                     ((struct minimizer_attempt){candidate, (seed + i) & INT64_MAX}));
+    for (size_t i = 0; i < count; i++) {
+        attempt.seed &= INT64_MAX;
+        ARRAY_APPEND(minimizer->batch.attempts, minimizer->batch.count, attempt);
+        attempt.seed += minimizer->simulated;
+    }
     return run_batch(minimizer, enough);
+}
+
+static struct minimizer_attempt best_attempt(const struct minimizer *minimizer, unsigned skip)
+{
+    return (struct minimizer_attempt){MINIMIZER_BEST,
+                                      shrinker_best(minimizer->shrinker)->seed + skip};
 }
 
 struct minimizer_tally minimizer_repeat(struct minimizer *minimizer, unsigned skip, size_t count)
 {
-    return repeat(minimizer, MINIMIZER_BEST, skip, count, SIZE_MAX);
+    return repeat(minimizer, best_attempt(minimizer, skip), count, SIZE_MAX);
 }
 
 /* ---- how often the original fails ------------------------------------------------------------ */
@@ -68,7 +76,7 @@ void minimizer_measure(struct minimizer *minimizer)
 {
     struct minimizer_tally first = minimizer_repeat(minimizer, 0, 2), more = {0};
     if (first.failures < first.runs)
-        more = repeat(minimizer, MINIMIZER_BEST, 0, 3 * RUNS_PER_FAILURE_MAX - first.runs,
+        more = repeat(minimizer, best_attempt(minimizer, 0), 3 * RUNS_PER_FAILURE_MAX - first.runs,
                       MEASURED_FAILURES - first.failures);
     minimizer->original = add(first, more);
     minimizer->runs += minimizer->original.runs;
@@ -103,17 +111,20 @@ static void plan(struct minimizer *minimizer, size_t first, bool is_retry)
         uint64_t seed = is_retry && simulated ? minimizer->runs + batch->count : best->seed;
         /* While the steps name nodes, every later candidate depends on who wins the election. */
         bool insists = !simulated && !is_retry && shrinker_names_roles(shrinker, i);
-        for (size_t n = rarity > 1 ? 2 * rarity : insists ? REAL_TURNS : 1; n > 0; n--)
-            ARRAY_APPEND(batch->attempts, batch->count,
-                         ((struct minimizer_attempt){i % count, seed}));
+        /* The sectors that were torn may suit only the file offsets of the original run. */
+        bool reseeds = shrinker_drops_seeds(shrinker, i % count);
+        for (size_t n = rarity > 1 ? 2 * rarity : insists || reseeds ? REAL_TURNS : 1; n > 0; n--)
+            ARRAY_APPEND(
+                batch->attempts, batch->count,
+                ((struct minimizer_attempt){i % count, reseeds ? (seed + n) & INT64_MAX : seed}));
     }
 }
 
 /* Checks that a candidate has not failed by luck, or the result would rarely reproduce. */
-static bool fails_again(struct minimizer *minimizer, size_t index)
+static bool fails_again(struct minimizer *minimizer, struct minimizer_attempt attempt)
 {
     size_t rarity = runs_per_failure(minimizer), needed = rarity > 1 ? 2 : 1;
-    struct minimizer_tally tally = repeat(minimizer, index, 0, rarity > 1 ? 3 * rarity : 1, needed);
+    struct minimizer_tally tally = repeat(minimizer, attempt, rarity > 1 ? 3 * rarity : 1, needed);
     minimizer->runs += tally.runs;
     return tally.failures >= needed;
 }
@@ -134,7 +145,7 @@ static int advance(struct minimizer *minimizer, bool is_retry, struct error *err
         if (!tally.failures)
             return 0;
         struct minimizer_attempt found = batch->attempts[batch->first_failure];
-        if (simulated || fails_again(minimizer, found.candidate)) {
+        if (simulated || fails_again(minimizer, found)) {
             shrinker_accept(minimizer->shrinker, found.candidate, found.seed);
             int code = minimizer->save(minimizer->context, error);
             return code < 0 ? code : 1;

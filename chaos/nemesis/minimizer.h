@@ -53,7 +53,7 @@ int minimizer_reduce(struct minimizer *minimizer, struct error *error);
  * earlier result. Returns 0, or the error of `save`. */
 int minimizer_confirm(struct minimizer *minimizer, struct minimizer_tally *tally,
                       struct error *error);
-/* Runs the best experiment `count` times. The seeds count up from its own plus `skip`. */
+/* Runs the best experiment `count` times. Simulated seeds count up from its own plus `skip`. */
 struct minimizer_tally minimizer_repeat(struct minimizer *minimizer, unsigned skip, size_t count);
 
 #endif

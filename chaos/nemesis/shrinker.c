@@ -21,7 +21,7 @@ struct episode {
     const struct experiment_step *step;
     struct experiment_group *groups;  /* those of the step, or `by_role` */
     struct experiment_group *by_role; /* the same nodes as "leader / rest", or NULL */
-    uint64_t at_ns, for_ns;
+    uint64_t at_ns, for_ns, disk_seed;
 };
 
 struct variant {
@@ -30,7 +30,7 @@ struct variant {
     size_t count;
 };
 
-enum change_kind { ALL_ROLES, CUT_END, REMOVE, CUT_TIME, ROLES, RATE, CLIENTS, KEYS, ROUND };
+enum change_kind { ALL_ROLES, CUT_END, REMOVE, CUT_TIME, ROLES, SEEDS, RATE, CLIENTS, KEYS, ROUND };
 
 struct change {
     enum change_kind kind;
@@ -154,6 +154,8 @@ static bool change_episode(const struct change *change, size_t index, uint64_t d
     episode->for_ns = end_ns - episode->at_ns;
     if (selected && episode->by_role && (change->kind == ALL_ROLES || change->kind == ROLES))
         episode->groups = episode->by_role;
+    if (change->kind == SEEDS)
+        episode->disk_seed = 0;
     return !(selected && change->kind == REMOVE) && (episode->for_ns || !has_end) &&
            episode->at_ns < duration_ns + step_ends_fault(episode->step);
 }
@@ -240,6 +242,8 @@ static void list_changes(struct shrinker *shrinker, const struct change *passed)
             offer(shrinker, passed, (struct change){CUT_TIME, size, part * size});
     for (size_t i = count; count > 1 && i-- > 0;)
         offer(shrinker, passed, (struct change){ROLES, 1, i});
+    if (shrinker->fault_min_ns)
+        offer(shrinker, passed, (struct change){SEEDS, 0, 0});
     offer(shrinker, passed, (struct change){RATE, 4, 0});
     offer(shrinker, passed, (struct change){RATE, 2, 0});
     offer(shrinker, passed, (struct change){CLIENTS, 0, 0});
@@ -258,6 +262,7 @@ static void make_steps(struct variant *variant)
         steps[i].groups = variant->episodes[i].groups;
         steps[i].at_ns = variant->episodes[i].at_ns;
         steps[i].for_ns = variant->episodes[i].for_ns;
+        steps[i].disk.seed = variant->episodes[i].disk_seed;
     }
     variant->experiment.steps = steps;
     variant->experiment.step_count = variant->count;
@@ -276,9 +281,13 @@ struct shrinker *shrinker_create(const struct experiment *experiment,
         const struct experiment_step *step = &experiment->steps[i];
         const char *leader = find_leader(experiment, roles, role_count, step->at_ns);
         if (!join_end(original, step))
-            original->episodes[original->count++] = (struct episode){
-                step, step->groups, describe_by_role(step, leader, experiment->cluster.node_count),
-                step->at_ns, step->for_ns};
+            original->episodes[original->count++] =
+                (struct episode){step,
+                                 step->groups,
+                                 describe_by_role(step, leader, experiment->cluster.node_count),
+                                 step->at_ns,
+                                 step->for_ns,
+                                 step->disk.seed};
     }
     make_steps(original);
     ARRAY_APPEND(shrinker->versions, shrinker->version_count, *original);
@@ -337,6 +346,11 @@ bool shrinker_changes_faults(const struct shrinker *shrinker, size_t index)
 bool shrinker_names_roles(const struct shrinker *shrinker, size_t index)
 {
     return shrinker->changes[index].kind == ALL_ROLES;
+}
+
+bool shrinker_drops_seeds(const struct shrinker *shrinker, size_t index)
+{
+    return shrinker->changes[index].kind == SEEDS;
 }
 
 void shrinker_accept(struct shrinker *shrinker, size_t index, uint64_t seed)

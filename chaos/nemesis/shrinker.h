@@ -34,6 +34,9 @@ size_t shrinker_count(const struct shrinker *shrinker);
 bool shrinker_changes_faults(const struct shrinker *shrinker, size_t index);
 /* Returns true if the candidate replaces all names of nodes with roles. */
 bool shrinker_names_roles(const struct shrinker *shrinker, size_t index);
+/* Returns true if the candidate leaves the torn and damaged sectors to the seed of the run. Only
+ * real processes have such a candidate, that is, shrinkers whose `fault_min_ns` is not 0. */
+bool shrinker_drops_seeds(const struct shrinker *shrinker, size_t index);
 /* Makes a candidate the best experiment, with the seed that made it fail. The sweep continues with
  * the changes that came after this one, which are numbered from 0 again. */
 void shrinker_accept(struct shrinker *shrinker, size_t index, uint64_t seed);

@@ -48,8 +48,8 @@ struct shrink {
 
 /* ---- one attempt ----------------------------------------------------------------------------- */
 
-static int write_candidate(const struct shrink *shrink, size_t index, struct text *out,
-                           struct error *error)
+static int write_candidate(const struct shrink *shrink, size_t index, uint64_t seed,
+                           struct text *out, struct error *error)
 {
     struct experiment candidate = index == MINIMIZER_BEST
                                       ? *shrink->best
@@ -62,6 +62,7 @@ static int write_candidate(const struct shrink *shrink, size_t index, struct tex
     char numbers[3][TEXT_DECIMAL_MAX];
     struct experiment_edit edits[3];
     size_t count = 0;
+    candidate.seed = seed;
     for (size_t i = 0; i < 3; i++) {
         text_format_decimal(after[i], numbers[i]);
         if (after[i] != before[i])
@@ -114,7 +115,7 @@ static json_t *run_attempt(void *context, uint64_t number)
     struct text text = {0};
     struct error error = {0};
     json_t *verdict = NULL;
-    int code = write_candidate(shrink, attempt->candidate, &text, &error);
+    int code = write_candidate(shrink, attempt->candidate, attempt->seed, &text, &error);
     if (code == 0 && shrink->simulated)
         verdict = simulate(shrink, &text, attempt->seed, &error);
     else if (code == 0)
@@ -224,7 +225,7 @@ static int save(void *context, struct error *error)
     text_append(&text, "# Sever shrank a failed run to this experiment. To reproduce it:\n#   ");
     append_command(shrink, "shrunk.yaml", &text);
     text_append(&text, "\n");
-    int code = write_candidate(shrink, MINIMIZER_BEST, &text, error);
+    int code = write_candidate(shrink, MINIMIZER_BEST, shrink->best->seed, &text, error);
     code = code < 0 ? code : report_write_file(&run, "shrunk.yaml", &text, error);
     text_free(&text);
     return code;

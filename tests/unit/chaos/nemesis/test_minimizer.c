@@ -128,11 +128,58 @@ static void a_reliable_failure_needs_few_runs(void **state)
     assert_compare(results.runs / TRIALS, <=, 100);
 }
 
+/* The recorded tear rarely causes the failure, whereas that of an even seed always does. */
+static bool run_torn(void *context)
+{
+    struct world *world = context;
+    struct minimizer *minimizer = &world->minimizer;
+    bool wants_more = true;
+    for (size_t i = 0; wants_more && i < minimizer->batch.count; i++) {
+        struct minimizer_attempt attempt = minimizer->batch.attempts[i];
+        struct experiment tried = attempt.candidate == MINIMIZER_BEST
+                                      ? *shrinker_best(minimizer->shrinker)
+                                      : shrinker_candidate(minimizer->shrinker, attempt.candidate);
+        bool is_lucky = random_below(random_next(&world->random), 100) < world->percent;
+        wants_more = minimizer_take(
+            minimizer,
+            tried.step_count && (tried.steps->disk.seed ? is_lucky : attempt.seed % 2 == 0));
+        if (attempt.candidate != MINIMIZER_BEST)
+            free(tried.steps);
+    }
+    return true;
+}
+
+static void a_better_seed_replaces_that_of_a_torn_write(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "name: test\nseed: 1\nduration: 5s\nexpect: [linearizable]\n"
+        "cluster: {nodes: 1, command: [raftkv], ports: {client: 1}}\n"
+        "workload: {kind: register, clients: 1}\n"
+        "timeline: [{at: 1s, power-off: {node: n1, torn: true, seed: 5}, for: 1s}]\n";
+    struct experiment original;
+    struct error error = {0};
+    struct minimizer_tally tally = {0};
+    struct world world = {{.context = &world, .run = run_torn, .save = save}, {0}, 20};
+    if (experiment_parse(text, sizeof(text) - 1, "test", &original, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
+    world.minimizer.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
+    minimizer_measure(&world.minimizer);
+    assert_int_equal(minimizer_reduce(&world.minimizer, &error), 0);
+    assert_int_equal(minimizer_confirm(&world.minimizer, &tally, &error), 0);
+    assert_compare(tally.runs, >=, 10);
+    assert_int_equal(tally.failures, tally.runs);
+    shrinker_destroy(world.minimizer.shrinker);
+    free(world.minimizer.batch.attempts);
+    experiment_free(&original);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rare_failure_shrinks_to_its_cause),
         cmocka_unit_test(a_reliable_failure_needs_few_runs),
+        cmocka_unit_test(a_better_seed_replaces_that_of_a_torn_write),
     };
     return cmocka_run_group_tests_name("minimizer", tests, NULL, NULL);
 }
