@@ -1,26 +1,29 @@
 # NATS JetStream loses acknowledged messages in a power loss. This experiment fails.
 #
-# It was reduced from a failed run of nats-search.yaml. README.md describes the bug.
+# `sever shrink` wrote it from a failed run of nats-search.yaml. README.md describes the bug.
+#     sever run nats-7564.yaml
 #
 # Needs (Debian): nats-server python3
-name: nats, issue 7564
-duration: 20s
-requires: [test -x /usr/bin/python3]
-expected: fail no acknowledged write lost
+name: "nats, random power losses"
+seed: 1
+duration: 4.6s
+replay: true
 cluster:
   network: lab
   system: client
-  client:
-    command: [../nats/client.py, "{address}", "0.5"]
-    answers: [ready, setup, final]
+  client: {command: [../nats/client.py, "{address}", 0.5], answers: [ready, setup, final]}
   nodes: 3
-  command: [nats-server, --name, "{name}", --jetstream, --store_dir, "{dir}", --cluster_name, sever,
-            --cluster, "nats://{address}:6222", --routes, "{peers}"]
+  command: [nats-server, "--name", "{name}", "--jetstream", "--store_dir", "{dir}", "--cluster_name", sever, "--cluster", "nats://{address}:6222", "--routes", "{peers}"]
   peers: "nats://{address}:6222"
   ready: {within: 60s}
-workload: {kind: set, clients: 3, rate: 30}
-replay: true
+workload:
+  kind: set
+  clients: 3
+  rate: 15
 timeline:
-  - {at: 2.59s, power-off: all, for: 5.235s}
+  - {at: 200ms, power-off: "n1,n2,n3", for: 3.7s}
 expect:
   - no acknowledged write lost
+# These lines were added for `sever test`.
+requires: [test -x /usr/bin/python3]
+expected: fail no acknowledged write lost

@@ -1,23 +1,31 @@
-# Redis refuses to start after a torn write to its append-only file. This experiment fails.
+# Redis refuses to start after a torn write to its log. This experiment fails in some runs.
 #
-# It was reduced from a failed run of redis-search.yaml. README.md describes the bug.
+# `sever shrink` wrote it from a failed run of redis-search.yaml. README.md describes the bug.
+#     sever run redis-5177.yaml --search 10
 #
 # Needs (Debian): redis-server
-name: redis, issue 5177
-duration: 8s
-expected: fail no node crashes
+name: "redis, random power losses"
+seed: 6
+duration: 900ms
+replay: true
 cluster:
   network: lab
   system: redis
   nodes: 1
-  disk: {names: posix}      # A torn append can leave zeros in the file.
-  init: [mkdir, "{dir}/appendonlydir"]    # Redis would not sync the name of this directory.
-  command: [redis-server, --protected-mode, "no", --dir, "{dir}", --save, "", --appendonly, "yes",
-            --appendfsync, "no"]
+  disk: {names: posix}
+  init: [mkdir, "{dir}/appendonlydir"]
+  command: [redis-server, "--protected-mode", no, "--dir", "{dir}", "--save", "", "--appendonly", yes]
   ports: {client: 6379}
   leader: "role:master"
-workload: {kind: kv, clients: 8, keys: 20, rate: 1000, mix: {append: 1}}
+workload:
+  kind: kv
+  mix: {append: 1}
+  rate: 125
+  clients: 1
+  keys: 1
 timeline:
-  - {at: 3s, power-off: {node: n1, torn: true, seed: 3976}, for: 300ms}
+  - {at: 500ms, power-off: {node: "n1", torn: true}, for: 100ms}
 expect:
   - no node crashes
+# This line was added for `sever test`.
+expected: fail no node crashes
