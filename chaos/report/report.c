@@ -237,9 +237,12 @@ static void append_membership(const struct report *report, struct text *out)
             changes += differs;
         }
     }
-    text_append(out, "the membership changed %zu time%s, from ", changes, changes == 1 ? "" : "s");
-    cluster_append_names(cluster, first, out);
-    text_append(out, " to ");
+    if (changes) {
+        text_append(out, "the membership changed %zu time%s, from ", changes,
+                    changes == 1 ? "" : "s");
+        cluster_append_names(cluster, first, out);
+    }
+    text_append(out, changes ? " to " : "the membership remained ");
     cluster_append_names(cluster, members, out);
     text_append(out, "%s", uncertain ? "; a change was unfinished for " : "");
     cluster_append_names(cluster, uncertain, out);

@@ -1,4 +1,4 @@
-/* Tests node sets, shapes, `stop`, `restart` with a command, and `run`, both real and simulated. */
+/* Tests node sets, shapes, `stop`, `restart`, `run` and membership, both real and simulated. */
 #include "tests/integration/sever.h"
 
 #define RAFTKV                                                                                     \
@@ -122,6 +122,32 @@ static void real_nodes_are_stopped_upgraded_and_run_commands(void **state)
     text_free(&output);
 }
 
+/* The wipe waits for the removal, so a slow machine only postpones the timeline. */
+static void a_real_member_is_removed_wiped_and_added_again(void **state)
+{
+    (void)state;
+    struct text output = {0};
+    write_experiment("members.yaml",
+                     CLUSTER("4",
+                             "  membership: {spares: 1, join: --join, snapshot: RAFT SNAPSHOT,\n"
+                             "    add: 'RAFT ADD {name} {address}:{port.peer}',\n"
+                             "    remove: 'RAFT REMOVE {name}'}\n"),
+                     "duration: 3s\n"
+                     "timeline:\n"
+                     "- {at: 200ms, snapshot: n2}\n"
+                     "- {at: 200ms, add: n4}\n"
+                     "- {at: 200ms, remove: n1}\n"
+                     "- {at: 200ms, restart: {node: n1, wipe: true}}\n"
+                     "- {at: 300ms, add: n1}\n"
+                     "expect: [linearizable]\n");
+    expect_code(run("members.yaml", "members", NULL, &output), PASS, &output);
+    assert_non_null(strstr(text_get(&output), "changed 3 times, from n1,n2,n3 to n1,n2,n3,n4\n"));
+    char *page = read_file("members", "report.html");
+    assert_non_null(strstr(page, "not in the cluster: n4"));
+    free(page);
+    text_free(&output);
+}
+
 static void a_missing_program_is_refused_before_the_run(void **state)
 {
     (void)state;
@@ -141,6 +167,7 @@ int main(void)
         cmocka_unit_test(a_ring_and_a_bridge_have_no_minority),
         cmocka_unit_test(the_simulator_changes_arguments_but_starts_no_programs),
         cmocka_unit_test(real_nodes_are_stopped_upgraded_and_run_commands),
+        cmocka_unit_test(a_real_member_is_removed_wiped_and_added_again),
         cmocka_unit_test(a_missing_program_is_refused_before_the_run),
     };
     return cmocka_run_group_tests_name("run_steps", tests, sever_set_up_in_memory, sever_tear_down);

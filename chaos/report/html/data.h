@@ -27,7 +27,7 @@ struct html_operation { /* It adds what the charts need to an operation of the h
 struct html_span { /* The active faults do not change within a span. */
     double begin, end;
     bool faulty, partitioned, has_minority;
-    const json_t *nodes; /* name: {alive, side} */
+    const json_t *nodes; /* name: {alive, side, member} */
 };
 
 struct html_report {

@@ -37,6 +37,11 @@ static bool is_alive(const json_t *node)
     return !json_is_false(json_object_get(node, "alive"));
 }
 
+static bool is_outsider(const json_t *node)
+{
+    return strcmp(json_text_at(node, "member"), "no") == 0;
+}
+
 static bool is_leader(const char *role)
 {
     return strcmp(role, "leader") == 0 || strcmp(role, "master") == 0 ||
@@ -178,6 +183,8 @@ static void place(const struct scene *scene, size_t i, double *x, double *y)
 static const char *colour_of(const json_t *node)
 {
     const char *side = json_text_at(node, "side");
+    if (is_outsider(node))
+        return "#888";
     return !is_alive(node) ? "#888" : strcmp(side, "minority") == 0 ? "#d55e00" : "#0072b2";
 }
 
@@ -226,7 +233,7 @@ static void append_links(const struct html_report *html, const struct scene *sce
         size_t k = 0;
         json_object_foreach(nodes, other, b)
         {
-            if (k > i && is_alive(a) && is_alive(b))
+            if (k > i && is_alive(a) && is_alive(b) && !is_outsider(a) && !is_outsider(b))
                 append_link(html, scene, i, k, is_open(scene->stage, one, other),
                             is_open(scene->stage, other, one));
             k++;
@@ -274,7 +281,19 @@ static size_t append_names(struct text *out, const char *before, const struct st
 
 static bool is_missing(const struct stage *stage, const char *name)
 {
-    return !is_alive(json_object_get(stage->span->nodes, name));
+    const json_t *node = json_object_get(stage->span->nodes, name);
+    return !is_alive(node) && !is_outsider(node);
+}
+
+static bool is_outside(const struct stage *stage, const char *name)
+{
+    return is_outsider(json_object_get(stage->span->nodes, name));
+}
+
+static bool is_changing(const struct stage *stage, const char *name)
+{
+    return strcmp(json_text_at(json_object_get(stage->span->nodes, name), "member"), "uncertain") ==
+           0;
 }
 
 static bool is_leading(const struct stage *stage, const char *name)
@@ -289,8 +308,10 @@ static void append_caption(const struct html_report *html, const struct stage *s
     if (stage->span->partitioned)
         text_append(&what, stage->span->has_minority ? "partitioned" : "some links are cut");
     append_names(&what, "unavailable: ", stage, is_missing);
+    append_names(&what, "joining or leaving: ", stage, is_changing);
     if (!what.length && stage->span->faulty)
         text_append(&what, "a fault is active");
+    append_names(&what, "not in the cluster: ", stage, is_outside);
     size_t leaders = append_names(&what, "", stage, is_leading);
     text_append(&what, leaders == 0 ? "" : leaders == 1 ? " leads" : " lead");
     text_append(html->out, "<figcaption>%.2f to %.2f s<br><span>", stage->begin, stage->end);
@@ -326,7 +347,7 @@ void html_append_stages(const struct html_report *html)
                     "<p class=\"legend\">A line joins nodes that can reach each other. Half a line "
                     "means that only the node that it touches can send. A thick border marks a "
                     "node that claims to be the leader. Orange nodes are in the minority, and grey "
-                    "nodes are down or paused.</p>\n<div class=\"stages\">\n");
+                    "nodes are down, paused or not in the cluster.</p>\n<div class=\"stages\">\n");
     for (size_t i = 0; i < count && i < STAGES_MAX; i++) {
         if (i == SHOWN_MAX)
             text_append(html->out,
