@@ -81,7 +81,8 @@ static void drop_pages(struct disk *disk, struct disk_file *file, uint64_t offse
         if (pages[i]->offset < offset && !(dirty && pages[i]->dirty)) {
             add_page(file, pages[i]);
         } else {
-            free(pages[i]);
+            free(disk->spare_page);
+            disk->spare_page = pages[i];
             disk->cached_bytes -= DISK_PAGE;
         }
     }
@@ -141,7 +142,8 @@ static int write_page(struct disk *disk, struct disk_file *file, const char *byt
     size_t start = offset % DISK_PAGE;
     struct disk_page *page = find_page(file, offset);
     if (!page) {
-        page = memory_allocate(sizeof(*page));
+        page = disk->spare_page ? disk->spare_page : memory_allocate(sizeof(*page));
+        disk->spare_page = NULL;
         page->offset = offset - start;
         page->dirty = 0;
         uint64_t needed = length < DISK_PAGE ? file->valid_size : 0;

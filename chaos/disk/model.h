@@ -71,6 +71,7 @@ struct disk {
     uint64_t *changed; /* These are the numbers of the files with unsynced names or resizes. */
     size_t changed_count;
     uint64_t cached_bytes;
+    struct disk_page *spare_page; /* A log that syncs every write needs no allocation for it. */
 };
 
 /* What a fault did. It contains no pointers, so it can be sent as it is. */

@@ -48,6 +48,7 @@ void disk_free(struct disk *disk)
             free_file(disk, disk->files[i]);
     free(disk->files);
     free(disk->changed);
+    free(disk->spare_page);
     free(disk);
 }
 

@@ -52,11 +52,8 @@ static bool leads(void *context, size_t node, uint64_t *term)
     const char *line = world->experiment->cluster.leader_line;
     if (asked->state != SIM_RUNNING || asked->turns == 0)
         return false;
-    if (line && strcmp(line, "role:leader") == 0) { /* This is much faster than INFO. */
-        struct sim_view view = world->system->view(asked->system, sim_now(world));
-        *term = view.term;
-        return view.role == SIM_LEADER;
-    }
+    if (line && world->system->leads && strcmp(line, "role:leader") == 0)
+        return world->system->leads(asked->system, term); /* This is much faster than INFO. */
     struct text info = {0};
     bool result = sim_node_report(&world->nodes[node], &info) &&
                   cluster_info_leads(&world->experiment->cluster, &info, term);

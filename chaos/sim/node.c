@@ -50,10 +50,11 @@ static void show(const struct sim_node *node)
 static void announce(struct sim_node *node, bool within_turn)
 {
     struct sim_world *world = node->world;
-    if (!world->experiment->nemesis.is_random || !world->system->view || node->failure[0])
+    if (!world->experiment->nemesis.is_random || !world->system->leads || node->failure[0])
         return;
-    struct sim_view view = world->system->view(node->system, sim_now(world));
-    uint64_t news = 2 * view.term + (view.role == SIM_LEADER);
+    uint64_t term;
+    bool leads = world->system->leads(node->system, &term);
+    uint64_t news = 2 * term + leads;
     if (news <= node->news ||
         (within_turn && random_draw(world->turns.key, news, (uint32_t)node->index + 1) % 3 != 0))
         return;

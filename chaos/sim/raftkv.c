@@ -8,6 +8,7 @@
 #include "chaos/history/txn.h"
 #include "chaos/sim/raft_invariants.h"
 #include "chaos/sim/system.h"
+#include "examples/raftkv/core/raft_state.h"
 #include "examples/raftkv/node/client.h"
 #include "examples/raftkv/node/message.h"
 #include "examples/raftkv/node/storage.h"
@@ -395,6 +396,13 @@ static int place_of(const struct raftkv *raftkv, uint8_t node)
     return node == RAFT_NONE ? SIM_NOBODY : (int)raftkv->places[node];
 }
 
+static bool leads(const void *context, uint64_t *term)
+{
+    const struct raft *raft = ((const struct raftkv *)context)->node.raft;
+    *term = raft->term;
+    return raft->role == RAFT_LEADER;
+}
+
 static struct sim_view view(const void *context, uint64_t now_ns)
 {
     static const enum sim_role roles[] = {[RAFT_FOLLOWER] = SIM_FOLLOWER,
@@ -453,6 +461,7 @@ const struct sim_system sim_raftkv = {
     .turn = turn,
     .next_due_ns = next_due_ns,
     .read_status = read_status,
+    .leads = leads,
     .view = view,
     .peek = peek,
     .disk_create = sim_raft_disk_create,

@@ -84,7 +84,9 @@ struct sim_system {
     uint64_t (*next_due_ns)(const void *node); /* when it wants a turn without input */
     /* What it says of itself, as lines "name:value" of INFO. */
     void (*read_status)(void *node, struct sim_time time, struct text *out);
-    /* These two change nothing: a run is the same whether it is watched or not. */
+    /* The next three change nothing, so a run is the same whether it is watched or not. The first
+     * is a cheap part of the view, and is NULL for a system without leaders. */
+    bool (*leads)(const void *node, uint64_t *term);
     struct sim_view (*view)(const void *node, uint64_t now_ns);
     /* The number under a workload's key in its own copy; of a set, its size. HISTORY_NIL: none. */
     int64_t (*peek)(void *node, enum experiment_workload_kind kind, const char *key);
