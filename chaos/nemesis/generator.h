@@ -107,6 +107,6 @@ void generator_end(struct generator *generator, const struct experiment_step *st
 typedef void pattern_fn(struct generator *generator, size_t node);
 pattern_fn pattern_delay_links, pattern_change_members, pattern_change_twice,
     pattern_strand_learner, pattern_interrupt_change, pattern_snapshot, pattern_lag_past_snapshot,
-    pattern_transfer;
+    pattern_mute_past_snapshot, pattern_transfer;
 
 #endif

@@ -52,6 +52,12 @@ static bool add_one(struct generator *generator)
     return request(generator, EXPERIMENT_ADD, one, false);
 }
 
+static bool may_cut(struct generator *generator, node_set nodes)
+{
+    return generator->options->kinds >> NEMESIS_PARTITION & 1 && !generator->needs_proof &&
+           generator_victims(generator, 0, generator->node_count, nodes) == nodes;
+}
+
 /* Cuts some nodes off from all others. Returns NULL if the nemesis may not do that. */
 static const struct experiment_step *cut_off(struct generator *generator, node_set nodes,
                                              uint64_t intervals)
@@ -59,8 +65,7 @@ static const struct experiment_step *cut_off(struct generator *generator, node_s
     struct experiment_step step = {.action = EXPERIMENT_CUT,
                                    .both_ways = true,
                                    .for_ns = intervals * generator->options->interval_ns};
-    if (!(generator->options->kinds >> NEMESIS_PARTITION & 1) || generator->needs_proof ||
-        generator_victims(generator, 0, generator->node_count, nodes) != nodes)
+    if (!may_cut(generator, nodes))
         return NULL;
     return generator_add(generator, step, nodes, nodes, generator->all & ~nodes);
 }
@@ -178,6 +183,31 @@ void pattern_lag_past_snapshot(struct generator *generator, size_t node)
     }
     generator->nodes[index_of(laggard)].plan = compact_the_others;
     generator->nodes[index_of(laggard)].plan_ns = cut->at_ns + cut->for_ns - cut->for_ns / 8;
+}
+
+static void compact_the_leader(struct generator *generator, size_t follower)
+{
+    (void)follower;
+    request(generator, EXPERIMENT_SNAPSHOT, find_leader(generator), true);
+}
+
+/* A follower keeps receiving entries, but its responses are lost. The leader takes it for a
+ * laggard, and later sends it a snapshot that is older than its state. */
+void pattern_mute_past_snapshot(struct generator *generator, size_t node)
+{
+    uint64_t interval_ns = generator->options->interval_ns;
+    node_set muted = generator_draw_one(generator, generator->voters & ~find_leader(generator));
+    struct experiment_step step = {
+        .action = EXPERIMENT_CUT,
+        .for_ns = generator_duration(generator, 2 * interval_ns, 3 * interval_ns)};
+    if (!may_cut(generator, muted) ||
+        !generator_add(generator, step, muted, muted, generator->all & ~muted)) {
+        pattern_snapshot(generator, node);
+        return;
+    }
+    generator->nodes[index_of(muted)].plan = compact_the_leader;
+    generator->nodes[index_of(muted)].plan_ns = generator->now_ns + interval_ns * 3 / 2;
+    generator->next_fault_ns = generator->now_ns + step.for_ns + interval_ns;
 }
 
 void pattern_transfer(struct generator *generator, size_t node)

@@ -406,6 +406,7 @@ const struct pattern patterns[] = {
     {NEMESIS_MEMBERSHIP, PATTERN_ELECTED, 20, pattern_change_members},
     {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_snapshot},
     {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_lag_past_snapshot},
+    {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_mute_past_snapshot},
     {NEMESIS_TRANSFER, PATTERN_TIMER, 40, pattern_transfer},
 };
 const size_t pattern_count = sizeof(patterns) / sizeof(patterns[0]);
