@@ -52,13 +52,24 @@ static bool leads(void *context, size_t node, uint64_t *term)
     const char *line = world->experiment->cluster.leader_line;
     if (asked->state != SIM_RUNNING || asked->turns == 0)
         return false;
-    if (line && world->system->leads && strcmp(line, "role:leader") == 0)
-        return world->system->leads(asked->system, term); /* This is much faster than INFO. */
+    if (line && strcmp(line, "role:leader") == 0) /* This is much faster than INFO. */
+        return world->system->leads && world->system->leads(asked->system, term);
     struct text info = {0};
     bool result = sim_node_report(&world->nodes[node], &info) &&
                   cluster_info_leads(&world->experiment->cluster, &info, term);
     text_free(&info);
     return result;
+}
+
+static bool read_membership(void *context, size_t node, struct cluster_membership *membership)
+{
+    const struct sim_world *world = context;
+    if (world->nodes[node].turns == 0)
+        return false;
+    struct sim_view view = world->system->view(world->nodes[node].system, sim_now(world));
+    *membership = (struct cluster_membership){view.voters, view.learners, view.membership_index,
+                                              view.commit_index, view.snapshot_index};
+    return true;
 }
 
 static bool responds(void *context, size_t node)
@@ -100,14 +111,34 @@ static int send_signal(void *context, const struct experiment_step *step, const 
             sim_node_resume(&world->nodes[i]);
         else if (step->action == EXPERIMENT_POWER_OFF)
             sim_node_power_off(&world->nodes[i], &step->disk);
+        else if (step->action == EXPERIMENT_STOP)
+            sim_node_stop(&world->nodes[i], step->within_ns);
         else
             sim_node_kill(&world->nodes[i]);
-        if (step->command.count)
-            code = sim_node_set_command(&world->nodes[i], &step->command, error);
+        const struct experiment_words *command =
+            step->wipes ? &world->experiment->cluster.launches[i].joining : &step->command;
+        if (step->wipes)
+            sim_node_wipe(&world->nodes[i]);
+        if (command->count)
+            code = sim_node_set_command(&world->nodes[i], command, error);
         if (code == 0 && step->action == EXPERIMENT_RESTART)
             code = sim_node_start(&world->nodes[i], error);
     }
     return code;
+}
+
+static int confirm_stop(const struct sim_node *node, struct cluster_outcome *outcome)
+{
+    if (node->state != SIM_DOWN)
+        return -EAGAIN;
+    outcome->failed = node->exit_status < 0;
+    text_append(&outcome->evidence, "%s %s after %llu ms",
+                node->world->experiment->cluster.nodes[node->index],
+                !outcome->failed   ? "ended"
+                : node->failure[0] ? node->failure
+                                   : "had not exited and was killed",
+                (unsigned long long)((node->exited_ns - node->stop_began_ns) / NS_PER_MS));
+    return 0;
 }
 
 static int confirm(void *context, const struct experiment_step *step, size_t node,
@@ -119,6 +150,8 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     const struct sim_world *world = context;
     const struct sim_node *asked = &world->nodes[node];
     (void)error;
+    if (step->action == EXPERIMENT_STOP)
+        return confirm_stop(asked, outcome);
     if (step->action != EXPERIMENT_POWER_OFF) {
         text_append(&outcome->evidence, "%s", evidence[asked->state]);
         return 0;
@@ -194,4 +227,7 @@ const struct cluster_operations sim_cluster_operations = {
     .count_disk = count_disk,
     .signal = send_signal,
     .confirm = confirm,
+    .membership = read_membership,
+    .send_request = sim_request_send,
+    .poll_request = sim_request_poll,
 };

@@ -77,7 +77,9 @@ static int sync_file(const struct store_files *files, int file, bool data_only)
 {
     struct sim_disk *disk = files->context;
     (void)data_only;
-    if (disk->power == SIM_POWER_ON)
+    bool is_spared = disk->power == SIM_POWER_FAILING && disk->spared_syncs > 0;
+    disk->spared_syncs -= is_spared;
+    if (disk->power == SIM_POWER_ON || is_spared)
         return disk_sync(disk->model, disk->model->files[file]);
     disk->power = SIM_POWER_OFF;
     return -EIO;

@@ -5,7 +5,8 @@
  *
  * A turn takes no time, so a power loss at an arbitrary instant would never fall between a write
  * and its sync. With torn writes, the node therefore falls silent at that instant, but takes input
- * for up to 20 ms more, and stops when it begins its next sync.
+ * for up to 20 ms more, and stops during its next sync. A leader's entries still leave just before
+ * that sync (see raftkv.c).
  *
  * A node that fails an assertion, or that never finishes its work, crashes like a real process. */
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #define TURN_LEAST_NS (20 * NS_PER_US)
 #define TURN_SPREAD_NS (100 * NS_PER_US)
 #define SYNC_WAIT_NS (20 * NS_PER_MS)
+#define LAST_SYNC_NS NS_PER_MS /* What a leader has sent can arrive during the failing sync. */
 #define WALL_BEGIN_NS INT64_C(1700000000000000000) /* a day in November 2023 */
 
 enum { TURNS_AT_ONCE_MAX = 1000 };
@@ -128,9 +130,16 @@ static void stop_system(struct sim_node *node)
 static void end_by_itself(struct sim_node *node, int status)
 {
     sim_node_kill(node);
-    node->exited = true;
+    node->exited = !node->stop_began_ns;
     node->exit_status = status;
     node->exited_ns = sim_now(node->world);
+}
+
+static void end_stop(void *object, uint64_t starts)
+{
+    struct sim_node *node = object;
+    if (node->starts == starts && node->state != SIM_DOWN)
+        end_by_itself(node, -1);
 }
 
 static void lose_power(void *object)
@@ -154,10 +163,10 @@ static void take_turn(struct sim_node *node)
     if (node->turns_at_once > TURNS_AT_ONCE_MAX)
         snprintf(node->failure, sizeof(node->failure), "is stuck in a busy loop");
     if (!call_node(call_turn, &call) || !call.survives) {
-        if (node->files && node->files->power == SIM_POWER_OFF)
-            lose_power(node);
-        else
+        if (!node->files || node->files->power != SIM_POWER_OFF)
             end_by_itself(node, node->failure[0] ? -1 : call.status);
+        else if (node->power_ends.due_ns > sim_now(world) + LAST_SYNC_NS)
+            sim_timer_set(&node->power_ends, sim_now(world) + LAST_SYNC_NS);
         return;
     }
     world->result->invariants.turns += world->invariants.checking;
@@ -236,14 +245,13 @@ static void outlet_send(void *context, size_t to, const char *label, const void 
                         size_t length)
 {
     struct sim_node *node = context;
-    if (has_power(node))
-        sim_send(&node->world->network, node->index, to, label, bytes, length);
+    sim_send(&node->world->network, node->index, to, label, bytes, length);
 }
 
 static void outlet_response(void *context, unsigned client, const void *bytes, size_t length)
 {
     struct sim_node *node = context;
-    if (has_power(node))
+    if (has_power(node) && !sim_request_take_reply(node->world, client, bytes, length))
         node->world->answer(node->world, client, bytes, length);
 }
 
@@ -283,6 +291,7 @@ int sim_node_start(struct sim_node *node, struct error *error)
     };
     struct call call = {.node = node, .setup = &setup, .error = error};
     node->failure[0] = '\0';
+    node->stop_began_ns = 0;
     if (!call_node(call_start, &call)) {
         end_by_itself(node, -1);
         return 0;
@@ -307,11 +316,48 @@ void sim_node_kill(struct sim_node *node)
     if (node->state == SIM_DOWN)
         return;
     node->state = SIM_DOWN;
+    node->world->has_news |= node->stop_began_ns != 0; /* The nemesis is waiting. */
     stop_system(node);
     drop_mail(node);
     sim_disconnect_all(&node->world->network, node->index);
     node->world->lose(node->world, node->index);
     show(node);
+}
+
+void sim_node_stop(struct sim_node *node, uint64_t within_ns)
+{
+    struct sim_world *world = node->world;
+    node->stop_began_ns = sim_now(world);
+    if (!world->system->begin_stop) {
+        end_by_itself(node, 0);
+        return;
+    }
+    world->system->begin_stop(node->system, time_of(node));
+    sim_events_add(&world->events, sim_now(world) + within_ns, end_stop, node, node->starts);
+    sim_node_wake(node);
+}
+
+static void create_disk(struct sim_node *node)
+{
+    const struct sim_world *world = node->world;
+    node->disk = world->system->disk_create();
+    if (!world->system->disk_files)
+        return;
+    node->files = world->system->disk_files(node->disk);
+    node->files->model->options = world->experiment->cluster.disk;
+}
+
+/* A lasting disk fault belongs to the device, so it stays. */
+void sim_node_wipe(struct sim_node *node)
+{
+    void *old = node->disk;
+    const struct sim_disk *old_files = node->files;
+    create_disk(node);
+    if (old_files) {
+        node->files->model->fault = old_files->model->fault;
+        node->files->model->counters = old_files->model->counters;
+    }
+    node->world->system->disk_free(old);
 }
 
 void sim_node_power_off(struct sim_node *node, const struct disk_fault *fault)
@@ -370,6 +416,14 @@ bool sim_node_report(struct sim_node *node, struct text *out)
 
 /* ---- all of them ----------------------------------------------------------------------------- */
 
+void sim_make_places(const struct sim_world *world, struct template_place *places)
+{
+    for (size_t i = 0; i < world->node_count; i++) {
+        snprintf(places[i].own, sizeof(places[i].own), "10.77.0.%zu", i + 1);
+        memcpy(places[i].seen, places[i].own, sizeof(places[i].seen));
+    }
+}
+
 int sim_node_set_command(struct sim_node *node, const struct experiment_words *command,
                          struct error *error)
 {
@@ -377,10 +431,7 @@ int sim_node_set_command(struct sim_node *node, const struct experiment_words *c
     const struct experiment_cluster *cluster = &node->world->experiment->cluster;
     struct experiment_words words = {command->items + 1, command->count - 1};
     struct template_place places[EXPERIMENT_NODES_MAX];
-    for (size_t i = 0; i < cluster->node_count; i++) {
-        snprintf(places[i].own, sizeof(places[i].own), "10.77.0.%zu", i + 1);
-        memcpy(places[i].seen, places[i].own, sizeof(places[i].seen));
-    }
+    sim_make_places(node->world, places);
     template_free_words(node->arguments);
     node->arguments = NULL;
     int code = template_expand_words(cluster, places, node->index, cluster->nodes[node->index],
@@ -402,11 +453,7 @@ int sim_nodes_create(struct sim_world *world, struct error *error)
         sim_timer_init(&node->soon, &world->events, on_timer, node);
         sim_timer_init(&node->due, &world->events, on_timer, node);
         sim_timer_init(&node->power_ends, &world->events, lose_power, node);
-        node->disk = world->system->disk_create();
-        if (world->system->disk_files) {
-            node->files = world->system->disk_files(node->disk);
-            node->files->model->options = world->experiment->cluster.disk;
-        }
+        create_disk(node);
         code = sim_node_set_command(node, &world->experiment->cluster.launches[i].command, error);
     }
     return code;

@@ -20,33 +20,35 @@ struct sim_disk *sim_raft_disk_files(void *context)
     return &((struct sim_raft_disk *)context)->files;
 }
 
-static void truncate_log(struct sim_raft_disk *disk, uint64_t first)
-{
-    while (disk->count >= first)
-        raft_payload_release(disk->entries[--disk->count].payload);
-    while (disk->stretch_count && disk->stretches[disk->stretch_count - 1].first >= first)
-        disk->stretch_count--;
-}
-
 void sim_raft_disk_free(void *context)
 {
     struct sim_raft_disk *disk = context;
-    truncate_log(disk, 1);
     disk_free(disk->files.model);
-    free(disk->entries);
     free(disk->stretches);
     free(disk);
 }
 
-static void append_entry(struct sim_raft_disk *disk, const struct raft_entry *entry)
+static uint64_t last_term(const struct sim_raft_disk *disk)
 {
-    ARRAY_RESERVE(disk->entries, disk->capacity, disk->count + 1);
-    if (disk->count == 0 || disk->entries[disk->count - 1].term != entry->term) {
-        ARRAY_APPEND(disk->stretches, disk->stretch_count,
-                     (struct sim_stretch){entry->term, disk->count + 1});
+    return disk->stretch_count ? disk->stretches[disk->stretch_count - 1].term : 0;
+}
+
+/* Replaces the record of the log from an index on. */
+static void write_log(struct sim_raft_disk *disk, const struct raft *raft, uint64_t first)
+{
+    uint64_t base = raft_first_index(raft) - 1;
+    if (first <= base)
+        first = 1;
+    while (disk->stretch_count && disk->stretches[disk->stretch_count - 1].first >= first)
+        disk->stretch_count--;
+    if (first < base)
+        ARRAY_APPEND(disk->stretches, disk->stretch_count, (struct sim_stretch){0, 1});
+    disk->last_index = raft_last_index(raft);
+    for (uint64_t index = first > base ? first : base; index <= disk->last_index; index++) {
+        struct sim_stretch stretch = {raft_term_at(raft, index), index};
+        if (stretch.term != last_term(disk))
+            ARRAY_APPEND(disk->stretches, disk->stretch_count, stretch);
     }
-    disk->entries[disk->count] = *entry;
-    raft_payload_hold(disk->entries[disk->count++].payload);
 }
 
 void sim_raft_disk_reset(struct sim_raft_disk *disk, const struct raft *raft)
@@ -55,6 +57,7 @@ void sim_raft_disk_reset(struct sim_raft_disk *disk, const struct raft *raft)
     const struct raft_actions all = {true, status.term, status.vote, .entries_first = 1};
     sim_raft_disk_write(disk, raft, &all);
     disk->attempted = (struct raft_status){0};
+    disk->installing = 0;
 }
 
 void sim_raft_disk_write(struct sim_raft_disk *disk, const struct raft *raft,
@@ -64,16 +67,37 @@ void sim_raft_disk_write(struct sim_raft_disk *disk, const struct raft *raft,
         disk->term = actions->term;
         disk->vote = actions->vote;
     }
-    if (actions->entries_first) {
-        truncate_log(disk, actions->entries_first);
-        while (disk->count < raft_last_index(raft))
-            append_entry(disk, raft_get_entry(raft, disk->count + 1));
-    }
+    if (actions->entries_first)
+        write_log(disk, raft, actions->entries_first);
 }
 
-void sim_raft_disk_view(const struct sim_raft_disk *disk, struct sim_view *view)
+void sim_raft_disk_fail(struct sim_raft_disk *disk, const struct raft *raft,
+                        const struct raft_actions *actions)
 {
-    view->last_index = disk->count;
-    view->stretches = disk->stretches;
-    view->stretch_count = disk->stretch_count;
+    disk->attempted = raft_get_status(raft, 0);
+    disk->installing = actions->install ? raft_get_snapshot(raft)->index : 0;
+}
+
+const char *sim_raft_disk_compare(const struct sim_raft_disk *disk,
+                                  const struct raft_status *status)
+{
+    if (status->term != disk->term)
+        return "term";
+    if (status->last_index != disk->last_index || status->last_term != last_term(disk))
+        return "log";
+    return status->vote != disk->vote ? "vote" : NULL;
+}
+
+/* An ordinary write is atomic. An installation stores the hard state, the snapshot and the entries
+ * after it one by one. */
+bool sim_raft_disk_attempted(const struct sim_raft_disk *disk, const struct raft_status *status)
+{
+    const struct raft_status *attempted = &disk->attempted;
+    bool has_old_log =
+        status->last_index == disk->last_index && status->last_term == last_term(disk);
+    if (status->term != attempted->term || status->vote != attempted->vote)
+        return false;
+    if (disk->installing && (has_old_log || status->last_index == disk->installing))
+        return true;
+    return status->last_index == attempted->last_index && status->last_term == attempted->last_term;
 }

@@ -4,30 +4,49 @@
 
 #include "chaos/sim/invariants.h"
 #include "chaos/sim/raft_disk.h"
+#include "chaos/sim/raft_tree.h"
 #include "examples/raftkv/node/node.h"
 
-/* What the monitor has seen of one process. The caller zeroes it and sets the first four fields. */
+/* What the monitor has seen of one process. The caller zeroes it and sets the first six fields. */
 struct raft_monitor {
     struct sim_invariants *invariants;
     const struct node *node;
     const struct sim_raft_disk *disk;
-    const size_t *places; /* This maps Raft's node numbers to those of the experiment. */
+    const char (*nodes)[RULESET_NAME_MAX]; /* These are the names of the experiment's places. */
+    size_t node_count, self;
 
-    struct raft_status before; /* The status after the previous step. */
-    size_t messages;           /* The number of this turn's messages that have been checked. */
-    uint64_t stored;           /* The length of the log on the disk after the previous turn. */
-    uint64_t leader_heard_ns;  /* When it last heard the leader of its term, or 0. */
-    /* These say what each peer has really sent: the last terms in which it granted a pre-vote and
+    uint8_t places[RAFT_NUMBERS_MAX], placed; /* They belong to the first `placed` node numbers. */
+    struct raft_tree *tree;
+    struct raft_status before; /* This is the status after the previous step. */
+    uint8_t vote;              /* This is the vote at that time, as a node number. */
+    bool prepared;             /* The turn has ended, and the disk has not been synced yet. */
+    size_t messages;           /* So many of this turn's messages have been checked. */
+    uint64_t stored;           /* This is the last index on the disk after the previous turn. */
+    uint64_t committed;        /* The entries up to here were compared with the committed ones. */
+    uint64_t applied;          /* This is the applied index after the previous turn. */
+    uint64_t leader_heard_ns;  /* This is when it last heard the leader of its term, or 0. */
+    size_t membership, first_membership; /* It has these in the tree now and as the turn began. */
+    /* These say what each place has really sent: the last terms in which it granted a pre-vote and
      * a vote, and the highest index and the time of its responses to this leadership. */
-    uint64_t pre_voted[RAFT_NODES_MAX], voted[RAFT_NODES_MAX];
-    uint64_t acknowledged[RAFT_NODES_MAX], responded_ns[RAFT_NODES_MAX];
-    uint64_t appended_ns[RAFT_NODES_MAX]; /* When it last sent AppendEntries to each peer. */
+    uint64_t pre_voted[TREE_PLACES], voted[TREE_PLACES];
+    uint64_t acknowledged[TREE_PLACES], responded_ns[TREE_PLACES];
+    uint64_t incarnations[TREE_PLACES]; /* The acknowledgements came from these. */
+    uint64_t contacted_ns[TREE_PLACES]; /* This is when it last sent a heartbeat to each place. */
 };
 
-/* Call these when the node has loaded its disk, has received a message, and has synced its disk. */
+/* Returns the place of the node that has this number in the Raft core, or TREE_STRANGER. It is
+ * faster for the numbers that existed at the last call of raft_monitor_learn_names. */
+size_t raft_monitor_place(const struct raft_monitor *monitor, uint8_t node);
+void raft_monitor_learn_names(struct raft_monitor *monitor);
+
+/* Call these when the node has loaded its disk, has received a message, sends a message before it
+ * syncs its disk, is about to write to its disk, has synced it, and has applied its entries. */
 void raft_monitor_start(struct raft_monitor *monitor);
 void raft_monitor_receive(struct raft_monitor *monitor, const struct raft_message *message);
+void raft_monitor_send_early(struct raft_monitor *monitor, const struct raft_message *message);
+void raft_monitor_prepare(struct raft_monitor *monitor);
 void raft_monitor_sync(struct raft_monitor *monitor);
+void raft_monitor_apply(struct raft_monitor *monitor);
 /* Frees invariants->shared at the end of a run. */
 void raft_monitor_finish(struct sim_invariants *invariants, void *const *disks, size_t count);
 

@@ -16,9 +16,8 @@
 
 /* ------------------------------------------------------------------ what the node asks for --- */
 
-enum { ROUNDS_MAX = 100000 }; /* A turn with more rounds than this would never end. */
-
-enum { FILE_OPERATION_NS = 1000000 };
+enum { ROUNDS_MAX = 100000 };          /* A turn with more rounds than this would never end. */
+enum { FILE_OPERATION_NS = 10000000 }; /* An operation in the background takes up to this long. */
 
 struct connection {
     struct connection *next;
@@ -30,7 +29,6 @@ struct raftkv {
     struct node node;
     struct raftkv_options options;
     struct sim_outlet outlet;
-    size_t places[RAFT_NODES_MAX]; /* of the cluster's nodes, in the experiment */
     struct sim_raft_disk *disk;
     struct storage storage;
     bool disk_failed; /* An injected fault has made the store fail, so the node is right to exit. */
@@ -38,6 +36,8 @@ struct raftkv {
     struct connection *connections;
     struct bytes frame; /* the one that is being sent */
     int64_t wall_ns;
+    bool synced; /* This round of the turn has persisted its changes. */
+    struct random_stream random;
     uint64_t job_due_ns; /* The next file operation of the background job happens then. */
 };
 
@@ -52,21 +52,24 @@ static int persist(void *context, const struct raft *raft, const struct raft_act
                    struct error *error)
 {
     struct raftkv *raftkv = context;
+    raft_monitor_prepare(&raftkv->monitor);
     int code = storage_persist(&raftkv->storage, raft, actions, error);
     if (code) {
-        raftkv->disk->attempted = raft_get_status(raft, raftkv->node.now_ns);
+        sim_raft_disk_fail(raftkv->disk, raft, actions);
         raftkv->disk_failed = is_injected(raftkv, code);
         return code;
     }
     sim_raft_disk_write(raftkv->disk, raft, actions);
     raft_monitor_sync(&raftkv->monitor);
+    raftkv->synced = true;
     return 0;
 }
 
 static enum node_link get_link(void *context, uint8_t node)
 {
     const struct raftkv *raftkv = context;
-    bool reaches = raftkv->outlet.reaches(raftkv->outlet.context, raftkv->places[node]);
+    size_t place = raft_monitor_place(&raftkv->monitor, node);
+    bool reaches = place != TREE_STRANGER && raftkv->outlet.reaches(raftkv->outlet.context, place);
     return reaches ? NODE_LINK_UP : NODE_LINK_DOWN;
 }
 
@@ -89,18 +92,30 @@ static const char *label_of(const struct raft_message *message)
         [RAFT_MESSAGE_READ_INDEX_REPLY] = {"read-no", "read-yes"},
         [RAFT_MESSAGE_PROPOSE] = {"propose", "propose"},
         [RAFT_MESSAGE_PROPOSE_REPLY] = {"propose-no", "propose-yes"},
+        [RAFT_MESSAGE_SNAPSHOT] = {"snapshot-probe", "snapshot"},
+        [RAFT_MESSAGE_SNAPSHOT_REPLY] = {"snapshot-no", "snapshot-yes"},
+        [RAFT_MESSAGE_CHANGE] = {"change", "change"},
+        [RAFT_MESSAGE_CHANGE_REPLY] = {"change-reply", "change-reply"},
+        [RAFT_MESSAGE_TIMEOUT_NOW] = {"timeout-now", "timeout-now"},
     };
     return labels[message->type][message->success || message->entry_count > 0];
 }
 
+/* A node whose power is failing is silent, except for the entries that a leader sends just before
+ * the sync that it will not complete. */
 static bool send_message(void *context, const struct raft_message *message)
 {
     struct raftkv *raftkv = context;
+    bool is_early = !raftkv->synced;
+    if (is_early)
+        raft_monitor_send_early(&raftkv->monitor, message);
     if (get_link(context, message->to) != NODE_LINK_UP)
         return false;
+    if (raftkv->disk->files.power != SIM_POWER_ON && !is_early)
+        return true;
     message_write_frame(&raftkv->frame, message);
-    raftkv->outlet.send(raftkv->outlet.context, raftkv->places[message->to], label_of(message),
-                        bytes_get(&raftkv->frame), bytes_length(&raftkv->frame));
+    raftkv->outlet.send(raftkv->outlet.context, raft_monitor_place(&raftkv->monitor, message->to),
+                        label_of(message), bytes_get(&raftkv->frame), bytes_length(&raftkv->frame));
     bytes_consume(&raftkv->frame, bytes_length(&raftkv->frame));
     return true;
 }
@@ -145,27 +160,32 @@ static int parse_options(const struct sim_node_setup *setup, struct raftkv_optio
     return code;
 }
 
-static int find_places(struct raftkv *raftkv, const struct sim_node_setup *setup,
+static int check_names(const struct raftkv_options *options, const struct sim_node_setup *setup,
                        struct error *error)
 {
-    const struct common_options *common = &raftkv->options.common;
-    int code = 0;
-    for (uint8_t i = 0; i < common->node_count && code == 0; i++)
-        code = sim_find_place(setup, common->nodes[i].name,
-                              i == raftkv->options.self ? "--id" : "--peers", &raftkv->places[i],
-                              error);
-    if (code < 0)
-        return code;
-    if (raftkv->places[raftkv->options.self] != setup->self)
+    const struct common_options *common = &options->common;
+    size_t place;
+    int code = sim_find_place(setup, common->id, "--id", &place, error);
+    if (code == 0 && place != setup->self)
         return error_set_at(error, -EINVAL, "--id", "'%s' is not this node's name: write {name}",
                             common->id);
-    return 0;
+    for (uint8_t i = 0; i < common->node_count && code == 0; i++)
+        code = sim_find_place(setup, common->nodes[i].name, "--peers", &place, error);
+    return code;
 }
 
 static void set_time(struct raftkv *raftkv, struct sim_time time)
 {
     raftkv->wall_ns = time.wall_ns;
     node_set_time(&raftkv->node, time.now_ns);
+    raft_monitor_learn_names(&raftkv->monitor);
+}
+
+static void begin_stop(void *context, struct sim_time time)
+{
+    struct raftkv *raftkv = context;
+    set_time(raftkv, time);
+    node_begin_stop(&raftkv->node);
 }
 
 static void stop(void *context)
@@ -210,7 +230,7 @@ static void recover(struct raftkv *raftkv, uint64_t seed)
     }
     raftkv->disk_failed = is_injected(raftkv, code);
     if (!raftkv->disk_failed)
-        sim_violate(raftkv->monitor.invariants, "recovery", raftkv->places[raftkv->options.self],
+        sim_violate(raftkv->monitor.invariants, "recovery", raftkv->monitor.self,
                     "can't load the log that it has stored");
     node_fail(node, error.message);
 }
@@ -224,10 +244,13 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     raftkv->monitor = (struct raft_monitor){.invariants = setup->invariants,
                                             .node = &raftkv->node,
                                             .disk = disk,
-                                            .places = raftkv->places};
+                                            .nodes = setup->nodes,
+                                            .self = setup->self,
+                                            .node_count = setup->node_count};
+    raftkv->random.key = random_draw(setup->seed, 0, 3);
     int code = parse_options(setup, &raftkv->options, error);
     if (!code)
-        code = find_places(raftkv, setup, error);
+        code = check_names(&raftkv->options, setup, error);
     if (!code)
         code = open_node(raftkv, setup->seed, time.now_ns, error);
     if (code) {
@@ -243,6 +266,16 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
 
 /* ------------------------------------------------------------------------------- its turns --- */
 
+/* This does what the handshake does in the server. */
+static uint8_t find_number(struct raftkv *raftkv, size_t place)
+{
+    const struct raft_monitor *monitor = &raftkv->monitor;
+    for (uint8_t node = 0; node < monitor->placed; node++)
+        if (raft_monitor_place(monitor, node) == place)
+            return node;
+    return raft_meet(raftkv->node.raft, monitor->nodes[place], NULL);
+}
+
 static void receive(void *context, size_t from, const void *bytes, size_t length,
                     struct sim_time time)
 {
@@ -252,11 +285,9 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     struct raft_message message;
     const char *problem = "an unexpected frame";
     size_t used;
-    uint8_t peer = 0;
-    while (peer < raftkv->options.common.node_count && raftkv->places[peer] != from)
-        peer++;
-    if (peer == raftkv->options.common.node_count || node->ended)
-        return; /* It has other peers, or it could not start. */
+    if (node->ended)
+        return; /* It could not start. */
+    uint8_t peer = find_number(raftkv, from);
     set_time(raftkv, time);
     if (frame_read(bytes, length, &frame, &used, &problem) == 1 &&
         !(problem = message_read_frame(&frame, &message))) {
@@ -356,20 +387,26 @@ static bool turn(void *context, struct sim_time time, int *status)
     struct node *node = &raftkv->node;
     unsigned rounds = 0;
     set_time(raftkv, time);
+    /* The power can fail at any of the syncs of a snapshot, not only at the next one. */
+    bool has_snapshot = node->snapshots.phase != SNAPSHOT_IDLE;
+    raftkv->disk->files.spared_syncs = has_snapshot ? random_next(&raftkv->random) % 4 : 0;
     run_job(raftkv);
     for (bool again = !node->ended; again;) {
+        raftkv->synced = false;
         node_turn(node);
+        if (!node->ended)
+            raft_monitor_apply(&raftkv->monitor);
         if (++rounds == ROUNDS_MAX)
             node_fail(node, "is stuck in a busy loop");
         again = !node->ended && (respond_clients(raftkv) || node_can_go_on(node));
     }
-    if (node->now_ns >= raftkv->job_due_ns)
-        raftkv->job_due_ns = node->now_ns + FILE_OPERATION_NS;
+    if (node->snapshots.busy && node->now_ns >= raftkv->job_due_ns)
+        raftkv->job_due_ns = node->now_ns + 1 + random_next(&raftkv->random) % FILE_OPERATION_NS;
     if (node->snapshots.failure)
         raftkv->disk_failed = is_injected(raftkv, node->snapshots.failure);
     if (node->exit_code == NODE_EXIT_FAILED && !raftkv->disk_failed)
-        sim_violate(raftkv->monitor.invariants, "no internal error",
-                    raftkv->places[raftkv->options.self], "stops with an error: see its log");
+        sim_violate(raftkv->monitor.invariants, "no internal error", raftkv->monitor.self,
+                    "stops with an error: see its log");
     *status = node->exit_code;
     return !node->ended;
 }
@@ -393,7 +430,9 @@ static void read_status(void *context, struct sim_time time, struct text *out)
 
 static int place_of(const struct raftkv *raftkv, uint8_t node)
 {
-    return node == RAFT_NONE ? SIM_NOBODY : (int)raftkv->places[node];
+    size_t place =
+        node < RAFT_NUMBERS_MAX ? raft_monitor_place(&raftkv->monitor, node) : TREE_STRANGER;
+    return place == TREE_STRANGER ? SIM_NOBODY : (int)place;
 }
 
 static bool leads(const void *context, uint64_t *term)
@@ -411,18 +450,29 @@ static struct sim_view view(const void *context, uint64_t now_ns)
                                           [RAFT_LEADER] = SIM_LEADER};
     const struct raftkv *raftkv = context;
     struct raft_status status = raft_get_status(raftkv->node.raft, now_ns);
+    const struct raft_membership *membership = raft_get_membership(raftkv->node.raft);
     struct sim_view seen = {
         .role = roles[status.role],
         .leader = place_of(raftkv, status.leader),
-        .vote = place_of(raftkv, status.vote),
+        .vote = place_of(raftkv, raftkv->node.raft->vote),
         .serves = status.quorum,
         .hears = status.reachable,
         .needs = (uint8_t)raft_quorum(raftkv->node.raft),
         .term = status.term,
         .commit_index = raftkv->node.applied_index,
         .version = raftkv->node.applied_index,
+        .last_index = raftkv->disk->last_index,
+        .stretches = raftkv->disk->stretches,
+        .stretch_count = raftkv->disk->stretch_count,
+        .snapshot_index = raftkv->node.snapshots.index,
+        .membership_index = membership->index,
     };
-    sim_raft_disk_view(raftkv->disk, &seen);
+    for (uint8_t i = 0; i < membership->count && !node_awaits_membership(&raftkv->node); i++) {
+        const struct raft_member *member = &membership->members[i];
+        uint64_t *set = member->voter ? &seen.voters : &seen.learners;
+        if (place_of(raftkv, member->node) != SIM_NOBODY)
+            *set |= UINT64_C(1) << place_of(raftkv, member->node);
+    }
     return seen;
 }
 
@@ -455,6 +505,7 @@ const struct sim_system sim_raftkv = {
     .program = "raftkv",
     .start = start,
     .stop = stop,
+    .begin_stop = begin_stop,
     .receive = receive,
     .ask = ask,
     .leave = leave,

@@ -24,13 +24,15 @@ static bool same_standing(const struct recording_frame *a, const struct recordin
 {
     return a->state == b->state && clock_rule_same(&a->clock.rule, &b->clock.rule) &&
            a->view.role == b->view.role && a->view.term == b->view.term &&
-           a->view.leader == b->view.leader && a->view.serves == b->view.serves;
+           a->view.leader == b->view.leader && a->view.serves == b->view.serves &&
+           a->view.voters == b->view.voters && a->view.learners == b->view.learners;
 }
 
 static bool same_progress(const struct sim_view *a, const struct sim_view *b)
 {
     return a->vote == b->vote && a->hears == b->hears && a->last_index == b->last_index &&
-           a->commit_index == b->commit_index && a->version == b->version;
+           a->commit_index == b->commit_index && a->version == b->version &&
+           a->snapshot_index == b->snapshot_index;
 }
 
 static bool same_stretches(const struct sim_view *a, const struct sim_view *b)
@@ -73,7 +75,8 @@ static void on_node(void *context, const struct sim_node *node)
     frame.own = NULL;
     if (node->state == SIM_RUNNING)
         look_into(recording, node, last, &frame);
-    frame.notable = !same_standing(&frame, last);
+    bool installs = frame.view.snapshot_index > last->view.last_index;
+    frame.notable = installs || !same_standing(&frame, last);
     if (frame.notable || frame.own || !same_progress(&frame.view, &last->view))
         add(recording, track, &frame, sizeof(frame));
 }

@@ -134,6 +134,16 @@ static void report_log(const struct sim_view *view, struct text *out)
     }
     sim_json_close(out, ']');
     sim_json_number(out, "commit", (int64_t)view->commit_index);
+    sim_json_number(out, "snapshot", (int64_t)view->snapshot_index);
+}
+
+static void report_set(const char *name, uint64_t nodes, struct text *out)
+{
+    sim_json_open(out, name, '[');
+    for (int64_t i = 0; nodes; i++, nodes >>= 1)
+        if (nodes & 1)
+            sim_json_number(out, NULL, i);
+    sim_json_close(out, ']');
 }
 
 static void report_node(const struct recording *recording, size_t node, uint64_t at_ns,
@@ -157,6 +167,8 @@ static void report_node(const struct recording *recording, size_t node, uint64_t
     sim_json_number(out, "hears", view->hears);
     sim_json_number(out, "needs", view->needs);
     report_log(view, out);
+    report_set("voters", view->voters, out);
+    report_set("learners", view->learners, out);
     sim_json_open(out, "values", '{');
     for (size_t i = 0; i < recording->key_count; i++)
         sim_json_number(out, recording->keys[i], frame->values[i]);

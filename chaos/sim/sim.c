@@ -216,6 +216,8 @@ void sim_world_free(struct sim_world *world)
     for (size_t i = 0; i < world->session_count; i++)
         sim_session_free(&world->sessions[i]);
     free(world->sessions);
+    for (size_t i = 0; i < CLUSTER_REQUESTS_MAX; i++)
+        text_free(&world->requests[i].reply);
     sim_clients_free(world);
     sim_nodes_free(world);
     sim_connections_free(&world->network);

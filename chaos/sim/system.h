@@ -26,7 +26,8 @@ struct sim_time {
 /* Where a node's output goes. Bytes are the callee's to copy. */
 struct sim_outlet {
     void *context;
-    /* label: what kind of message it is, for people; a constant. */
+    /* The label is a constant that tells people what kind of message it is. A system that has
+     * files decides what may still leave while their power fails. */
     void (*send)(void *context, size_t to, const char *label, const void *bytes, size_t length);
     /* RESP, in the order in which the client asked: one whole answer, or several. */
     void (*answer)(void *context, unsigned client, const void *bytes, size_t length);
@@ -50,7 +51,8 @@ struct sim_node_setup {
 enum sim_role { SIM_FOLLOWER, SIM_PRE_CANDIDATE, SIM_CANDIDATE, SIM_LEADER, SIM_REPLICA };
 enum { SIM_NOBODY = -1 };
 
-/* Entries of a log that have one term, from index `first` up to the next stretch. */
+/* Entries of a log that have one term, from index `first` up to the next stretch. The term is 0 for
+ * entries that the node knows only through a snapshot. */
 struct sim_stretch {
     uint64_t term, first;
 };
@@ -62,6 +64,9 @@ struct sim_view {
     bool serves;      /* else it hears fewer nodes than it needs */
     uint8_t hears, needs;
     uint64_t term, last_index, commit_index;
+    uint64_t snapshot_index;             /* Its snapshot covers the entries up to here. */
+    uint64_t voters, learners;           /* Its latest membership has one bit for each node. */
+    uint64_t membership_index;           /* It is 0 for the founders. */
     uint64_t version;                    /* changes with its keys and values */
     const struct sim_stretch *stretches; /* valid until its next turn */
     size_t stretch_count;
@@ -73,6 +78,8 @@ struct sim_system {
     int (*start)(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,
                  struct error *error);
     void (*stop)(void *node); /* at once: a crash */
+    /* Begins an orderly shutdown, which a later turn ends. If it is NULL, SIGTERM acts at once. */
+    void (*begin_stop)(void *node, struct sim_time time);
     void (*receive)(void *node, size_t from, const void *bytes, size_t length,
                     struct sim_time time);
     /* One command of a client, whole, as RESP. */

@@ -30,7 +30,8 @@ struct sim_node {
     struct disk_effect lost;      /* This is what that power loss did. */
     uint64_t power_lost_ns;
     struct sim_timer power_ends;
-    char **arguments; /* its command line */
+    uint64_t stop_began_ns; /* It is 0 unless this process was asked to stop. */
+    char **arguments;       /* its command line */
     size_t argument_count;
     uint64_t starts, turns;     /* so far; since it was started last */
     struct sim_timer soon, due; /* for its next turn: something has come; it wants one */
@@ -64,6 +65,14 @@ struct sim_session {
     void (*done)(struct sim_session *session); /* then; may be NULL */
 };
 
+/* This is an administrative request of the nemesis. */
+struct sim_request {
+    struct sim_node *node;
+    uint64_t starts;     /* The connection ends with this start of the node. */
+    unsigned connection; /* It is 0 if there is none. */
+    struct text reply;
+};
+
 struct sim_world {
     const struct sim_setup *setup;
     const struct experiment *experiment;
@@ -79,6 +88,8 @@ struct sim_world {
     void (*answer)(struct sim_world *world, unsigned connection, const void *bytes, size_t length);
     void (*lose)(struct sim_world *world, size_t node);
     struct sim_clients *clients;
+    struct sim_request requests[CLUSTER_REQUESTS_MAX];
+    unsigned request_count;
     struct sim_invariants invariants;
     bool has_news; /* A node has changed its term or has been elected since the nemesis looked. */
     struct random_stream turns; /* how long they take */
@@ -111,6 +122,12 @@ int sim_node_start(struct sim_node *node, struct error *error);
 int sim_node_set_command(struct sim_node *node, const struct experiment_words *command,
                          struct error *error);
 void sim_node_kill(struct sim_node *node);
+/* Asks a running node to shut down, as SIGTERM does. It is killed after the time limit. */
+void sim_node_stop(struct sim_node *node, uint64_t within_ns);
+/* Gives a node that is down an empty disk. */
+void sim_node_wipe(struct sim_node *node);
+/* Fills in the addresses of all nodes, for the placeholders of commands. */
+void sim_make_places(const struct sim_world *world, struct template_place *places);
 /* The power loss is complete when node->files->power is SIM_POWER_ON again. */
 void sim_node_power_off(struct sim_node *node, const struct disk_fault *fault);
 void sim_node_pause(struct sim_node *node);
@@ -161,6 +178,14 @@ int sim_read_final(struct sim_world *world, struct error *error);
 
 /* Asks all nodes in turn who they are, from now on. */
 void sim_observer_start(struct sim_world *world);
+
+/* These are send_request and poll_request of the cluster's operations. */
+int sim_request_send(void *context, size_t slot, enum experiment_action action, size_t node,
+                     size_t subject, struct error *error);
+int sim_request_poll(void *context, size_t slot, struct text *out);
+/* Returns false if the connection belongs to a client. */
+bool sim_request_take_reply(struct sim_world *world, unsigned connection, const void *bytes,
+                            size_t length);
 
 /* These let the nemesis act on a world, which is their context. */
 extern const struct cluster_operations sim_cluster_operations;

@@ -550,15 +550,23 @@ uint64_t *kv_deletions(struct kv *kv)
     return kv->deleted;
 }
 
-uint64_t kv_digest(struct kv *kv)
+static uint64_t digest_chain(const struct item *item)
 {
     uint64_t digest = 0;
-    move_buckets(kv, SIZE_MAX);
+    for (; item; item = item->next) {
+        const struct resp_argument value = {item->value, item->value_length};
+        digest += random_draw(item->hash, item->version, (uint32_t)hash_of(&value));
+    }
+    return digest;
+}
+
+uint64_t kv_digest(const struct kv *kv)
+{
+    uint64_t digest = 0;
     for (size_t i = 0; i < kv->bucket_count; i++)
-        for (const struct item *item = kv->buckets[i]; item; item = item->next)
-            digest += random_draw(
-                item->hash, item->version,
-                (uint32_t)hash_of(&(struct resp_argument){item->value, item->value_length}));
+        digest += digest_chain(kv->buckets[i]);
+    for (size_t i = kv->moved; kv->old && i < kv->bucket_count / 2; i++)
+        digest += digest_chain(kv->old[i]);
     for (size_t slot = 0; slot < KV_DELETION_SLOTS; slot++)
         digest += kv->deleted[slot] ? random_draw(slot, kv->deleted[slot], 0) : 0;
     return digest;

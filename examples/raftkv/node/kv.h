@@ -84,6 +84,6 @@ uint64_t *kv_deletions(struct kv *kv);
  * passed to this function and to kv_destroy. */
 bool kv_destroy_some(struct kv *kv, size_t buckets);
 /* Returns a hash of the whole state, which does not depend on the layout of the table. */
-uint64_t kv_digest(struct kv *kv);
+uint64_t kv_digest(const struct kv *kv);
 
 #endif

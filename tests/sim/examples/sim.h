@@ -25,16 +25,18 @@
     "- {at: 0s, for: 3s, fault: {type: reorder, link: all<->all, probability: 5%, delay: "         \
     "400ms}}\n"
 
-/* `command` has the words of each node's command, and `rest` the keys that follow the cluster. */
+/* `command` has the words of each node's command, and `rest` the keys that follow, of which those
+ * that are indented still belong to the cluster. */
 static inline void sim_describe(struct experiment *experiment, unsigned count, const char *command,
                                 const char *rest)
 {
     struct text text = {0};
     struct error error;
-    text_append(&text,
-                "name: test\ncluster: {nodes: %u, command: [%s], ports: {client: 1, peer: 2},\n"
-                "  leader: 'role:leader', peers: '{name}={address}:{port.peer}'}\n%s",
-                count, command, rest);
+    text_append(
+        &text,
+        "name: test\ncluster:\n  nodes: %u\n  command: [%s]\n  ports: {client: 1, peer: 2}\n"
+        "  leader: 'role:leader'\n  peers: '{name}={address}:{port.peer}'\n%s",
+        count, command, rest);
     if (experiment_parse(text_get(&text), text.length, "test", experiment, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
     text_free(&text);

@@ -21,11 +21,22 @@ enum { SEEDS = 40, SEEDS_FOR_A_BUG = 1000 };
 #define BACKLOG                                                                                    \
     "workload: {kind: list-append, clients: 9, keys: 3, rate: 100, timeout: 200ms}\nexpect: "      \
     "[invariants hold, recovers within 2s]\n"
+#define SNAPSHOTS ", --snapshot-bytes, 2KiB, --snapshot-chunk, 64B"
+/* Four of five nodes are members at first, and the clients repeat their writes in sessions. */
+#define MEMBERS(faults)                                                                            \
+    "  membership: {spares: 1, join: [--join], add: [RAFT, ADD, '{name}', '{address}:2'],\n"       \
+    "    remove: [RAFT, REMOVE, '{name}'], transfer: [RAFT, TRANSFER, '{name}'],\n"                \
+    "    snapshot: [RAFT, SNAPSHOT]}\n" SIM_CHAOS(faults ", membership, snapshot, transfer")
+#define SESSIONS                                                                                   \
+    "workload: {kind: register, clients: 10, keys: 2, rate: 80, timeout: 200ms,\n"                 \
+    "  retry: every 50ms, resend: with sessions}\n"                                                \
+    "expect: [invariants hold, recovers within 2s, linearizable]\n"
 #define DRIFT(by)                                                                                  \
     "- {at: 0s, for: 3s, clock: {node: 'n1,n2', offset: 0s, drift: -" by "}}\n"                    \
     "- {at: 0s, for: 3s, clock: {node: 'n3,n4,n5', offset: 0s, drift: " by "}}\n"
 
-/* A duplicated datagram can apply a forwarded write twice, so only TCP must be linearizable. */
+/* A duplicated datagram can apply a forwarded write twice, so only TCP and sessions must be
+ * linearizable. */
 static const struct variant {
     const char *name;
     unsigned nodes;
@@ -38,6 +49,8 @@ static const struct variant {
     {"five-datagrams", 5, true, RAFTKV, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE EXPECT("")},
     {"disks", 3, false, RAFTKV, SIM_CHAOS("partition, power-off") EXPECT(", linearizable")},
     {"leases", 5, true, LEASES, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE DRIFT("25%") EXPECT("")},
+    {"members", 5, false, RAFTKV SNAPSHOTS, MEMBERS(SIM_FAULTS ", power-off") SESSIONS},
+    {"members-datagrams", 5, true, LEASES SNAPSHOTS, MEMBERS(SIM_FAULTS) SIM_UNRELIABLE SESSIONS},
     /* These clocks break the leases' assumption, so this last variant has to fail. */
     {"lease-skew", 5, true, LEASES, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE DRIFT("80%") EXPECT("")},
 };
@@ -149,15 +162,21 @@ static bool finds(const struct variant *variant, const char *bug)
     return false;
 }
 
+static size_t variant_for(enum raft_bug bug)
+{
+    if (bug > RAFT_BUG_TORN_TAIL)
+        return 7;
+    if (bug == RAFT_BUG_ACK_BEFORE_FSYNC || bug == RAFT_BUG_TORN_TAIL)
+        return 4;
+    return bug == RAFT_BUG_COMMIT_OLD_TERM ? 0 : 3;
+}
+
 static void each_planted_bug_is_found(void **state)
 {
     (void)state;
     unsigned missed = !finds(&variants[0], "half-quorum");
-    for (unsigned bug = 0; bug <= RAFT_BUG_TORN_TAIL; bug++) {
-        bool needs_disk = bug == RAFT_BUG_ACK_BEFORE_FSYNC || bug == RAFT_BUG_TORN_TAIL;
-        size_t variant = needs_disk ? 4 : bug == RAFT_BUG_COMMIT_OLD_TERM ? 0 : 3;
-        missed += !finds(&variants[variant], raft_bug_name(bug));
-    }
+    for (unsigned bug = 0; bug < RAFT_BUG_COUNT; bug++)
+        missed += !finds(&variants[variant_for(bug)], raft_bug_name(bug));
     assert_int_equal(missed, 0);
 }
 

@@ -1,0 +1,78 @@
+/* Answers questions about the tree of all logs. */
+#include "chaos/sim/raft_tree.h"
+
+#include <stdlib.h>
+
+void raft_tree_free(struct raft_tree *tree)
+{
+    for (size_t i = 0; i < tree->branch_count; i++)
+        free(tree->branches[i].checksums);
+    free(tree->branches);
+    free(tree->commits);
+    free(tree->memberships);
+    hash_table_free(&tree->states);
+    free(tree);
+}
+
+struct tree_branch *raft_tree_find_branch(const struct raft_tree *tree, uint64_t term)
+{
+    for (size_t i = tree->branch_count; i-- > 0;)
+        if (tree->branches[i].term == term)
+            return &tree->branches[i];
+    return NULL;
+}
+
+uint64_t raft_tree_term_at(const struct raft_tree *tree, uint64_t term, uint64_t index)
+{
+    const struct tree_branch *branch = raft_tree_find_branch(tree, term);
+    while (branch && index <= branch->base)
+        branch = raft_tree_find_branch(tree, branch->base_term);
+    return branch ? branch->term : 0;
+}
+
+size_t raft_tree_find_membership(const struct raft_tree *tree, uint64_t term, uint64_t index)
+{
+    size_t i = tree->membership_count - 1;
+    for (const struct tree_membership *at = &tree->memberships[i]; i > 0; at--, i--)
+        if (at->index <= index && raft_tree_term_at(tree, term, at->index) == at->term)
+            break;
+    return i;
+}
+
+/* A leader needs the last committed entry. A membership is therefore obsolete unless it is the last
+ * committed one, or follows that entry in some log. */
+static bool can_be_in_force(const struct raft_tree *tree, size_t position)
+{
+    const struct tree_membership *membership = &tree->memberships[position];
+    uint64_t index = tree->commit_count, term = index ? tree->commits[index - 1].term : 0;
+    if (membership->index <= index)
+        return position == raft_tree_find_membership(tree, term, index);
+    return raft_tree_term_at(tree, membership->term, index) == term;
+}
+
+/* Returns how many of the shared voters a majority needs if it has all of its other voters. */
+static int count_needed(uint64_t voters, uint64_t shared)
+{
+    int needed = __builtin_popcountll(voters) / 2 + 1 - __builtin_popcountll(voters & ~shared);
+    return needed > 0 ? needed : 0;
+}
+
+static bool majorities_overlap(const struct tree_membership *a, const struct tree_membership *b)
+{
+    uint64_t shared = a->voters & b->voters;
+    for (size_t i = 0; i < TREE_PLACES; i++)
+        if (a->incarnations[i] != b->incarnations[i])
+            shared &= ~(UINT64_C(1) << i);
+    return count_needed(a->voters, shared) + count_needed(b->voters, shared) >
+           __builtin_popcountll(shared);
+}
+
+const struct tree_membership *raft_tree_find_rival(const struct raft_tree *tree)
+{
+    size_t newest = tree->membership_count - 1;
+    for (size_t i = 0; i < newest && can_be_in_force(tree, newest); i++)
+        if (can_be_in_force(tree, i) &&
+            !majorities_overlap(&tree->memberships[i], &tree->memberships[newest]))
+            return &tree->memberships[i];
+    return NULL;
+}

@@ -1,0 +1,56 @@
+/* This is everything that has happened to the logs of a simulated Raft cluster.
+ *
+ * All logs form a tree. The leader of each term adds one branch, which begins at the last entry
+ * that it had when it was elected. An entry is valid if it is on its term's branch and follows the
+ * right predecessor. Two valid logs that agree on the term at an index are therefore equal up to
+ * there. The tree is never compacted, so it also knows the entries behind every snapshot.
+ *
+ * Nodes are identified by their places in the experiment. */
+#ifndef SEVER_CHAOS_SIM_RAFT_TREE_H
+#define SEVER_CHAOS_SIM_RAFT_TREE_H
+
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/hash_table.h"
+
+/* The last place stands for every name that is no node of the experiment. */
+enum { TREE_STRANGER = EXPERIMENT_NODES_MAX, TREE_PLACES };
+
+struct tree_branch {
+    uint64_t term, base, base_term; /* The base is the index before its first entry. */
+    size_t leader;
+    uint32_t *checksums; /* There is one for each entry. */
+    size_t count;
+};
+
+struct tree_commit {
+    uint64_t term, in_term, at_ns; /* The entry's term, and when it was first committed. */
+};
+
+struct tree_membership {
+    uint64_t index, term;     /* These describe its entry, and are 0 for the founders. */
+    uint64_t voters, members; /* These have one bit for each place. */
+    uint64_t incarnations[TREE_PLACES];
+};
+
+struct raft_tree {
+    struct tree_branch *branches;
+    struct tree_commit *commits;         /* commits[i] has the index i + 1. */
+    struct tree_membership *memberships; /* They are in the order in which they were appended. */
+    size_t branch_count, commit_count, membership_count;
+    struct hash_table states;          /* It maps an index to the digest of the state machine. */
+    uint64_t promised_ns[TREE_PLACES]; /* This is when each node last granted a lease, or 0. */
+};
+
+void raft_tree_free(struct raft_tree *tree);
+
+/* Returns NULL if the term has had no leader. */
+struct tree_branch *raft_tree_find_branch(const struct raft_tree *tree, uint64_t term);
+/* Returns the term at an index in the log of the leader of `term`. */
+uint64_t raft_tree_term_at(const struct raft_tree *tree, uint64_t term, uint64_t index);
+/* Returns the position of the latest membership in the log that ends with this entry. */
+size_t raft_tree_find_membership(const struct raft_tree *tree, uint64_t term, uint64_t index);
+/* Returns a membership that can be in force at the same time as the newest one, although a
+ * majority of each can have no voter in common. It returns NULL if there is none. */
+const struct tree_membership *raft_tree_find_rival(const struct raft_tree *tree);
+
+#endif
