@@ -72,7 +72,7 @@ int cluster_poll_request(struct real_cluster *cluster, size_t slot, struct text 
         text_append(text, length > 0 ? "the reply is malformed" : "the connection was lost");
     else if (reply.kind == RESP_ERROR || reply.kind == RESP_STATUS)
         text_append_bytes(text, reply.text, reply.length);
-    return used < 0 || reply.kind == RESP_ERROR ? -EREMOTE : 0;
+    return used < 0 || reply.kind == RESP_ERROR ? -EIO : 0;
 }
 
 void cluster_free_requests(struct real_cluster *cluster)

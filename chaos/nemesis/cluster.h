@@ -163,7 +163,7 @@ struct cluster_operations {
     int (*send_request)(void *context, size_t slot, enum experiment_action action, size_t node,
                         size_t subject, struct error *error);
     /* Returns -EAGAIN until there is a reply. Then it appends the reply's text, and returns 0, or
-     * -EREMOTE for an error reply or a lost connection. */
+     * -EIO for an error reply or a lost connection. */
     int (*poll_request)(void *context, size_t slot, struct text *reply);
 };
 

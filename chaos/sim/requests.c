@@ -54,10 +54,10 @@ int sim_request_poll(void *context, size_t slot, struct text *out)
     hang_up(request);
     if (!is_complete) {
         text_append(out, "the connection was closed");
-        return -EREMOTE;
+        return -EIO;
     }
     text_append_bytes(out, reply.text, reply.length);
-    return reply.kind == RESP_ERROR ? -EREMOTE : 0;
+    return reply.kind == RESP_ERROR ? -EIO : 0;
 }
 
 bool sim_request_take_reply(struct sim_world *world, unsigned connection, const void *bytes,

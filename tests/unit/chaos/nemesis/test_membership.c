@@ -96,7 +96,7 @@ static int poll_request(void *context, size_t slot, struct text *reply)
     const struct fake *fake = context;
     (void)slot;
     text_append(reply, fake->now_ms < fake->refuses_ms ? "NOTDONE" : "OK");
-    return fake->due_ms ? -EAGAIN : fake->now_ms < fake->refuses_ms ? -EREMOTE : 0;
+    return fake->due_ms ? -EAGAIN : fake->now_ms < fake->refuses_ms ? -EIO : 0;
 }
 
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
