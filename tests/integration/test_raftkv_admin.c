@@ -100,6 +100,35 @@ static void a_lagging_follower_catches_up_by_snapshot(void **state)
     assert_compare(info_number(lagging, "snapshot_index"), >=, behind);
 }
 
+/* The lagging follower learns of the session only from a snapshot, and then restarts. */
+static void a_retry_counts_once_after_a_snapshot_and_a_failover(void **state)
+{
+    (void)state;
+    char first[64], second[64];
+    take_many_snapshots();
+    unsigned leader = start_all(), lagging = (leader + 1) % NODES, other = (leader + 2) % NODES;
+    AWAIT(info_number(lagging, "membership_index") > 0);
+    kill_node(lagging, SIGKILL);
+    AWAIT(replies(other, "SESSION OPEN", "") && reply[0] != '-');
+    long id = strtol(reply, NULL, 10);
+    snprintf(first, sizeof(first), "ONCE %ld 1 INCR likes", id);
+    snprintf(second, sizeof(second), "ONCE %ld 2 INCR likes", id);
+    await_reply(other, first, "1");
+    long written = info_number(other, "applied_index");
+    AWAIT(replies(leader, "INCR n", "") && replies(leader, "RAFT SNAPSHOT", "OK") &&
+          info_number(leader, "log_first_index") > written &&
+          info_number(other, "log_first_index") > written);
+    start_node(lagging);
+    AWAIT(info_number(lagging, "snapshots_installed") > 0);
+    kill_node(leader, SIGKILL);
+    kill_node(lagging, SIGKILL);
+    start_node(lagging);
+    await_reply(lagging, first, "1");
+    await_reply(other, second, "2");
+    AWAIT(replies(lagging, first, "-OUTDATED"));
+    await_reply(lagging, "GET likes", "2");
+}
+
 static void members_are_added_and_removed(void **state)
 {
     (void)state;
@@ -404,6 +433,7 @@ static void nothing_new_begins_until_the_last_node_is_upgraded(void **state)
         hang_up(&connections[i]);
     }
     AWAIT(replies(0, "RAFT TRANSFER n2", "-ERR the new leader must be a voter that is upgraded"));
+    assert_true(replies(0, "SESSION OPEN", "-NOTDONE sessions need"));
     assert_int_equal(info_number(0, "membership_index"), 0);
     assert_int_equal(info_number(0, "snapshot_index"), 0);
     assert_false(atomic_load(&old.saw_unknown));
@@ -421,6 +451,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(a_lagging_follower_catches_up_by_snapshot),
+        CLUSTER_TEST(a_retry_counts_once_after_a_snapshot_and_a_failover),
         CLUSTER_TEST(members_are_added_and_removed),
         CLUSTER_TEST(a_single_node_grows_into_a_cluster),
         CLUSTER_TEST(a_node_that_lost_its_disk_is_replaced),

@@ -157,6 +157,12 @@ static bool run_session_command(struct client *client, const struct resp_command
         respond_error(client, "ERR syntax error: use SESSION OPEN or SESSION CLOSE id");
         return true;
     }
+    /* An older node would skip the writes of a session, and its data would diverge. */
+    if (opens && !raft_is_upgraded(client->node->raft)) {
+        respond_error(client, "NOTDONE sessions need a leader that has heard from all members, and "
+                              "all must support them: try again, or upgrade the older members");
+        return true;
+    }
     if (!may_submit(client, REQUEST_WRITE))
         return false;
     struct bytes body = request_begin_body();
@@ -220,7 +226,7 @@ static bool run_command(struct session *session, const struct resp_command *comm
     if (resp_is_word(name, "RAFT") && !transaction->open)
         return run_admin_command(client, command);
     if (client->first && resp_is_word(name, "WATCH"))
-        return false; /* it is to see what the writes before it did */
+        return false; /* WATCH must see the effect of the earlier writes. */
     if (transaction->open && !transaction_has_command(name))
         transaction_queue(transaction, known, command, &reply);
     else
@@ -261,7 +267,7 @@ void client_close(struct client *client)
 {
     while (client->first) {
         struct request *request = dequeue(client);
-        request->client = NULL; /* an open one frees itself when it is answered */
+        request->client = NULL; /* A pending request is freed when it is answered. */
         if (request_is_answered(request))
             request_destroy(request);
     }

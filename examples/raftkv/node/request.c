@@ -40,10 +40,10 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
-/* Few at first: a simulation starts thousands of nodes. */
+/* The table of slots starts small, because a simulation starts thousands of nodes. */
 enum { SLOTS_FIRST = 64 };
 
-/* While large values are on their way, what waits behind them gets more time. */
+/* Requests get more time while large values are in transit, because they wait behind those. */
 uint64_t request_timeout_ns(const struct node *node)
 {
     uint64_t timeout = 3 * node->options->election_timeout_ns;
@@ -113,7 +113,7 @@ static void detach(struct node *node, struct request *request)
 
 void requests_open(struct node *node)
 {
-    /* other names than in earlier lives of this node, whose answers may still be on their way */
+    /* IDs differ from those before a restart, because responses to those may still arrive. */
     node->next_generation = node->next_batch = 1 + (node->origin >> 20);
 }
 
@@ -129,7 +129,7 @@ void requests_close(struct node *node)
     free(node->free_slots);
 }
 
-/* The first of the queue is worked on from now on, or from when the last one was done. */
+/* Work on the first queued request begins when it arrived, or when the previous one was done. */
 static void begin_work(struct node *node)
 {
     const struct request *request = node->first_queued;
@@ -225,7 +225,6 @@ void request_append_response(struct node *node, struct request *request, struct 
     node->commands_processed++;
 }
 
-/* Of a request that is not, or no longer, among the unanswered ones. */
 void request_destroy(struct request *request)
 {
     assert(request_is_answered(request));
@@ -234,7 +233,7 @@ void request_destroy(struct request *request)
     free(request);
 }
 
-/* The reply is complete. */
+/* Completes a request whose reply has been written. */
 static void finish(struct node *node, struct request *request)
 {
     assert(bytes_length(&request->reply) > 0);
@@ -270,7 +269,7 @@ static void refuse_no_quorum(struct node *node, struct request *request)
     finish(node, request);
 }
 
-/* A read of what this node has not applied yet, after a start. */
+/* Refuses a read that timed out while the node was still applying its log after a start. */
 static void refuse_early(struct node *node, struct request *request)
 {
     resp_write_error(&request->reply,
@@ -285,8 +284,8 @@ static void respond_unknown(struct node *node, struct request *request, const ch
     finish(node, request);
 }
 
-/* This node has been without a majority for longer than a hiccup, or than a start takes: no use in
- * waiting. */
+/* Waiting is pointless once the node has lacked a majority for longer than a short delay, or than
+ * the start of a cluster takes. */
 static bool knows_no_quorum(const struct node *node)
 {
     const struct raftkv_options *options = node->options;
@@ -305,7 +304,7 @@ static void propose(struct node *node, struct request *request, struct raft_acti
     node_step(node, event, actions);
 }
 
-/* Whether somebody can be asked now, and how many bytes of writes may be proposed in this turn. */
+/* Returns whether a leader can be reached, and how many bytes may be proposed in this turn. */
 static bool can_ask(const struct node *node, size_t *room)
 {
     uint8_t leader = node->status.leader;
@@ -325,7 +324,7 @@ static void ask_for_index(struct node *node, uint64_t batch, struct raft_actions
     node_step(node, event, actions);
 }
 
-/* What a leader asks itself is not lost. */
+/* Only a follower needs this, because a leader's own requests for a read index are never lost. */
 static void repeat_lost_asks(struct node *node, struct raft_actions *actions)
 {
     uint64_t now = node->now_ns;
@@ -384,7 +383,7 @@ bool requests_can_go_on(const struct node *node)
     return node->waiting_count > 0 && can_ask(node, &room) && room > 0;
 }
 
-/* Whoever was asked does not lead: its next heartbeat, or another leader's, will tell who does. */
+/* The node that was asked is not the leader. The next heartbeat will show which one is. */
 static void hold_back(struct node *node)
 {
     node->ask_again_ns = node->now_ns + node->options->heartbeat_ns;
@@ -408,7 +407,7 @@ void requests_note_proposal(struct node *node, const struct raft_proposal *propo
         break;
     case RAFT_PROPOSAL_FULL:
         resp_write_error(&request->reply, "NOTDONE the leader's log is full until its next "
-                                          "snapshot, which needs all members to be upgraded");
+                                          "snapshot: try again, and upgrade any older members");
         finish(node, request);
         break;
     }
@@ -491,7 +490,7 @@ void requests_note_snapshot(struct node *node, uint64_t index)
     node->check_overwritten = true;
 }
 
-/* Leaves the unanswered ones: the rest is between the read and its client. */
+/* Removes a read from the pending requests. It now waits only for its client. */
 static void release_read(struct node *node, struct request *request)
 {
     set_state(node, request, REQUEST_READY);
@@ -502,7 +501,7 @@ static void release_read(struct node *node, struct request *request)
         request_destroy(request);
 }
 
-/* True while a write of an older term is still open. */
+/* Fails the writes whose index has passed. Returns true if one of an older term is still open. */
 static bool settle_overwritten(struct node *node)
 {
     bool open = false;

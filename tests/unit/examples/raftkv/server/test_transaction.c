@@ -403,7 +403,6 @@ static void a_refused_exec_is_over(void **state)
 static void a_session_runs_writes_and_transactions_once(void **state)
 {
     static const struct line lines[] = {
-        {"SESSION OPEN", ":1\r\n"},
         {"once 1 1 incr n", ":1\r\n"},
         {"ONCE 1 1 INCR n", ":1\r\n"},
         {"ONCE 1 1 DEL n", "-ERR write 1 of this session was a different command: give each new "
@@ -419,7 +418,14 @@ static void a_session_runs_writes_and_transactions_once(void **state)
                             "no effect; continue with SESSION OPEN\r\n"},
         {"GET n", "$1\r\n3\r\n"},
     };
-    talk(*state, lines, sizeof(lines) / sizeof(lines[0]));
+    struct fixture *fixture = *state;
+    add_line(fixture, "SESSION OPEN");
+    expect_line(fixture, "-NOTDONE sessio"); /* No membership entry is committed. */
+    struct bytes body = request_begin_body();
+    sessions_encode_command(&body, SESSIONS_OPEN, 0, 0);
+    request_create(&fixture->server.node, NULL, REQUEST_WRITE, &body);
+    serve(&fixture->server);
+    talk(fixture, lines, sizeof(lines) / sizeof(lines[0]));
 }
 
 static void invalid_session_commands_are_refused(void **state)
