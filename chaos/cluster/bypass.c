@@ -36,7 +36,7 @@ struct bypass {
 
 static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
 {
-    return error_set(bypass->error, -EIO,
+    return error_set(bypass->error, -EREMOTE,
                      "%s and %s are connected directly and bypass severd, so a partition would not "
                      "separate them: give the nodes only the addresses in {peers}",
                      cluster_node_name(bypass->cluster, from),
@@ -45,7 +45,7 @@ static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
 
 static int accuse_unbound(struct bypass *bypass, size_t to)
 {
-    return error_set(bypass->error, -EIO,
+    return error_set(bypass->error, -EREMOTE,
                      "a process connected to %s from 127.0.0.1: each node must connect from its "
                      "own {address}, or partitions will not affect it",
                      cluster_node_name(bypass->cluster, to));

@@ -158,7 +158,7 @@ int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size);
 int cluster_check_severd(struct real_cluster *cluster, struct error *error);
 /* Looks for traffic that goes around severd: a node's process that reaches another node's private
  * address, from whatever address, or that dials a route from an address that is not its own.
- * -EIO with who, to whom. It sees what is established now, over TCP. Nothing can in a lab. */
+ * -EREMOTE with who, to whom. It sees what is established now, over TCP. Nothing can in a lab. */
 int cluster_check_bypass(struct real_cluster *cluster, struct error *error);
 /* Appends a line for each Unix socket or written file that several nodes have open at this moment,
  * unless `warnings` has that line already. */
@@ -167,7 +167,7 @@ void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct tex
  * length of the part that has kept its offsets, if that node's own log is one of them. */
 void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *warnings,
                                uint64_t *intact_bytes);
-/* Checks that no packet bypassed severd since the last call (-EIO), and that only steps started
+/* Checks that no packet bypassed severd since the last call (-EREMOTE), and that only steps started
  * adopted nodes (-ECHILD). `faulty` says that a cut or fault was active meanwhile. */
 int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *error);
 

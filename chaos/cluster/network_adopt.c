@@ -24,7 +24,7 @@ static int require_adopted(const struct real_cluster *cluster, size_t node, stru
                *problem = adopted_text(cluster, node, "problem");
     if (strcmp(state, "adopted") == 0)
         return 0;
-    return error_set(error, -EIO,
+    return error_set(error, -EREMOTE,
                      "severd is not intercepting the packets of %s, whose state is '%s'%s%s",
                      cluster_node_name(cluster, node), *state ? state : "released",
                      *problem ? ": " : "", problem);
@@ -124,7 +124,7 @@ static int check_devices(const struct real_cluster *cluster, size_t node, struct
     size_t *most = &cluster->adopted->nodes[node].devices;
     size_t count = json_array_size(json_object_get(adopted_reported(cluster, node), "devices"));
     if (count < *most)
-        return error_set(error, -EIO,
+        return error_set(error, -EREMOTE,
                          "%s was disconnected from a network, but not by a step of the timeline",
                          cluster_node_name(cluster, node));
     *most = count;
@@ -155,7 +155,7 @@ int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *
     int code = adopted_refresh(cluster, error);
     json_int_t lapses = json_integer_value(json_object_get(cluster->adopted->status, "lapses"));
     if (code == 0 && faulty && lapses > cluster->adopted->lapses)
-        return error_set(error, -EIO,
+        return error_set(error, -EREMOTE,
                          "packets may have bypassed an active fault, which happens when severd "
                          "stalls on a busy machine (its log: %s): run the experiment again",
                          cluster->severd_log);
@@ -192,7 +192,7 @@ static int check_connection(const struct real_cluster *cluster, size_t node, jso
                   publishes(entry, strtoul(colon + 1, NULL, 10));
     if (!suspect)
         return 0;
-    return error_set(error, -EIO,
+    return error_set(error, -EREMOTE,
                      "the connection between %s and %s may bypass a partition of %s (%s): let the "
                      "nodes connect to each other's own addresses",
                      owner, remote, cluster_node_name(cluster, node), bypass);

@@ -182,7 +182,7 @@ static int poll_adoption(struct real_cluster *cluster, size_t i, struct error *e
                          "%s exited immediately after it was started: see the logs of container %s",
                          cluster_node_name(cluster, i), node->container.name);
     if (strcmp(state, "failed") == 0 || monotonic_now_ns() >= node->deadline_ns)
-        return error_set(error, -EIO, "severd has not adopted %s again; its state is '%s' %s",
+        return error_set(error, -EREMOTE, "severd has not adopted %s again; its state is '%s' %s",
                          cluster_node_name(cluster, i), state, adopted_text(cluster, i, "problem"));
     return -EAGAIN;
 }
