@@ -1,4 +1,5 @@
 $(eval $(call fuzzer,resp,examples/raftkv/node))
+$(eval $(call fuzzer,client,examples/raftkv/node))
 $(eval $(call fuzzer,peer,examples/raftkv/node))
 $(eval $(call fuzzer,snapshot,examples/raftkv/node))
 $(eval $(call fuzzer,log,examples/common/store))

@@ -209,6 +209,42 @@ static void a_node_that_lost_its_disk_is_replaced(void **state)
     check_keys(lost, 10);
 }
 
+static void commands_run_in_order_and_mistakes_are_explained(void **state)
+{
+    (void)state;
+    static const char *const exchanges[][2] = {
+        {"RAFT", "-ERR expected RAFT ADD name host:port"},
+        {"RAFT REMOVE a b", "-ERR expected"},
+        {"RAFT REMOVE n/2", "-ERR invalid node name"},
+        {"RAFT ADD n2 example:1", "-ERR invalid address"},
+        {"RAFT ADD n2 0.0.0.0:1", "-ERR invalid address"},
+        {"RAFT ADD n2 127.0.0.1:0", "-ERR invalid address"},
+        {"RAFT ADD n2 127.0.0.1:1", "-ERR another member has this address"},
+        {"RAFT TRANSFER n2", "-ERR the new leader must be a voter"},
+        {"RAFT TRANSFER n1", "OK"},
+        {"RAFT REMOVE n2", "OK"},
+        {"SET a b", "OK"},
+        {"raft snapshot", "OK"},
+        {"GET a", "b"},
+        {"MULTI", "OK"},
+        {"RAFT MEMBERS", "-ERR 'RAFT' can't be in a transaction"},
+    };
+    enum { COUNT = sizeof(exchanges) / sizeof(exchanges[0]) };
+    snprintf(cluster.peers, sizeof(cluster.peers), "n1=127.0.0.1:1");
+    start_node(0);
+    administer(0, "RAFT REMOVE n2");
+    struct connection connection = dial(0);
+    for (unsigned i = 0; i < COUNT; i++)
+        assert_compare(dprintf(connection.fd, "%s\r\n", exchanges[i][0]), >, 0);
+    for (unsigned i = 0; i < COUNT; i++) {
+        assert_true(read_reply(&connection, reply));
+        reply[strlen(exchanges[i][1])] = '\0';
+        assert_string_equal(reply, exchanges[i][1]);
+    }
+    hang_up(&connection);
+    assert_int_equal(info_number(0, "snapshot_index"), info_number(0, "applied_index"));
+}
+
 /* n1 sleeps through the addition of n4, and then needs n4 as its leader. */
 static void a_stale_follower_responds_to_a_leader_that_it_does_not_know(void **state)
 {
@@ -303,6 +339,43 @@ static void a_rolling_restart_needs_no_election_timeout(void **state)
         snprintf(count, sizeof(count), "%u", writes);
         await_reply((stopped + 1) % NODES, "GET count", count);
     }
+}
+
+/* Sends SIGTERM to a single node that has a request which it cannot finish. */
+static struct connection stop_busy_node(const char *election_timeout)
+{
+    *strchr(cluster.peers, ',') = '\0';
+    cluster.extra[0] = "--work=60s";
+    cluster.extra[1] = election_timeout;
+    start_node(0);
+    await_reply(0, "PING", "PONG");
+    struct connection connection = dial(0);
+    assert_true(ask(&connection, "PING\r\nSET a b", reply)); /* The node reads both at once. */
+    kill(cluster.pid[0], SIGTERM);
+    return connection;
+}
+
+static void a_shutdown_does_not_wait_for_long(void **state)
+{
+    (void)state;
+    int status = -1;
+    struct connection connection = stop_busy_node("--election-timeout=100ms");
+    assert_true(exits_in_time(0, &status));
+    assert_int_equal(status, 0);
+    hang_up(&connection);
+}
+
+static void a_second_signal_ends_the_shutdown(void **state)
+{
+    (void)state;
+    struct connection connection = stop_busy_node("--election-timeout=600s");
+    uint64_t signalled_ns = monotonic_now_ns();
+    AWAIT(log_has(0, "n1 is shutting down"));
+    assert_true(replies(0, "GET a", "-NOTDONE n1 is shutting down"));
+    kill(cluster.pid[0], SIGINT);
+    assert_int_equal(wait_for_exit(0), 0);
+    assert_compare(monotonic_now_ns() - signalled_ns, <, 4900 * NS_PER_MS); /* The limit is 5 s. */
+    hang_up(&connection);
 }
 
 /* ----------------------------------------------------------------------------- upgrades --- */
@@ -455,8 +528,11 @@ int main(int argc, char **argv)
         CLUSTER_TEST(members_are_added_and_removed),
         CLUSTER_TEST(a_single_node_grows_into_a_cluster),
         CLUSTER_TEST(a_node_that_lost_its_disk_is_replaced),
+        CLUSTER_TEST(commands_run_in_order_and_mistakes_are_explained),
         CLUSTER_TEST(a_stale_follower_responds_to_a_leader_that_it_does_not_know),
         CLUSTER_TEST(a_rolling_restart_needs_no_election_timeout),
+        CLUSTER_TEST(a_shutdown_does_not_wait_for_long),
+        CLUSTER_TEST(a_second_signal_ends_the_shutdown),
         CLUSTER_TEST(nothing_new_begins_until_the_last_node_is_upgraded),
     };
     files_find_built("bin/raftkv", program, sizeof(program));

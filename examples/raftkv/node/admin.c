@@ -34,6 +34,16 @@ struct admin_command {
 
 /* ------------------------------------------------------------------------------ parsing --- */
 
+/* Returns a member's address. It may be written into `text`, which has ADDRESS_TEXT_MAX bytes. */
+static const char *format_address(const struct node *node, const struct raft_member *member,
+                                  char *text)
+{
+    const struct common_options *common = &node->options->common;
+    if (member->address[0] || member->node >= common->node_count)
+        return member->address;
+    return address_format(&common->nodes[member->node].address, text);
+}
+
 static void list_members(const struct node *node, struct bytes *reply)
 {
     const struct raft_membership *membership = raft_get_membership(node->raft);
@@ -41,15 +51,24 @@ static void list_members(const struct node *node, struct bytes *reply)
     resp_write_array(reply, count);
     for (uint8_t i = 0; i < count; i++) {
         const struct raft_member *member = &membership->members[i];
-        const struct common_options *common = &node->options->common;
         char address[ADDRESS_TEXT_MAX], line[2 * ADDRESS_TEXT_MAX];
-        snprintf(address, sizeof(address), "%s", member->address);
-        if (!address[0] && member->node < common->node_count)
-            address_format(&common->nodes[member->node].address, address);
-        int length = snprintf(line, sizeof(line), "%s %s %s", member->name, address,
-                              member->voter ? "voter" : "learner");
+        int length =
+            snprintf(line, sizeof(line), "%s %s %s", member->name,
+                     format_address(node, member, address), member->voter ? "voter" : "learner");
         resp_write_bulk(reply, line, (size_t)length);
     }
+}
+
+/* The leader would dial such a node under two names, and each connection would close the other. */
+static bool is_address_taken(const struct node *node, const struct raft_change *change)
+{
+    const struct raft_membership *membership = raft_get_membership(node->raft);
+    char address[ADDRESS_TEXT_MAX];
+    for (uint8_t i = 0; i < membership->count; i++)
+        if (strcmp(membership->members[i].name, change->name) != 0 &&
+            strcmp(format_address(node, &membership->members[i], address), change->address) == 0)
+            return true;
+    return false;
 }
 
 /* Copies an argument into ADDRESS_TEXT_MAX bytes. Returns false if it is no such string. */
@@ -107,6 +126,8 @@ struct request *admin_begin(struct client *client, const struct resp_command *co
         list_members(node, &request->reply);
     } else if ((problem = parse(command, &parsed))) {
         resp_write_error(&request->reply, "ERR %s", problem);
+    } else if (parsed.change.address[0] && is_address_taken(node, &parsed.change)) {
+        resp_write_error(&request->reply, "ERR another member has this address: remove it first");
     } else if (!node_refuses(node, &request->reply)) {
         request->state = REQUEST_ASKED;
         request->id = node->next_batch++;

@@ -26,7 +26,7 @@
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 
-enum { APPLY_TURN_MS = 5, APPLY_LOOK = 32 /* entries between two looks at the clock */ };
+enum { APPLY_TURN_MS = 5, APPLY_LOOK = 32 /* The clock is read after this many entries. */ };
 
 const char *node_name(const struct node *node, uint8_t other)
 {
@@ -60,7 +60,7 @@ bool node_reaches(const struct node *node, uint8_t other)
 
 void node_log(const struct node *node, enum log_level level, const char *format, ...)
 {
-    char line[1024]; /* as long as lines of a log are */
+    char line[1024];
     va_list args;
     va_start(args, format);
     vsnprintf(line, sizeof(line), format, args);
@@ -132,7 +132,7 @@ void node_set_time(struct node *node, uint64_t now_ns)
     node->now_ns = now_ns;
 }
 
-/* The time of the turn won't do for leases: the process may have been paused since. */
+/* Leases need a fresh clock reading, because the process may have been paused during the turn. */
 void node_step(struct node *node, struct raft_event event, struct raft_actions *actions)
 {
     if (node->options->lease_reads)
@@ -158,7 +158,7 @@ void node_note_part(struct node *node, uint8_t from)
 /* Returns false if the node has failed. */
 static bool persist(struct node *node)
 {
-    struct error error; /* not zeroed whole: this is every turn */
+    struct error error; /* It is too large to zero in every turn. */
     char text[ERROR_MESSAGE_MAX];
     error.code = 0;
     error.place[0] = error.message[0] = '\0';
@@ -219,8 +219,8 @@ static void note_transitions(struct node *node)
     }
 }
 
-/* Committed entries were replaced: with a defect switched on that is what was asked for, and the
- * state is made again from the log; otherwise it must never happen. */
+/* Handles the replacement of committed entries, which only a bug can cause. With a planted bug, the
+ * node rebuilds its state, so that the experiment can go on. Otherwise it stops. */
 static void rebuild_state(struct node *node)
 {
     uint64_t first = node->actions.overwritten_first;
@@ -238,8 +238,8 @@ static void rebuild_state(struct node *node)
     snapshot_restore(node);
 }
 
-/* What is committed, or as much of it as a turn may take: after a start that is the whole log. Not
- * so when the state is made again: nobody may see it half done, who has seen it whole. */
+/* Applies committed entries for a bounded time, or all of them if `whole` is set. A state that is
+ * being rebuilt needs that, because clients have already seen a later one. */
 static void apply_committed(struct node *node, bool whole)
 {
     uint64_t commit = raft_commit_index(node->raft);
@@ -252,7 +252,7 @@ static void apply_committed(struct node *node, bool whole)
     }
 }
 
-/* What the core asked for, in the order that raft.h wants. */
+/* Performs the core's actions in the order that raft.h requires. */
 static void perform(struct node *node)
 {
     struct raft_actions *actions = &node->actions;

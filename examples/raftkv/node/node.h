@@ -21,30 +21,28 @@
 
 enum { NODE_EXIT_FAILED = 1, NODE_EXIT_USAGE = 2, NODE_EXIT_MINORITY = 3 };
 
-/* What a node asks of whoever runs it. */
+/* The server or the simulator provides these functions to the node. */
 struct node_outlet {
     void *context;
-    /* Makes durable what the actions want to be (raft.h), before it returns. A negative errno is
-     * final: the node ends. */
+    /* Makes the changes of the actions durable (raft.h). A negative errno ends the node. */
     int (*persist)(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error);
-    /* False: it certainly won't be sent, there is no connection. */
+    /* Returns false if the message will certainly not be sent, because there is no connection. */
     bool (*send)(void *context, const struct raft_message *message);
-    enum node_link (*link)(void *context, uint8_t node); /* the way to it */
-    /* How many bytes of proposals node can be sent now, without endangering what is queued for it:
-     * 0 also when there is no connection. */
+    enum node_link (*link)(void *context, uint8_t node);
+    /* Returns how many bytes of proposals fit into the queue of a node, or 0 if it is down. */
     size_t (*room)(void *context, uint8_t node);
-    uint64_t (*clock_ns)(void *context); /* monotonic, now: for what must not take long */
-    int64_t (*wall_ns)(void *context);   /* the same of the day: for TIME, and for leases */
+    uint64_t (*clock_ns)(void *context); /* It reads the monotonic clock, to bound long work. */
+    int64_t (*wall_ns)(void *context);   /* It reads the wall clock, for TIME and for leases. */
     void (*log)(void *context, enum log_level level, const char *line);
 };
 
 struct node_setup {
-    const struct raftkv_options *options; /* must outlive the node */
+    const struct raftkv_options *options; /* They must outlive the node. */
     struct node_outlet outlet;
-    uint64_t origin; /* a random number for each start */
-    uint64_t seed;   /* of the election timeouts */
-    int process_id;  /* for INFO */
+    uint64_t origin; /* This random number differs for each start. */
+    uint64_t seed;   /* It determines the election timeouts. */
+    int process_id;  /* INFO reports it. */
 };
 
 struct request;
@@ -69,28 +67,28 @@ struct node {
     uint64_t skipped_index; /* A snapshot stood in for the entries up to this one. */
     uint64_t origin;
     int process_id;
-    uint64_t now_ns; /* of this turn */
+    uint64_t now_ns; /* This is the time of the current turn. */
     uint64_t started_ns;
-    struct raft_status status; /* as of this turn */
-    uint64_t quorum_lost_ns;   /* since when status.quorum is false; 0 while it is true */
+    struct raft_status status; /* It is updated before and after the actions of a turn. */
+    uint64_t quorum_lost_ns;   /* The quorum was lost at this time. It is 0 while there is one. */
     bool had_quorum;
-    bool ended;    /* by itself */
-    int exit_code; /* then */
+    bool ended; /* The node has failed or shut down, and must get no further turn. */
+    int exit_code;
 
-    struct request **request_slots; /* by the low bits of the id */
+    struct request **request_slots; /* The low bits of a request's ID select its slot. */
     uint32_t *free_slots;
-    uint32_t slot_count, free_count; /* up to REQUESTS_MAX */
-    uint64_t next_generation;        /* of request ids; starts anywhere */
-    uint64_t next_batch;             /* of reads, one for each ask; starts anywhere */
+    uint32_t slot_count, free_count; /* There are at most REQUESTS_MAX slots. */
+    uint64_t next_generation;        /* It supplies the high bits of request IDs. */
+    uint64_t next_batch;             /* It numbers batches of reads, and RAFT commands. */
     struct request *first_request, *last_request;
-    struct request *first_queued; /* the one that is worked on; all behind it are queued */
-    uint64_t worked_ns;           /* when that is done */
+    struct request *first_queued; /* With --work, this request is being processed. */
+    uint64_t worked_ns;           /* Its processing ends at this time. */
     uint32_t waiting_count, granted_count;
     uint64_t commands_processed;
-    uint64_t ask_again_ns;  /* a leader refused: nothing is asked before this, or a transition */
-    uint64_t look_again_ns; /* when to look for asks that may have been lost */
-    bool check_overwritten; /* the leadership changed while writes were out */
-    uint64_t large_ns;      /* when a part of a large message was last sent or received */
+    uint64_t ask_again_ns;  /* After a rejection, requests wait until then or for a new leader. */
+    uint64_t look_again_ns; /* Unanswered read requests are checked at this time. */
+    bool check_overwritten; /* The leader has changed while writes were open. */
+    uint64_t large_ns;      /* A part of a large message was last in transit at this time. */
 
     struct admin_command *admin_commands; /* These are the open RAFT commands. */
     struct node_shutdown shutdown;
@@ -98,40 +96,41 @@ struct node {
 
     uint32_t client_count;
     uint64_t next_client_id;
-    struct resp_command command; /* the one that is being read: too large for a stack */
+    struct resp_command command; /* The command being parsed is too large for the stack. */
 };
 
-/* With an empty log. -EINVAL when the core refuses the options. */
+/* Creates a node with an empty log. Returns -EINVAL if the core rejects the options. */
 int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns,
               struct error *error);
-void node_start(struct node *node, uint64_t now_ns); /* its time begins */
-/* Clients are closed before. Fine for a zeroed one. */
+void node_start(struct node *node, uint64_t now_ns);
+/* Close the clients first. A zeroed node is accepted. */
 void node_close(struct node *node);
 
 /* Begins an orderly shutdown (shutdown.c), after which the node ends with the exit code 0. Send the
  * responses of its last turn, too. */
 void node_begin_stop(struct node *node);
 
-void node_set_time(struct node *node, uint64_t now_ns); /* of all that comes until the next one */
-/* A message of another node, which it may change. */
+void node_set_time(struct node *node, uint64_t now_ns); /* It holds until the next call. */
+/* Handles a message from another node, and fills in its sender and receiver. */
 void node_receive(struct node *node, uint8_t from, struct raft_message *message);
-/* A part of a large message came from that node, or was acknowledged by it. */
+/* Notes that a node has sent or acknowledged a part of a large message. */
 void node_note_part(struct node *node, uint8_t from);
-/* Submits what waits, and carries out what the core wants. Look at node->ended then. */
+/* Submits the waiting requests and performs the core's actions. Check node->ended afterwards. */
 void node_turn(struct node *node);
-/* There is something that another turn can do at once. */
+/* Returns whether another turn could do more work at once. */
 bool node_can_go_on(const struct node *node);
-uint64_t node_next_due_ns(const struct node *node); /* when it wants a turn without input */
+/* Returns when the node needs its next turn if there is no input. */
+uint64_t node_next_due_ns(const struct node *node);
 
-/* Gives an event to the Raft core, with the time. */
+/* Passes an event and the current time to the Raft core. */
 void node_step(struct node *node, struct raft_event event, struct raft_actions *actions);
-/* What INFO says, as lines "name:value". */
+/* Appends the response to INFO, as lines of the form "name:value". */
 void node_describe(const struct node *node, struct bytes *text);
-/* Ends it, after a line in the log. */
+/* Logs the reason and ends the node. */
 void node_fail(struct node *node, const char *why);
 void node_log(const struct node *node, enum log_level level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-const char *node_name(const struct node *node, uint8_t other); /* "none" for RAFT_NONE */
+const char *node_name(const struct node *node, uint8_t other); /* RAFT_NONE is "none". */
 bool node_reaches(const struct node *node, uint8_t other);
 /* Returns whether the node was started with --join and has not yet received a membership. */
 bool node_awaits_membership(const struct node *node);

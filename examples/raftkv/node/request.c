@@ -300,6 +300,7 @@ static void propose(struct node *node, struct request *request, struct raft_acti
     struct raft_event event = {
         .type = RAFT_EVENT_PROPOSE, .payload = request->payload, .request = request->id};
     request->index = 0;
+    request->term = node->status.term;
     set_state(node, request, REQUEST_ASKED);
     node_step(node, event, actions);
 }
@@ -403,7 +404,8 @@ void requests_note_proposal(struct node *node, const struct raft_proposal *propo
         break;
     case RAFT_PROPOSAL_NO_LEADER:
         set_state(node, request, REQUEST_WAITING);
-        hold_back(node);
+        if (request->term == node->status.term) /* A former leader's rejection is no news. */
+            hold_back(node);
         break;
     case RAFT_PROPOSAL_FULL:
         resp_write_error(&request->reply, "NOTDONE the leader's log is full until its next "

@@ -13,7 +13,7 @@
 
 #include "proxy/base/monotonic.h"
 
-/* ------------------------------------------------------------------ what the node asks for --- */
+/* ------------------------------------------------------------------ ----- the node's outlet --- */
 
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
@@ -63,7 +63,6 @@ static int open_store(struct server *server, struct error *error)
     return code ? code : storage_open(&server->storage, &server->node, &files, error);
 }
 
-/* The time of a turn is the node's, too. */
 static void begin_turn(void *context)
 {
     struct server *server = context;

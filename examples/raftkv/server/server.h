@@ -10,11 +10,10 @@
 #include "examples/raftkv/server/writer.h"
 
 enum {
-    CLIENTS_MAX = 16384,       /* fewer when the limit of descriptors is low */
-    PEER_QUEUE_MAX = 16 << 20, /* bytes waiting for one peer: the oldest are dropped beyond */
-    PEER_QUEUE_PROPOSALS = PEER_QUEUE_MAX / 2, /* from here on, proposals wait as requests */
-    /* Descriptors that clients must leave: peers both ways, standard streams, loop, store,
-     * listeners, and some to spare. */
+    CLIENTS_MAX = 16384,       /* The open file limit can lower this. */
+    PEER_QUEUE_MAX = 16 << 20, /* Beyond this many bytes, a queue drops its oldest messages. */
+    PEER_QUEUE_PROPOSALS = PEER_QUEUE_MAX / 2, /* Beyond this, proposals wait as requests. */
+    /* These are kept for peers, the standard streams, the loop, the store and the listeners. */
     DESCRIPTORS_RESERVED = INCOMING_MAX + RAFT_NODES_MAX + 20,
 };
 

@@ -312,6 +312,18 @@ static void a_refusal_holds_back(void **state)
 
 /* ----------------------------------------------------------------------------- in portions --- */
 
+static void a_late_refusal_of_a_former_leader_delays_nothing(void **state)
+{
+    struct node *node = &((struct fixture *)*state)->node;
+    follow(node, 1);
+    struct request *write = add_write(node, 1);
+    assert_int_equal(submit(node, RAFT_MESSAGE_PROPOSE), write->id);
+    follow(node, 2);
+    struct raft_proposal refusal = {.request = write->id, .result = RAFT_PROPOSAL_NO_LEADER};
+    requests_note_proposal(node, &refusal);
+    assert_int_equal(submit(node, RAFT_MESSAGE_PROPOSE), write->id);
+}
+
 static void writes_wait_for_room_on_the_way_to_the_leader(void **state)
 {
     enum { WRITES = 40, LENGTH = 1 << 20 };
@@ -407,6 +419,7 @@ int main(void)
         REQUEST_TEST(nothing_is_asked_without_a_connection),
         REQUEST_TEST(an_unsent_message_is_of_its_type_only),
         REQUEST_TEST(a_refusal_holds_back),
+        REQUEST_TEST(a_late_refusal_of_a_former_leader_delays_nothing),
         REQUEST_TEST(writes_wait_for_room_on_the_way_to_the_leader),
         REQUEST_TEST(a_leader_proposes_so_much_in_a_turn),
         REQUEST_TEST(requests_are_worked_on_one_after_the_other),
