@@ -137,13 +137,19 @@ static void add_membership(struct raft_monitor *monitor, const struct raft_membe
         added.incarnations[place] = member->incarnation;
     }
     ARRAY_APPEND(monitor->tree->memberships, monitor->tree->membership_count, added);
-    const struct tree_membership *rival = raft_tree_find_rival(monitor->tree);
+}
+
+/* This must come after the turn's commits, which can make other memberships obsolete. */
+static void check_overlap(struct raft_monitor *monitor)
+{
+    const struct tree_membership *own = membership_of(monitor);
+    const struct tree_membership *rival = raft_tree_find_rival(monitor->tree, monitor->membership);
     if (rival)
         VIOLATE(monitor, "quorum overlap",
-                "appends a membership as entry %" PRIu64 " of term %" PRIu64
-                " while that of entry %" PRIu64 " of term %" PRIu64
+                "uses the membership in entry %" PRIu64 " of term %" PRIu64
+                " while that in entry %" PRIu64 " of term %" PRIu64
                 " can be in force, and their majorities can be disjoint",
-                added.index, term, rival->index, rival->term);
+                own->index, own->term, rival->index, rival->term);
 }
 
 static void follow_membership(struct raft_monitor *monitor, const struct raft_status *now)
@@ -584,6 +590,8 @@ void raft_monitor_sync(struct raft_monitor *monitor)
             check_read(monitor, &actions->reads[i]);
     if (monitor->before.role == RAFT_LEADER)
         check_leader(monitor);
+    if (monitor->membership != monitor->first_membership)
+        check_overlap(monitor);
     monitor->first_membership = monitor->membership;
 }
 

@@ -67,12 +67,11 @@ static bool majorities_overlap(const struct tree_membership *a, const struct tre
            __builtin_popcountll(shared);
 }
 
-const struct tree_membership *raft_tree_find_rival(const struct raft_tree *tree)
+const struct tree_membership *raft_tree_find_rival(const struct raft_tree *tree, size_t position)
 {
-    size_t newest = tree->membership_count - 1;
-    for (size_t i = 0; i < newest && can_be_in_force(tree, newest); i++)
+    for (size_t i = 0; i < tree->membership_count && can_be_in_force(tree, position); i++)
         if (can_be_in_force(tree, i) &&
-            !majorities_overlap(&tree->memberships[i], &tree->memberships[newest]))
+            !majorities_overlap(&tree->memberships[i], &tree->memberships[position]))
             return &tree->memberships[i];
     return NULL;
 }

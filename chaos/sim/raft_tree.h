@@ -49,8 +49,8 @@ struct tree_branch *raft_tree_find_branch(const struct raft_tree *tree, uint64_t
 uint64_t raft_tree_term_at(const struct raft_tree *tree, uint64_t term, uint64_t index);
 /* Returns the position of the latest membership in the log that ends with this entry. */
 size_t raft_tree_find_membership(const struct raft_tree *tree, uint64_t term, uint64_t index);
-/* Returns a membership that can be in force at the same time as the newest one, although a
+/* Returns a membership that can be in force at the same time as the given one, although a
  * majority of each can have no voter in common. It returns NULL if there is none. */
-const struct tree_membership *raft_tree_find_rival(const struct raft_tree *tree);
+const struct tree_membership *raft_tree_find_rival(const struct raft_tree *tree, size_t position);
 
 #endif

@@ -31,16 +31,21 @@ static struct raft_tree *create(uint64_t founders)
     return tree;
 }
 
+static const struct tree_membership *find_rival(const struct raft_tree *tree)
+{
+    return raft_tree_find_rival(tree, tree->membership_count - 1);
+}
+
 static void two_additions_are_safe_only_if_the_first_is_committed(void **state)
 {
     (void)state;
     struct raft_tree *tree = create(0x07);
     add_membership(tree, 2, 1, 0x0f);
-    assert_null(raft_tree_find_rival(tree));
+    assert_null(find_rival(tree));
     add_membership(tree, 3, 1, 0x1f);
-    assert_ptr_equal(raft_tree_find_rival(tree), &tree->memberships[0]);
+    assert_ptr_equal(find_rival(tree), &tree->memberships[0]);
     commit(tree, 1);
-    assert_null(raft_tree_find_rival(tree));
+    assert_null(find_rival(tree));
     raft_tree_free(tree);
 }
 
@@ -50,7 +55,7 @@ static void two_changes_whose_majorities_always_overlap_are_safe(void **state)
     struct raft_tree *tree = create(0x0f);
     add_membership(tree, 2, 1, 0x07);
     add_membership(tree, 3, 1, 0x03);
-    assert_null(raft_tree_find_rival(tree));
+    assert_null(find_rival(tree));
     raft_tree_free(tree);
 }
 
@@ -62,12 +67,12 @@ static void a_commit_in_a_later_term_ends_a_competing_change(void **state)
     add_membership(tree, 2, 1, 0x1f);
     elect(tree, 2, 1, 1);
     add_membership(tree, 3, 2, 0x0e);
-    assert_ptr_equal(raft_tree_find_rival(tree), &tree->memberships[1]);
+    assert_ptr_equal(find_rival(tree), &tree->memberships[1]);
     assert_int_equal(raft_tree_find_membership(tree, 1, 3), 1);
     assert_int_equal(raft_tree_find_membership(tree, 2, 2), 0);
     assert_int_equal(raft_tree_find_membership(tree, 2, 3), 2);
     commit(tree, 2);
-    assert_null(raft_tree_find_rival(tree));
+    assert_null(find_rival(tree));
     raft_tree_free(tree);
 }
 
@@ -76,9 +81,9 @@ static void another_incarnation_is_another_voter(void **state)
     (void)state;
     struct raft_tree *tree = create(0x07);
     add_membership(tree, 2, 1, 0x07);
-    assert_null(raft_tree_find_rival(tree));
+    assert_null(find_rival(tree));
     tree->memberships[1].incarnations[2] = 77;
-    assert_non_null(raft_tree_find_rival(tree));
+    assert_non_null(find_rival(tree));
     raft_tree_free(tree);
 }
 
