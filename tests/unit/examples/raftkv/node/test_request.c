@@ -310,8 +310,6 @@ static void a_refusal_holds_back(void **state)
     assert_int_equal(submit(node, RAFT_MESSAGE_PROPOSE), write->id);
 }
 
-/* ----------------------------------------------------------------------------- in portions --- */
-
 static void a_late_refusal_of_a_former_leader_delays_nothing(void **state)
 {
     struct node *node = &((struct fixture *)*state)->node;
@@ -323,6 +321,8 @@ static void a_late_refusal_of_a_former_leader_delays_nothing(void **state)
     requests_note_proposal(node, &refusal);
     assert_int_equal(submit(node, RAFT_MESSAGE_PROPOSE), write->id);
 }
+
+/* ----------------------------------------------------------------------------- in portions --- */
 
 static void writes_wait_for_room_on_the_way_to_the_leader(void **state)
 {
