@@ -191,7 +191,7 @@ int peers_open(struct peers *peers, struct error *error)
 
 void peers_close(struct peers *peers)
 {
-    for (uint8_t i = 0; i < PEERS_MAX; i++)
+    for (unsigned i = 0; i < PEERS_MAX; i++)
         dialer_close(&peers->dialers[i], false);
     for (struct incoming *each = peers->first, *next; each; each = next) {
         next = each->next;

@@ -82,7 +82,7 @@ static void update_all(struct loop_timer *timer)
     const char *own = raft_node_address(server->node.raft, server->options->self);
     bool moved = strcmp(server->peers.address, own) != 0;
     snprintf(server->peers.address, sizeof(server->peers.address), "%s", own);
-    for (uint8_t node = 0; node < PEERS_MAX; node++) {
+    for (uint8_t node = 0; node < (uint8_t)PEERS_MAX; node++) {
         if (moved) /* A new handshake announces the new address. */
             hang_up(server, node);
         update(server, node);
