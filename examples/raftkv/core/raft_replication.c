@@ -182,7 +182,8 @@ static void replicate_to(struct raft *raft, uint8_t to, bool heartbeat, uint64_t
     for (; sent < APPENDS_PER_TURN && may_send_entries(raft, peer); sent++)
         send_append(raft, to, true, actions);
     bool much = peer->out_bytes > MUCH_BYTES;
-    bool news = asks || (raft->commit_index > peer->sent_commit && !peer->probing);
+    bool news =
+        asks || (peer->probing ? !peer->probe_sent : raft->commit_index > peer->sent_commit);
     if (much && (heartbeat || asks))
         add_append(raft, to, peer->match_index, actions);
     if (sent == 0 && (heartbeat || (news && !much)))
