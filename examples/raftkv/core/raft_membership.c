@@ -24,7 +24,7 @@ static uint8_t take_number(struct raft *raft)
     if (raft->peer_count < RAFT_NUMBERS_MAX)
         return raft->peer_count++;
     uint8_t oldest = RAFT_NONE;
-    for (uint8_t i = raft->config.node_count; i < RAFT_NUMBERS_MAX; i++) {
+    for (uint8_t i = raft->config.node_count; i < raft->peer_count; i++) {
         bool needed =
             raft->peers[i].member || i == raft->config.self || i == raft->leader || i == raft->vote;
         if (!needed && (oldest == RAFT_NONE || raft->peers[i].met < raft->peers[oldest].met))

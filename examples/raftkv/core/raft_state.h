@@ -72,13 +72,14 @@ struct raft {
     /* This state is persistent. */
     uint64_t incarnation;
     uint64_t term;
-    uint8_t vote;
     struct raft_log log;
     struct raft_snapshot snapshot;
+    uint8_t vote;
 
     /* This state is volatile. */
-    enum raft_role role;
     uint8_t leader;
+    bool is_successor; /* The leader has asked for this campaign. */
+    enum raft_role role;
     uint64_t commit_index;
     uint64_t leader_heard_ns;  /* It is valid while another node leads. */
     uint64_t election_due_ns;  /* A leader does not use it. */
@@ -86,7 +87,6 @@ struct raft {
     uint64_t timeout_draws;    /* It counts the randomized timeouts. */
     uint64_t wall_ns;          /* This is the wall clock at this step, or 0 without lease reads. */
     uint64_t promised_wall_ns; /* This is when the node last promised not to vote. */
-    bool is_successor;         /* The leader has asked for this campaign. */
     struct raft_incoming_snapshot incoming;
 
     /* This state follows from the latest membership in the log. */
@@ -101,9 +101,9 @@ struct raft {
     uint64_t round;            /* This is the newest heartbeat round. */
     struct raft_pending_read *reads;
     size_t read_count, read_capacity;
-    uint8_t successor;        /* It is RAFT_NONE unless a transfer is in progress. */
-    uint64_t transfer_end_ns; /* The transfer is aborted then. */
+    uint64_t transfer_end_ns; /* A transfer is aborted then. */
     uint64_t handover_due_ns; /* TimeoutNow may be sent, or sent again, then. */
+    uint8_t successor;        /* It is RAFT_NONE unless a transfer is in progress. */
     bool lease_revoked;       /* TimeoutNow has been sent in this term. */
 
     uint8_t peer_count; /* The numbers below this are in use. */
