@@ -1,4 +1,5 @@
 $(eval $(call module,tests/bench/lib,proxy/base proxy/wire,))
+$(eval $(call module,tests/bench/raft,proxy/base examples/common tests/bench/lib,))
 
 # $(call benchmark,NAME,MODULES,EXTRA PACKAGES): tests/bench/NAME.c is one load generator, build/bench/NAME.
 define benchmark
@@ -27,6 +28,7 @@ $(eval $(call benchmark,cable,,libnl-3.0 libnl-route-3.0))
 $(eval $(call benchmark,histories,proxy/base chaos/history chaos/check,))
 $(eval $(call benchmark,transactions,chaos/check))
 $(eval $(call benchmark,maelstrom,chaos/maelstrom))
+$(eval $(call benchmark,raft,tests/bench/raft))
 
 .PHONY: bench-power
 bench-power: all ## cut the power of correct systems many times, to look for false alarms

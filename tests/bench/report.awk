@@ -226,6 +226,7 @@ END {
         if (part[1] == "checkers") any_checker = 1
         if (part[1] == "simulation") any_simulation = 1
         if (part[1] == "maelstrom") any_maelstrom = 1
+        if (part[1] == "raft") any_raft = 1
     }
     printf "%s; %d workers each%s; TCP of routes %s; medians of %d rounds of %s s; seed %d\n", machine, workers, \
         (spread ? ", severd's routes spread" : ""), (read ? "is read" : "ends at MSG_TRUNC"), rounds, seconds, seed
@@ -236,9 +237,11 @@ END {
     if (any_maelstrom) print_maelstrom()
     if (has("clocks", "native", "reading_ns")) print_clocks()
     if (has("disks", "append", "ratio") || has("disks", "append", "failed")) print_disks()
+    if (any_raft) print_raft()
     print_goals()
     disk_goal("append"); disk_goal("overwrite")
     clock_goal("replaced"); clock_goal("replaced, drift")
+    print_raft_goals()
     print_lab_goals()
     if (json != "") write_json()
 }

@@ -7,7 +7,7 @@
 #   BENCH_ROUNDS=3 BENCH_SECONDS=2       how often, and for how long each time
 #   BENCH_ONLY=throughput,rtt,...        sections: throughput streams rtt connections datagrams
 #                                        delay split memory checkers simulation maelstrom clocks disks
-#                                        labs, or of it: lab-throughput lab-rtt lab-packets lab-delay
+#                                        raft labs, or of it: lab-throughput lab-rtt lab-packets lab-delay
 #                                        lab-loss lab-rate lab-64 lab-adopted
 #   BENCH_WORKERS=N                      threads of severd and HAProxy, processes of nginx [the cores]
 #   BENCH_SPREAD=0                       severd's TCP routes on one worker each, not spread like the peers'
@@ -15,6 +15,8 @@
 #                                        reading them (labs are measured both ways)
 #   BENCH_SEED=N                         severd's, which decides what is lost [another one each time]
 #   BENCH_JSON=FILE                      everything measured, as JSON (--json: on standard output)
+#   BENCH_ENDURANCE=1                    adds 10 million writes to raftkv to the section raft
+#   ETCD_SERVER=PROGRAM                  the etcd that raftkv is compared with [etcd]
 #   TOXIPROXY_SERVER=PROGRAM             measures Toxiproxy too
 #   PORCUPINE_TEST=PROGRAM               measures Porcupine too: what `go test -c` has left in its sources
 #   BENCH_HISTORIES=FOLDER               judges these recorded histories, too: a line of FOLDER/verdicts.tsv has
@@ -45,6 +47,8 @@ exec 3>&1
 . "$here/labs.sh"
 # shellcheck source=tests/bench/clocks.sh
 . "$here/clocks.sh"
+# shellcheck source=tests/bench/raft.sh
+. "$here/raft.sh"
 generator=
 clean_up() {
     local peer
@@ -244,6 +248,7 @@ targets_of() { # SECTION: one a line, of those that have a port
     clocks) printf '%s\n' "${clock_targets[@]}"; return ;;
     checkers) checkers_targets; return ;;
     simulation) printf '%s\n' split-brain/three.yaml apkv/split.yaml; return ;;
+    raft) printf '%s\n' raftkv etcd; return ;;
     disks) echo sever-disk; return ;;
     maelstrom) printf '%s\n' start messages; return ;;
     esac
@@ -282,8 +287,8 @@ only=,${BENCH_ONLY:-},
 only=${only//,labs,/,$(IFS=,; echo "${lab_sections[*]}"),}
 only=${only#,} only=${only%,}
 for section in ${only//,/ }; do
-    [[ " ${sections[*]} checkers simulation maelstrom clocks disks ${lab_sections[*]} " == *" $section "* ]] || {
-        echo "bench: BENCH_ONLY: '$section' is none of: ${sections[*]} checkers simulation maelstrom clocks disks labs ${lab_sections[*]}" >&2
+    [[ " ${sections[*]} checkers simulation maelstrom clocks disks raft ${lab_sections[*]} " == *" $section "* ]] || {
+        echo "bench: BENCH_ONLY: '$section' is none of: ${sections[*]} checkers simulation maelstrom clocks disks raft labs ${lab_sections[*]}" >&2
         exit 2
     }
 done
@@ -298,9 +303,10 @@ port['bare sleep']=$sink # it has none, and is measured
 for peer in "${!absent[@]}"; do record note "$peer" absent 1; done
 for target in "${!refused[@]}"; do record note "$target" refused 1; done
 for target in "${!asked[@]}"; do record asked "$target" asked "${asked[$target]}"; done
-for section in "${sections[@]}" checkers simulation maelstrom clocks disks "${lab_sections[@]}"; do
+for section in "${sections[@]}" checkers simulation maelstrom clocks disks raft "${lab_sections[@]}"; do
     ! is_wanted "$section" || run_section "$section"
 done
 machine="$(uname -sr), $(nproc) cores, $(cat /proc/sys/net/ipv4/tcp_congestion_control), load before ${load%% *}"
-awk -f "$here/report.awk" -f "$here/labs.awk" -v machine="$machine" -v workers="$workers" -v rounds="$rounds" -v seconds="$seconds" \
+awk -f "$here/report.awk" -f "$here/labs.awk" -f "$here/raft.awk" \
+    -v machine="$machine" -v workers="$workers" -v rounds="$rounds" -v seconds="$seconds" \
     -v seed="$seed" -v spread="$([ "${BENCH_SPREAD:-1}" = 0 ] || echo spread)" -v read="$reading" -v json="$json" "$results"

@@ -76,15 +76,24 @@ static void add_ticks(const char *name, const struct process_stat *stat, uint64_
     *sum += stat->ticks;
 }
 
-static void add_memory(const char *name, const struct process_stat *stat, uint64_t *sum)
+/* Returns a size from a file that has lines such as "Pss: 12 kB". */
+static uint64_t read_size(const char *pid, const char *name, const char *label)
 {
     char text[4096];
+    const char *line = read_file(pid, name, text, sizeof(text)) ? strstr(text, label) : NULL;
+    return line ? strtoull(line + strlen(label), NULL, 10) * 1024 : 0;
+}
+
+static void add_memory(const char *name, const struct process_stat *stat, uint64_t *sum)
+{
     (void)stat;
-    if (!read_file(name, "smaps_rollup", text, sizeof(text)))
-        return;
-    const char *line = strstr(text, "\nPss:");
-    if (line)
-        *sum += strtoull(line + strlen("\nPss:"), NULL, 10) * 1024;
+    *sum += read_size(name, "smaps_rollup", "\nPss:");
+}
+
+static void add_peak(const char *name, const struct process_stat *stat, uint64_t *sum)
+{
+    (void)stat;
+    *sum += read_size(name, "status", "\nVmHWM:");
 }
 
 double process_cpu_seconds(pid_t pid)
@@ -95,4 +104,9 @@ double process_cpu_seconds(pid_t pid)
 uint64_t process_private_bytes(pid_t pid)
 {
     return pid ? sum_family(pid, add_memory) : 0;
+}
+
+uint64_t process_peak_bytes(pid_t pid)
+{
+    return pid ? sum_family(pid, add_peak) : 0;
 }

@@ -8,5 +8,6 @@
 
 double process_cpu_seconds(pid_t pid);     /* user and system time of those that live */
 uint64_t process_private_bytes(pid_t pid); /* user memory: Pss, so that shared pages count once */
+uint64_t process_peak_bytes(pid_t pid);    /* the highest resident memory so far: VmHWM */
 
 #endif
