@@ -407,6 +407,9 @@ void raft_step(struct raft *raft, const struct raft_event *event, uint64_t now_n
     case RAFT_EVENT_ALIVE:
         note_alive(raft, event->node, now_ns);
         break;
+    case RAFT_EVENT_DISCONNECTED:
+        raft_suspect(raft, event->node);
+        break;
     case RAFT_EVENT_CHANGE:
         raft_request_change(raft, event, now_ns, actions);
         break;

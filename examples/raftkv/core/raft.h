@@ -220,7 +220,8 @@ enum raft_event_type {
     /* A part of a large message came from `node`, or was acknowledged by it. On a slow link, the
      * whole message can take longer than an election timeout, and heartbeats queue behind it. */
     RAFT_EVENT_ALIVE,
-    RAFT_EVENT_CHANGE, /* It requests `change`. The ID in `request` returns in `changes`. */
+    RAFT_EVENT_DISCONNECTED, /* The connection to `node` has closed. This is only a hint. */
+    RAFT_EVENT_CHANGE,       /* It requests `change`. The ID in `request` returns in `changes`. */
     /* All chunks of a snapshot are synced and verified, and `snapshot` describes it. It is NULL if
      * they were damaged or lost. If the step does not set `install`, discard them. */
     RAFT_EVENT_SNAPSHOT_RECEIVED,

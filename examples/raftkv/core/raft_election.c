@@ -35,6 +35,18 @@ void raft_reset_election_timer(struct raft *raft, uint64_t now_ns)
     raft->election_due_ns = now_ns + timeout + draw(raft) % timeout;
 }
 
+/* If the connection to the leader closes, its process has probably died. The follower then cuts
+ * the random part of its timeout to a quarter. It still waits for a whole election timeout, because
+ * the other voters would refuse it before that. The leader's next message undoes the change. */
+void raft_suspect(struct raft *raft, uint8_t node)
+{
+    uint64_t timeout = raft->config.election_timeout_ns;
+    uint64_t earliest_ns = raft->leader_heard_ns + timeout;
+    if (raft->role == RAFT_FOLLOWER && raft->leader == node &&
+        raft->election_due_ns > earliest_ns + timeout / 4)
+        raft->election_due_ns = earliest_ns + draw(raft) % timeout / 4;
+}
+
 void raft_become_follower(struct raft *raft, uint64_t term, uint8_t leader, enum raft_cause cause,
                           uint64_t now_ns, struct raft_actions *actions)
 {

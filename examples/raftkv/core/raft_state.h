@@ -170,6 +170,7 @@ void raft_campaign(struct raft *raft, uint64_t now_ns, struct raft_actions *acti
 void raft_campaign_as_successor(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
 void raft_request_votes(struct raft *raft, uint64_t now_ns, struct raft_actions *actions);
 void raft_reset_election_timer(struct raft *raft, uint64_t now_ns);
+void raft_suspect(struct raft *raft, uint8_t node);
 bool raft_hears_leader(const struct raft *raft, uint64_t now_ns);
 void raft_receive_pre_vote(struct raft *raft, const struct raft_message *message, uint64_t now_ns,
                            struct raft_actions *actions);

@@ -39,9 +39,13 @@ static void pop_frame(struct frame_queue *queue)
     free(frame);
 }
 
-static void drop_queues(struct dialer *dialer)
+static void note_closed(struct dialer *dialer)
 {
+    struct node *node = &((struct server *)dialer->peers->context)->node;
     struct outgoing *outgoing = outgoing_of(dialer);
+    if (dialer->state == NODE_LINK_UP)
+        node_step(node, (struct raft_event){.type = RAFT_EVENT_DISCONNECTED, .node = dialer->node},
+                  &node->actions);
     while (outgoing->quick.first)
         pop_frame(&outgoing->quick);
     while (outgoing->ordered.first)
@@ -228,11 +232,21 @@ static uint8_t identify(struct peers *peers, const char *name)
     return raft_meet(((struct server *)peers->context)->node.raft, name, NULL);
 }
 
+/* A node that connects is probably reachable again, so the dialer skips the rest of its delay. */
+static void dial_back(struct incoming *incoming)
+{
+    struct server *server = incoming->peers->context;
+    struct dialer *dialer = &server->peers.dialers[incoming->node];
+    if (dialer->state == NODE_LINK_DOWN && server->dialled[incoming->node].name[0])
+        loop_timer_set(server->loop, &dialer->timer, 0);
+}
+
 const struct peers_handler peers_handler = {.take = take_frame,
                                             .refuse = warn_of,
                                             .connected = note_connected,
                                             .identify = identify,
+                                            .greeted = dial_back,
                                             .acknowledged = note_acknowledged,
                                             .refill = take_next,
-                                            .closed = drop_queues,
+                                            .closed = note_closed,
                                             .announces_parts = true};

@@ -523,6 +523,24 @@ static void signs_of_life_keep_leader_and_follower(void **state)
     }
 }
 
+static void a_closed_connection_to_the_leader_shortens_the_timeout(void **state)
+{
+    (void)state;
+    struct fixture fixture = create(3, 0);
+    unsigned shortened = 0;
+    for (unsigned i = 0; i < 100; i++, fixture.now += HEARTBEAT) {
+        append(&fixture, 1, 0, 0, 0, NULL, 0);
+        uint64_t due = raft_next_due_ns(fixture.raft);
+        step(&fixture, (struct raft_event){.type = RAFT_EVENT_DISCONNECTED, .node = 2});
+        assert_int_equal(raft_next_due_ns(fixture.raft), due);
+        step(&fixture, (struct raft_event){.type = RAFT_EVENT_DISCONNECTED, .node = 1});
+        assert_in_range(raft_next_due_ns(fixture.raft) - fixture.now, TIMEOUT, TIMEOUT * 5 / 4);
+        shortened += raft_next_due_ns(fixture.raft) < due;
+    }
+    assert_in_range(shortened, 50, 99);
+    destroy(&fixture);
+}
+
 static void with_half_quorum_one_of_three_goes_on(void **state)
 {
     (void)state;
@@ -607,6 +625,7 @@ int main(void)
         cmocka_unit_test(nonsense_acknowledgements_are_ignored),
         cmocka_unit_test(a_leader_without_a_quorum_steps_down),
         cmocka_unit_test(signs_of_life_keep_leader_and_follower),
+        cmocka_unit_test(a_closed_connection_to_the_leader_shortens_the_timeout),
         cmocka_unit_test(with_half_quorum_one_of_three_goes_on),
         cmocka_unit_test(a_higher_term_ends_a_leader),
         cmocka_unit_test(a_vote_survives_within_its_term),

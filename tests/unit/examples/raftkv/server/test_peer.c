@@ -262,9 +262,27 @@ static void each_start_has_another_origin(void **state)
     assert_int_not_equal(server->node.origin, origin);
 }
 
+static void a_node_that_connects_is_dialled_at_once(void **state)
+{
+    struct fixture *fixture = *state;
+    struct dialer *dialer = &fixture->server.peers.dialers[1];
+    while (dialer->redials == 0 || dialer->state != NODE_LINK_DOWN)
+        loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
+    uint64_t redials = dialer->redials, end = monotonic_now_ns() + 10 * NS_PER_S;
+    loop_timer_set(fixture->server.loop, &dialer->timer, end + 100 * NS_PER_S);
+    int fd = dial(fixture);
+    say_hello(fixture, fd, "n2");
+    while (dialer->redials == redials) { /* Nothing listens at n2's address. */
+        assert_compare(monotonic_now_ns(), <, end);
+        loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
+    }
+    close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_node_that_connects_is_dialled_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(strangers_do_not_keep_peers_out, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_says_nothing_is_closed_in_time, set_up_impatient,
                                         tear_down),
