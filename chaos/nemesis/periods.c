@@ -6,12 +6,14 @@
 
 #include "proxy/base/array.h"
 
+/* A cut to a node that is no member does not divide the cluster. */
 static bool is_partitioned(const struct periods_state *state)
 {
-    bool partitioned = false;
     for (size_t i = 0; i < state->count * state->count; i++)
-        partitioned |= state->cut[i];
-    return partitioned;
+        if (state->cut[i] && state->membership[i / state->count] != CHECK_NO_MEMBER &&
+            state->membership[i % state->count] != CHECK_NO_MEMBER)
+            return true;
+    return false;
 }
 
 void periods_state_sides(const struct periods_state *state, uint8_t *side)

@@ -306,12 +306,13 @@ static void words_stand_for_members(void **state)
     struct fake fake = {.commit_ms = 100};
     (void)state;
     assert_int_equal(play(&fake, "{at: 1s, add: n5}, {at: 2s, remove: n2}, {at: 3s, kill: n2},"
+                                 "{at: 3s, isolate: n4, for: 900ms},"
                                  "{at: 4s, add: +1}, {at: 5s, split: 'n1,minority / rest'},"
                                  "{at: 6s, kill: followers}"),
                      0);
-    assert_string_equal(record_of(&fake, 3)->became, "add n4");
-    assert_string_equal(record_of(&fake, 4)->became, "split n1 / n2,n3,n4,n5");
-    assert_string_equal(record_of(&fake, 5)->became, "kill n3,n4,n5");
+    assert_string_equal(record_of(&fake, 5)->became, "add n4");
+    assert_string_equal(record_of(&fake, 6)->became, "split n1 / n2,n3,n4,n5");
+    assert_string_equal(record_of(&fake, 7)->became, "kill n3,n4,n5");
     assert_false(expect_period(&fake, 3500, "ynyny", ".....")->faulty);
     forget(&fake);
 }

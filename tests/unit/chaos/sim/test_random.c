@@ -14,6 +14,10 @@
     "  peers: '{name}={address}:{port.peer}'\n"
 #define LIGHT "duration: 5s\nworkload: {kind: register, clients: 3, rate: 40, timeout: 300ms}\n"
 #define STARTING "  simulate_startup: true\n"
+#define MEMBERSHIP                                                                                 \
+    "  membership: {spares: 1, join: --join, add: 'RAFT ADD {name} {address}:{port.peer}',\n"      \
+    "    remove: 'RAFT REMOVE {name}', transfer: 'RAFT TRANSFER {name}', snapshot: RAFT "          \
+    "SNAPSHOT}\n"
 #define ALL_KINDS "faults: [partition, kill, pause, delay, loss, clock]"
 
 /* Plays the replay of a run, and asserts that it has the same history. It returns the file. */
@@ -99,6 +103,33 @@ static void every_listed_kind_has_an_effect_before_the_quiet_time(void **state)
         assert_int_equal(proved, (1U << NEMESIS_POWER_OFF) - 1);
         forget(&played);
     }
+}
+
+static void changes_of_the_membership_replay_and_leave_a_cluster_that_serves(void **state)
+{
+    (void)state;
+    static const char text[] =
+        CLUSTER("5") MEMBERSHIP LIGHT "nemesis: {quiet: 2s, interval: 200ms, faults: [partition, "
+                                      "membership, snapshot, transfer]}\n";
+    unsigned proved = 0, wipes = 0;
+    for (uint64_t seed = 1; seed <= 16; seed++) {
+        struct played played;
+        play(text, seed, &played);
+        const struct sim_result *result = &played.result;
+        for (size_t i = 0; i < result->record_count; i++) {
+            const struct nemesis_record *record = &result->records[i];
+            proved |= (unsigned)(record->proof == NEMESIS_PROVED) << record->step->action;
+            wipes += record->step->wipes;
+            assert_false(record->step->wipes && record->proof != NEMESIS_PROVED);
+        }
+        const struct check_period *last = &result->periods.items[result->periods.count - 1];
+        assert_true(last->undisturbed);
+        assert_null(memchr(last->membership, CHECK_MAYBE_MEMBER, 5));
+        free(assert_replays(text, &played, seed));
+        forget(&played);
+    }
+    assert_int_equal(proved >> EXPERIMENT_ADD, (1U << EXPERIMENT_ADMIN_REQUESTS) - 1);
+    assert_compare(wipes, >, 0u);
 }
 
 static void a_run_of_partitions_begins_with_a_long_and_complete_one(void **state)
@@ -232,6 +263,7 @@ int main(void)
         cmocka_unit_test(a_replay_has_the_same_history),
         cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
         cmocka_unit_test(every_listed_kind_has_an_effect_before_the_quiet_time),
+        cmocka_unit_test(changes_of_the_membership_replay_and_leave_a_cluster_that_serves),
         cmocka_unit_test(a_run_of_partitions_begins_with_a_long_and_complete_one),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
         cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),

@@ -37,6 +37,7 @@ static void assert_verdict(const struct played *played, enum check_verdict expec
         .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
         .roles = roles,
+        .invariants = &result->invariants,
         .role_count = result->role_count};
     for (size_t i = 0; i < experiment->expectation_count; i++) {
         struct check_result found = {0};
@@ -80,7 +81,8 @@ static void examples_have_the_verdicts_of_real_runs(void **state)
     static const char *const passing[] = {
         "examples/apkv/split.yaml",        "examples/apkv/counter.yaml",
         "examples/apkv/cart.yaml",         "examples/apkv/clocks.yaml",
-        "examples/split-brain/three.yaml", "examples/split-brain/shutdown.yaml"};
+        "examples/split-brain/three.yaml", "examples/split-brain/shutdown.yaml",
+        "examples/raftkv/replace.yaml"};
     for (size_t i = 0; i < sizeof(passing) / sizeof(passing[0]); i++)
         play_example(passing[i], NULL, 0, CHECK_PASS);
 }
