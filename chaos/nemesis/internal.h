@@ -44,6 +44,7 @@ struct nemesis_membership {
     struct cluster_membership reports[EXPERIMENT_NODES_MAX]; /* the last one of each node */
     struct nemesis_request requests[CLUSTER_REQUESTS_MAX];
     size_t slot_count; /* The later slots have never been used. */
+    uint64_t calm_ns;  /* when the roles that the last change caused have surely been reported */
     bool is_changing;  /* An open add, remove or transfer counts as a fault. */
     uint64_t next_look_ns;
 };

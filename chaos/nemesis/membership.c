@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "chaos/check/owed.h"
 #include "chaos/experiment/step.h"
 #include "chaos/nemesis/internal.h"
 #include "proxy/base/units.h"
@@ -59,7 +60,7 @@ static void update_state(struct nemesis *nemesis)
 {
     struct nemesis_membership *known = nemesis->membership;
     uint64_t voters = known->committed.voters, uncertain = known->committed.learners;
-    bool is_changing = false;
+    uint64_t now_ns = nemesis_now(nemesis);
     for (size_t i = 0; i < nemesis->state.count; i++)
         if (known->reports[i].index > known->committed.commit_index)
             uncertain |= (known->reports[i].voters ^ voters) | known->reports[i].learners;
@@ -67,12 +68,12 @@ static void update_state(struct nemesis *nemesis)
         const struct nemesis_request *request = &known->requests[slot];
         if (!request->deadline_ns || step_of(nemesis, request)->action == EXPERIMENT_SNAPSHOT)
             continue;
-        is_changing = true;
+        known->calm_ns = now_ns + OWED_MARGIN_NS;
         if (step_of(nemesis, request)->action != EXPERIMENT_TRANSFER)
             uncertain |= UINT64_C(1) << request->subject;
     }
-    bool differs = is_changing != known->is_changing;
-    known->is_changing = is_changing;
+    bool differs = known->is_changing != (now_ns < known->calm_ns);
+    known->is_changing = now_ns < known->calm_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
         uint8_t now = select_has(uncertain, i) ? CHECK_MAYBE_MEMBER
                       : select_has(voters, i)  ? CHECK_MEMBER
@@ -81,7 +82,7 @@ static void update_state(struct nemesis *nemesis)
         nemesis->state.membership[i] = now;
     }
     if (differs)
-        nemesis_state_changed(nemesis, nemesis_now(nemesis));
+        nemesis_state_changed(nemesis, now_ns);
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -145,15 +146,20 @@ static void give_up(struct nemesis *nemesis, struct nemesis_request *request, bo
     conclude(nemesis, request, false, &evidence);
 }
 
-/* Sends the request, unless an earlier attempt still awaits its reply from the same node. */
+/* Sends the request, unless an earlier attempt still awaits its reply from the same node. A
+ * transfer ends without effect if its node has become the leader in some other way. */
 static int attempt(struct nemesis *nemesis, size_t slot, struct error *error)
 {
     struct nemesis_request *request = &nemesis->membership->requests[slot];
     enum experiment_action action = step_of(nemesis, request)->action;
     int node = action == EXPERIMENT_SNAPSHOT ? (int)request->subject : nemesis_find_leader(nemesis);
     request->retry_ns = nemesis_now(nemesis) + RETRY_NS;
-    if (node == SELECT_NO_LEADER || node == request->asked ||
-        (action == EXPERIMENT_TRANSFER && node == (int)request->subject) ||
+    bool leads = action == EXPERIMENT_TRANSFER && node == (int)request->subject;
+    if (leads && request->asked == SELECT_NO_LEADER) {
+        snprintf(request->outcome, sizeof(request->outcome), "it was elected without a transfer");
+        give_up(nemesis, request, false);
+    }
+    if (node == SELECT_NO_LEADER || node == request->asked || leads ||
         nemesis->cluster->state(nemesis->context, (size_t)node) != CLUSTER_RUNNING)
         return 0;
     request->asked = node;

@@ -33,6 +33,8 @@ static bool request(struct generator *generator, enum experiment_action action, 
                                    .within_ns = is_brief ? interval_ns / 5 : 3 * interval_ns};
     if (action == EXPERIMENT_REMOVE)
         subjects &= ~(node_set)generator->options->spared;
+    if (generator->needs_proof && !find_leader(generator))
+        return false; /* The attempts of a required kind are limited. */
     /* A change moves the majority, which the faults that are active were chosen to spare. */
     if (generator->options->spares_majority && action < EXPERIMENT_TRANSFER &&
         (generator_find_faulty(generator) || select_size(subjects) > 1))
@@ -44,7 +46,9 @@ static bool request(struct generator *generator, enum experiment_action action, 
 static bool add_one(struct generator *generator)
 {
     struct experiment_step wipe = {.action = EXPERIMENT_RESTART, .wipes = true};
-    node_set one = generator_draw_one(generator, generator->healthy & ~generator->voters);
+    node_set one = generator_draw_one(
+        generator,
+        generator->healthy & ~(node_set)generator->nemesis->membership->committed.voters);
     node_set wiped = one & generator->outsiders & ~(node_set)generator->options->spared;
     if (generator->nemesis->setup.experiment->cluster.membership.can_wipe &&
         !generator->options->spares_majority && generator_chance(generator, 30))

@@ -71,9 +71,11 @@ static void cut_partly(struct generator *generator, size_t node)
         generator_add(generator, step, generator->all, 0, 0);
         return;
     }
+    count -= select_size(generator->outsiders);
     bool bridges = shape <= 2 && count >= shape_min_nodes(SHAPE_BRIDGE);
     node_set victims = generator_victims(generator, node, bridges ? count / 2 : 1, generator->all);
-    node_set others = generator->all & ~victims, one = generator_draw_one(generator, others);
+    node_set others = generator->all & ~victims,
+             one = generator_draw_one(generator, others & ~generator->outsiders);
     add_link(generator, step, victims, bridges ? others & ~one : one, 40);
 }
 
@@ -96,7 +98,7 @@ static void add_link_fault(struct generator *generator, size_t node, struct rule
     node_set victims = generator_victims(generator, node, draw_count(generator), generator->all);
     node_set others = generator->all & ~victims;
     if (!generator->needs_proof && generator_chance(generator, 25))
-        others = generator_draw_one(generator, others);
+        others = generator_draw_one(generator, others & ~generator->outsiders);
     add_link(generator, step, victims, others, 60);
 }
 

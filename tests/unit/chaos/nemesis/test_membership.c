@@ -269,6 +269,7 @@ static void each_step_proves_its_effect(void **state)
     expect_proof(&fake, 6, NEMESIS_UNPROVED, "n4 was already the leader");
     assert_int_equal(fake.sent, 4 + 3); /* The first request was refused three times. */
     assert_true(expect_period(&fake, 2050, "yyyyn", ".....")->degraded);
+    assert_true(expect_period(&fake, 2150, "yyyyn", ".....")->degraded);
     assert_false(expect_period(&fake, 4050, "nyyyn", ".....")->faulty);
     forget(&fake);
 }
