@@ -1,0 +1,63 @@
+/* Interprets the Ruleset custom resource and the hosts' reports in its status, without any I/O.
+ *
+ * The functions accept any JSON. `pods` is an
+ * array, sorted by name, of the results of kube_pod_summary. */
+#ifndef SEVER_KUBERNETES_RESOURCE_H
+#define SEVER_KUBERNETES_RESOURCE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <jansson.h>
+
+#include "proxy/base/error.h"
+#include "proxy/fault/ruleset.h"
+
+#define KUBE_API_VERSION "sever.internal/v1alpha1"
+#define KUBE_ALL_RULESETS "/apis/" KUBE_API_VERSION "/rulesets"
+#define KUBE_RULESETS_IN "/apis/" KUBE_API_VERSION "/namespaces/%s/rulesets"
+#define KUBE_EXPIRES "sever.internal/expires"
+#define KUBE_REFRESH "sever.internal/refresh"
+
+/* These follow a path such as "metadata.name". They return NULL, "" and 0 if it leads nowhere. */
+json_t *kube_at(json_t *json, const char *path);
+const char *kube_text(json_t *json, const char *path);
+int64_t kube_number(json_t *json, const char *path);
+const char *kube_annotation(json_t *resource, const char *key);
+/* Returns the element of an array whose "name" is `name`, or NULL. */
+json_t *kube_named(json_t *array, const char *name);
+
+/* Returns {"name", "uid", "host", "addresses", "client", "running", "problem", "pod"}, or NULL for
+ * a pod that has finished. "host" is "" until the pod is scheduled. "problem" is "" or says why the
+ * pod must not be adopted, and such a pod is not a node. "pod" is the whole Pod object. */
+json_t *kube_pod_summary(json_t *pod, bool client);
+
+/* Checks spec.pods, which is all that is needed to find the pods. Returns 0 or -EINVAL. */
+int kube_check_selectors(json_t *resource, struct error *error);
+
+/* This is what a resource asks for at one moment. */
+struct kube_spec {
+    /* The nodes are the pods, the absent nodes that rules name, and the client nodes host, peers
+     * and world. They have no addresses. The version is the generation. Partitions and faults keep
+     * their for_ns, and always have a set_at_ns. Those that have expired are left out. */
+    struct ruleset ruleset;
+    json_t *paused, *killed; /* These arrays of names are borrowed from the resource, or NULL. */
+    bool expired;            /* The lease or the duration has ended, so nothing is asked for. */
+    int64_t changes_at_ns;   /* The next expiry is at this time, or never if it is INT64_MAX. */
+};
+/* `now_ns` is kube_now_ns. On success, the caller frees spec->ruleset. An error has a place such as
+ * "spec.faults[0].link", and leaves *spec empty. */
+int kube_spec_read(json_t *resource, json_t *pods, int64_t now_ns, struct kube_spec *spec,
+                   struct error *error);
+
+/* Checks the hosts that are concerned, which are those of `pods`. Returns 0 if each has reported
+ * this generation or a later one, has answered the last refresh, and has adopted its running pods.
+ * Otherwise it names the hosts, with -EINPROGRESS if waiting may help, and -EIO if it will not. */
+int kube_check_reports(json_t *resource, json_t *pods, int64_t generation, struct error *error);
+
+/* Merges the reports into {"lapses", "notes", "nodes", "hosts", "links", "faults"}. The first three
+ * are as in GET /v1/adopted, where a node also has "host", "uid", "process" and "addresses". A host
+ * is {"name", "generation", "problem"}. "links" and "faults" map names to summed counters. */
+json_t *kube_merge_reports(json_t *resource, json_t *pods);
+
+#endif
