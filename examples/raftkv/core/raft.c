@@ -341,6 +341,8 @@ static void receive(struct raft *raft, const struct raft_message *message, uint6
         raft_become_follower(raft, message->term, message->from, RAFT_CAUSE_LEADER_FOUND, now_ns,
                              actions);
     dispatch(raft, message, now_ns, actions);
+    if (message->type == RAFT_MESSAGE_PROPOSE || message->type == RAFT_MESSAGE_READ_INDEX)
+        raft->progress[message->from].awaited_commit = raft->log.last;
 }
 
 /* A sign of life resets the same timers as a heartbeat or its reply, and has no other effect. */
@@ -427,5 +429,7 @@ uint64_t raft_next_due_ns(const struct raft *raft)
         due = checks_quorum(raft) ? raft_quorum_due_ns(raft) : UINT64_MAX;
     if (raft->role != RAFT_FOLLOWER && raft->heartbeat_due_ns < due)
         due = raft->heartbeat_due_ns;
+    if (raft->role == RAFT_LEADER && raft->commit_due_ns && raft->commit_due_ns < due)
+        due = raft->commit_due_ns;
     return due;
 }

@@ -381,8 +381,10 @@ struct raft_config {
      * pre-votes (thesis 4.2.3). */
     uint64_t election_timeout_ns;
     uint64_t heartbeat_ns; /* It is at most half of the election timeout. */
-    uint32_t chunk_bytes;  /* It is at most RAFT_PAYLOAD_MAX. 0 stands for RAFT_CHUNK_BYTES. */
-    uint32_t bugs;         /* It has the bits 1u << RAFT_BUG_... */
+    /* A new commit index waits this long for a message with entries that can carry it. */
+    uint64_t commit_delay_ns;
+    uint32_t chunk_bytes; /* It is at most RAFT_PAYLOAD_MAX. 0 stands for RAFT_CHUNK_BYTES. */
+    uint32_t bugs;        /* It has the bits 1u << RAFT_BUG_... */
     /* With lease reads (thesis 6.4.1), reads are linearizable as long as no node's wall clock is
      * faster or slower than true time by more than drift_ppb. */
     bool lease_reads;

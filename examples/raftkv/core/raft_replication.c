@@ -166,6 +166,15 @@ static bool may_send_entries(const struct raft *raft, const struct raft_progress
            peer->out_bytes < RAFT_WINDOW_BYTES;
 }
 
+/* A message that only announces the commit index would delay the next write, whose AppendEntries
+ * carries that index anyway. So the leader waits a moment, unless the follower needs it now. */
+static bool must_announce_commit(const struct raft *raft, const struct raft_progress *peer)
+{
+    return raft->commit_index > peer->sent_commit &&
+           (raft->commit_due_ns == 0 || peer->awaited_commit > peer->sent_commit ||
+            raft_get_membership(raft)->index > peer->sent_commit);
+}
+
 static void replicate_to(struct raft *raft, uint8_t to, bool heartbeat, uint64_t now_ns,
                          struct raft_actions *actions)
 {
@@ -182,8 +191,7 @@ static void replicate_to(struct raft *raft, uint8_t to, bool heartbeat, uint64_t
     for (; sent < APPENDS_PER_TURN && may_send_entries(raft, peer); sent++)
         send_append(raft, to, true, actions);
     bool much = peer->out_bytes > MUCH_BYTES;
-    bool news =
-        asks || (peer->probing ? !peer->probe_sent : raft->commit_index > peer->sent_commit);
+    bool news = asks || (peer->probing ? !peer->probe_sent : must_announce_commit(raft, peer));
     if (much && (heartbeat || asks))
         add_append(raft, to, peer->match_index, actions);
     if (sent == 0 && (heartbeat || (news && !much)))
@@ -193,9 +201,14 @@ static void replicate_to(struct raft *raft, uint8_t to, bool heartbeat, uint64_t
 void raft_replicate(struct raft *raft, uint64_t now_ns, struct raft_actions *actions)
 {
     assert(raft->role == RAFT_LEADER);
+    uint64_t committed = raft->commit_index;
     advance_commit(raft);
     if (raft_advance_membership(raft, now_ns, actions))
         advance_commit(raft);
+    if (raft->commit_index > committed)
+        raft->commit_due_ns = now_ns + raft->config.commit_delay_ns;
+    if (raft->commit_due_ns <= now_ns)
+        raft->commit_due_ns = 0;
     raft_reads_advance(raft, actions);
     raft_reads_start_round(raft);
     bool heartbeat = now_ns >= raft->heartbeat_due_ns;

@@ -30,6 +30,7 @@ struct raft_progress {
     bool upgraded;      /* Its last reply said that it is upgraded. */
     uint64_t out_bytes; /* Unless probing, this much lies between match_index and next_index. */
     uint64_t sent_commit;
+    uint64_t awaited_commit; /* Its own clients may be waiting for the entries up to this one. */
     uint64_t sent_round;
     uint64_t acked_round;       /* This is the newest heartbeat round that it has responded to. */
     uint64_t acked_ns;          /* This is when it last responded. */
@@ -84,6 +85,7 @@ struct raft {
     uint64_t leader_heard_ns;  /* It is valid while another node leads. */
     uint64_t election_due_ns;  /* A leader does not use it. */
     uint64_t heartbeat_due_ns; /* A candidate repeats its requests then. */
+    uint64_t commit_due_ns;    /* A leader sends its commit index then, unless this is 0. */
     uint64_t timeout_draws;    /* It counts the randomized timeouts. */
     uint64_t wall_ns;          /* This is the wall clock at this step, or 0 without lease reads. */
     uint64_t promised_wall_ns; /* This is when the node last promised not to vote. */

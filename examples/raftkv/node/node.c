@@ -86,6 +86,7 @@ int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns
         .seed = setup->seed,
         .election_timeout_ns = options->election_timeout_ns,
         .heartbeat_ns = options->heartbeat_ns,
+        .commit_delay_ns = setup->commit_delay_ns,
         .chunk_bytes = (uint32_t)options->snapshot_chunk,
         .bugs = options->bugs,
         .lease_reads = options->lease_reads,

@@ -40,9 +40,10 @@ struct node_outlet {
 struct node_setup {
     const struct raftkv_options *options; /* They must outlive the node. */
     struct node_outlet outlet;
-    uint64_t origin; /* This random number differs for each start. */
-    uint64_t seed;   /* It determines the election timeouts. */
-    int process_id;  /* INFO reports it. */
+    uint64_t origin;          /* This random number differs for each start. */
+    uint64_t seed;            /* It determines the election timeouts. */
+    uint64_t commit_delay_ns; /* See raft_config. */
+    int process_id;           /* INFO reports it. */
 };
 
 struct request;

@@ -87,6 +87,7 @@ static int open_node(struct server *server, uint64_t origin, uint64_t seed, stru
                    write_log},
         .origin = origin,
         .seed = seed,
+        .commit_delay_ns = NS_PER_MS,
         .process_id = (int)getpid(),
     };
     return node_open(&server->node, &setup, monotonic_now_ns(), error);

@@ -541,6 +541,53 @@ static void a_closed_connection_to_the_leader_shortens_the_timeout(void **state)
     destroy(&fixture);
 }
 
+/* Commits the leader's whole log with the acknowledgements of both followers. */
+static void commit_all(struct fixture *fixture)
+{
+    tick(fixture);
+    for (uint8_t from = 1; from <= 2; from++)
+        acknowledge(fixture, from, raft_last_index(fixture->raft), 0);
+    tick(fixture);
+    assert_int_equal(raft_commit_index(fixture->raft), raft_last_index(fixture->raft));
+}
+
+static void the_commit_index_waits_for_the_next_entry(void **state)
+{
+    (void)state;
+    struct fixture fixture =
+        create_with((struct raft_config){.node_count = 3, .commit_delay_ns = MS});
+    elect(&fixture);
+    commit_all(&fixture);
+    assert_int_equal(fixture.actions.message_count, 0);
+    propose(&fixture, "next");
+    tick(&fixture);
+    assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND, 1)->commit, 1);
+
+    commit_all(&fixture); /* No entry follows, so a message is sent after the delay. */
+    assert_int_equal(raft_next_due_ns(fixture.raft), fixture.now + MS);
+    tick_at_due(&fixture);
+    assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND, 1)->commit, 2);
+    assert_compare(raft_next_due_ns(fixture.raft), >, fixture.now + MS);
+
+    struct raft_entry entry = {0, RAFT_ENTRY_COMMAND, raft_payload_create("forwarded", 9)};
+    receive(&fixture, (struct raft_message){.type = RAFT_MESSAGE_PROPOSE,
+                                            .from = 1,
+                                            .term = 1,
+                                            .entries = &entry,
+                                            .entry_count = 1});
+    raft_payload_release(entry.payload);
+    commit_all(&fixture); /* Only the follower whose client waits is told at once. */
+    assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND, 1)->commit, 3);
+    assert_null(find_message(&fixture, RAFT_MESSAGE_APPEND, 2));
+
+    propose(&fixture, "read");
+    commit_all(&fixture);
+    receive(&fixture, (struct raft_message){.type = RAFT_MESSAGE_READ_INDEX, .from = 2, .term = 1});
+    tick(&fixture);
+    assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND, 2)->commit, 4);
+    destroy(&fixture);
+}
+
 static void with_half_quorum_one_of_three_goes_on(void **state)
 {
     (void)state;
@@ -625,6 +672,7 @@ int main(void)
         cmocka_unit_test(nonsense_acknowledgements_are_ignored),
         cmocka_unit_test(a_leader_without_a_quorum_steps_down),
         cmocka_unit_test(signs_of_life_keep_leader_and_follower),
+        cmocka_unit_test(the_commit_index_waits_for_the_next_entry),
         cmocka_unit_test(a_closed_connection_to_the_leader_shortens_the_timeout),
         cmocka_unit_test(with_half_quorum_one_of_three_goes_on),
         cmocka_unit_test(a_higher_term_ends_a_leader),
