@@ -96,7 +96,8 @@ static const char *find_obstacle(const struct reader *reader, unsigned kind)
     const struct experiment_words *requests = reader->experiment->cluster.membership.requests;
     if (kind == NEMESIS_MEMBERSHIP && !(requests[0].count && requests[1].count))
         return "the cluster's 'membership' needs the keys 'add' and 'remove'";
-    if (kind > NEMESIS_MEMBERSHIP && !requests[kinds[kind].action - EXPERIMENT_ADD].count)
+    if (step_sends_request(kinds[kind].action) &&
+        !requests[kinds[kind].action - EXPERIMENT_ADD].count)
         return "the cluster's 'membership' needs a key of that name";
     if (kinds[kind].needs_links && reader->experiment->cluster.node_count == 1)
         return "it needs a cluster of at least two nodes";

@@ -9,10 +9,12 @@
 /* A cut to a node that is no member does not divide the cluster. */
 static bool is_partitioned(const struct periods_state *state)
 {
-    for (size_t i = 0; i < state->count * state->count; i++)
-        if (state->cut[i] && state->membership[i / state->count] != CHECK_NO_MEMBER &&
-            state->membership[i % state->count] != CHECK_NO_MEMBER)
-            return true;
+    for (size_t from = 0; from < state->count; from++)
+        for (size_t to = 0; to < state->count; to++)
+            if (state->cut[from * state->count + to] &&
+                state->membership[from] != CHECK_NO_MEMBER &&
+                state->membership[to] != CHECK_NO_MEMBER)
+                return true;
     return false;
 }
 

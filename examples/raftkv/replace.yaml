@@ -44,3 +44,4 @@ expect:
   - invariants hold in simulation
   - one leader per term
   - recovers within 2s
+  - availability after faults at least 95%               # Only the members count.

@@ -302,6 +302,33 @@ static void an_uncertain_membership_owes_only_what_both_would(void **state)
     forget(&fake);
 }
 
+/* Compares every group and every state of five nodes with an enumeration of the memberships. */
+static void a_side_holds_for_every_possible_membership(void **state)
+{
+    (void)state;
+    for (unsigned code = 0; code < 6 * 6 * 6 * 6 * 6; code++) {
+        unsigned sets[CHECK_NO_MEMBER + 1] = {0}, inside = 0;
+        bool group[NODES], wins = false, loses = false;
+        uint8_t members[NODES];
+        for (unsigned i = 0, rest = code; i < NODES; i++, rest /= 6) {
+            group[i] = rest % 2;
+            members[i] = (uint8_t)(rest / 2 % 3);
+            inside |= (unsigned)group[i] << i;
+            sets[members[i]] |= 1U << i;
+        }
+        for (unsigned some = 0; some < 1U << NODES; some++) {
+            unsigned voters = sets[CHECK_MEMBER] | (some & sets[CHECK_MAYBE_MEMBER]);
+            bool has_majority =
+                2 * __builtin_popcount(voters & inside) > __builtin_popcount(voters);
+            wins |= has_majority;
+            loses |= !has_majority;
+        }
+        assert_int_equal(check_side_of_group(group, members, NODES), !wins   ? CHECK_SIDE_MINORITY
+                                                                     : loses ? CHECK_SIDE_NONE
+                                                                             : CHECK_SIDE_MAJORITY);
+    }
+}
+
 static void words_stand_for_members(void **state)
 {
     struct fake fake = {.commit_ms = 100};
@@ -344,6 +371,7 @@ int main(void)
         cmocka_unit_test(each_step_proves_its_effect),
         cmocka_unit_test(a_positive_reply_alone_proves_nothing),
         cmocka_unit_test(an_uncertain_membership_owes_only_what_both_would),
+        cmocka_unit_test(a_side_holds_for_every_possible_membership),
         cmocka_unit_test(words_stand_for_members),
         cmocka_unit_test(a_member_is_never_wiped),
     };
