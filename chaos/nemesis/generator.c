@@ -372,10 +372,12 @@ struct generator *generator_create(struct nemesis *nemesis)
     }
     generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
     /* A cluster that is disturbed from its start may never serve. Most seeds therefore let it
-     * start in peace, and the others have a lull after their first faults. */
+     * start in peace, and the others have a lull after their first faults. Clients with
+     * sessions need longer, because they must open those first. */
+    bool opens_sessions = experiment->workload.resend == EXPERIMENT_RESEND_IN_SESSION;
     bool starts_early = experiment->cluster.simulates_startup && generator_chance(generator, 20);
     if (experiment->cluster.simulates_startup && !starts_early)
-        generator->next_fault_ns += 2 * interval_ns;
+        generator->next_fault_ns += (opens_sessions ? 4 : 2) * interval_ns;
     lull_plan(generator, starts_early);
     return generator;
 }
