@@ -465,6 +465,7 @@ static struct sim_view view(const void *context, uint64_t now_ns)
         .stretches = raftkv->disk->stretches,
         .stretch_count = raftkv->disk->stretch_count,
         .snapshot_index = raftkv->node.snapshots.index,
+        .installs = raftkv->node.snapshots.installed,
         .membership_index = membership->index,
     };
     for (uint8_t i = 0; i < membership->count && !node_awaits_membership(&raftkv->node); i++) {

@@ -25,7 +25,8 @@ static bool same_standing(const struct recording_frame *a, const struct recordin
     return a->state == b->state && clock_rule_same(&a->clock.rule, &b->clock.rule) &&
            a->view.role == b->view.role && a->view.term == b->view.term &&
            a->view.leader == b->view.leader && a->view.serves == b->view.serves &&
-           a->view.voters == b->view.voters && a->view.learners == b->view.learners;
+           a->view.voters == b->view.voters && a->view.learners == b->view.learners &&
+           a->view.installs == b->view.installs;
 }
 
 static bool same_progress(const struct sim_view *a, const struct sim_view *b)
@@ -75,8 +76,7 @@ static void on_node(void *context, const struct sim_node *node)
     frame.own = NULL;
     if (node->state == SIM_RUNNING)
         look_into(recording, node, last, &frame);
-    bool installs = frame.view.snapshot_index > last->view.last_index;
-    frame.notable = installs || !same_standing(&frame, last);
+    frame.notable = !same_standing(&frame, last);
     if (frame.notable || frame.own || !same_progress(&frame.view, &last->view))
         add(recording, track, &frame, sizeof(frame));
 }

@@ -135,6 +135,7 @@ static void report_log(const struct sim_view *view, struct text *out)
     sim_json_close(out, ']');
     sim_json_number(out, "commit", (int64_t)view->commit_index);
     sim_json_number(out, "snapshot", (int64_t)view->snapshot_index);
+    sim_json_number(out, "installs", (int64_t)view->installs);
 }
 
 static void report_set(const char *name, uint64_t nodes, struct text *out)

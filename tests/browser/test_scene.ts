@@ -222,6 +222,36 @@ test('the minority is seen to exit and to come back', async () => {
   await sees(page, card('n4'), 'Its disk keeps its data');
 });
 
+test('a snapshot is seen on its way to a follower that lags', async () => {
+  const page = await openScene('lesson=snapshot&at=6900');
+  await sees(page, card('n2'), /snapshot: up to entry \d+/);
+  await page.selectOption('#stride', 'message');
+  for (let at = 7; at < 9 && !(await page.innerText(card('n3'))).includes('receives'); at += 0.1)
+    await goTo(page, Number(at.toFixed(1)));
+  for (let i = 0; i < 100 && await page.locator('.dot.snapshot').count() === 0; i++) {
+    await page.press('#time', 'ArrowRight');
+    await page.evaluate(() => new Promise(requestAnimationFrame));
+  }
+  await sees(page, '.dot.snapshot', 'n2: snapshot chunk');
+  await sees(page, card('n2'), 'Sends its snapshot to n3');
+  await sees(page, card('n3'), 'receives n2’s snapshot');
+  await goTo(page, 10);
+  await sees(page, '#event-log', 'n3 installs the leader’s snapshot');
+  assert.equal((await page.innerText('#event-log')).match(/installs/g)?.length, 1);
+  await sees(page, `${card('n3')} .log .snapshot`);
+});
+
+test('spares, learners and removed servers are told apart, and make no majority', async () => {
+  const page = await openScene('lesson=replace&at=2000');
+  await sees(page, card('n6'), /not a member.*Waits to be added/);
+  assert.deepEqual((await page.locator('.side').allTextContents()).sort(),
+    ['1 of 4: minority', '3 of 4: majority']);
+  await goTo(page, 5.5);
+  await sees(page, card('n5'), /learner.*no vote yet/);
+  await sees(page, card('n1'), 'Was removed');
+  await sees(page, '#event-log', /n5 joins as a learner.*n1 is removed/);
+});
+
 test('each example that can be simulated is a lesson, and plays as in a terminal', async () => {
   const page = await openScene('');
   const examples = JSON.parse(await page.textContent('#sim-examples') ?? '') as object;

@@ -106,13 +106,15 @@ export class Picture<S extends Server> {
     view.servers.forEach((server, i) => this.placeServer(layers.servers.children[i], server));
     view.cables.forEach((cable, i) => this.placeCable(layers.cables.children[i], cable));
     const names = members(view);
-    const running = view.servers.filter(({look}) => look !== 'down' && look !== 'paused');
+    const voters = view.servers.filter(({name, hasNoVote}) => names.includes(name) && !hasNoVote);
+    const running = voters.filter(({look}) => look !== 'down' && look !== 'paused');
     const groups = sides(names, view.cuts).map((side) => ({
       places: side.map((name) => this.place(name)),
+      voters: voters.filter(({name}) => side.includes(name)).length,
       running: running.filter(({name}) => side.includes(name)).length,
     }));
     update(layers.sides, groups.length > 1 ? groups : [],
-      (all) => all.map((side) => drawSide(side, names.length, ring.centre, ring.disc)));
+      (all) => all.map((side) => drawSide(side, voters.length, ring.centre, ring.disc)));
     update(layers.suggestion, view.suggested && !this.dragged ? [this.place(view.suggested)] : [],
       (places) => places.flatMap((place) => drawSuggestion(place, ring.centre)));
     this.fly(this.dots);

@@ -9,8 +9,14 @@ const SIGNS: Partial<Record<Server['look'], string>> = {
   leader: 'M-5 4L-6-3L-2.5 0L0-5L2.5 0L6-3L5 4Z',
   asking: 'M-3-3C-3-7 4-7 3-2L0 1M0 5V5.1',
   refusing: 'M-5 0H5',
+  learner: 'M-2.5-5V4H3.5',
   paused: 'M-2.5-4V4M2.5-4V4',
   down: CROSS,
+};
+const DOTS = {
+  data: 'M-4-4H4V4H-4Z',
+  vote: 'M0-7L7 0L0 7L-7 0Z',
+  snapshot: 'M-9-9H9V-5H-9ZM-9-2H9V2H-9ZM-9 5H9V9H-9Z',
 };
 
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5));
@@ -71,12 +77,13 @@ export function drawCable({line, cut, label, middle}: CableShape): SVGElement[] 
 
 export interface SideShape {
   places: Point[];
-  /** A server that is down or paused makes no majority. */
+  voters: number;
+  /** A voter that is down or paused makes no majority. */
   running: number;
 }
 
 export function drawSide(
-  {places, running}: SideShape, total: number, centre: Point, disc: number,
+  {places, voters, running}: SideShape, total: number, centre: Point, disc: number,
 ): SVGElement {
   const kind = running * 2 > total ? 'majority' : 'minority';
   const outer = places.reduce(
@@ -86,7 +93,7 @@ export function drawSide(
   const x = level.reduce((sum, place) => sum + place.x, 0) / level.length;
   return svg('g', {class: `side ${kind}`},
     svg('path', {'d': `${path(places)}Z`, 'stroke-width': 2 * disc + 26}),
-    svg('text', {x, y}, `${running} of ${total}${running < places.length ? ' running' : ''}: ${
+    svg('text', {x, y}, `${running} of ${total}${running < voters ? ' running' : ''}: ${
       running * 2 === total ? 'only half' : kind}`));
 }
 
@@ -100,7 +107,7 @@ export function drawSuggestion(server: Point, centre: Point): SVGElement[] {
 
 export function drawDot({look, label}: Dot, place: Point): SVGElement {
   const shape = look === 'routine' || look === 'lost' ? svg('circle', {r: 3})
-    : svg('path', {d: {data: 'M-4-4H4V4H-4Z', vote: 'M0-7L7 0L0 7L-7 0Z'}[look]});
+    : svg('path', {d: DOTS[look]});
   return svg('g', {class: `dot ${look}`, transform: translate(place)},
     shape, ...label ? [svg('text', {y: -15}, label)] : []);
 }

@@ -7,7 +7,10 @@ export type Cable = readonly [string, string];
 
 export interface Server {
   name: string;
-  look: 'plain' | 'leader' | 'asking' | 'refusing' | 'paused' | 'down' | 'client';
+  look: 'plain' | 'leader' | 'asking' | 'refusing' | 'paused' | 'down' | 'client' | 'learner'
+    | 'spare';
+  /** It does not count towards a majority. */
+  hasNoVote?: boolean;
   /** Its role, in a word or two. */
   badge: string;
   /** What it does and why, in a sentence. */
@@ -32,7 +35,7 @@ export interface Dot {
   link: Link;
   /** From 0 at the sender to 1 at the receiver. */
   progress: number;
-  look: 'routine' | 'data' | 'vote' | 'lost';
+  look: 'routine' | 'data' | 'snapshot' | 'vote' | 'lost';
   label: string;
 }
 

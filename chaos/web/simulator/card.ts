@@ -14,8 +14,12 @@ function drawLog({node, longest}: SimulatedServer): SVGElement {
   const width = 100 / Math.max(CELLS_MIN / perCell, Math.ceil(longest / perCell));
   const length = logLength(node);
   const termOf = (entry: number) => node.log.find(({count}) => (entry -= count) <= 0)?.term ?? 0;
+  const covered = Math.floor(node.snapshot / perCell);
   return svg('svg', {'class': 'log', 'aria-hidden': 'true'},
-    ...Array.from({length: Math.ceil(length / perCell)}, (_, cell) => {
+    ...covered ? [svg('rect', {class: 'snapshot', width: `${(covered - 0.25) * width}%`,
+      height: '100%', rx: 1}, svg('title', {}, `a snapshot of ${node.snapshot} entries`))] : [],
+    ...Array.from({length: Math.ceil(length / perCell) - covered}, (_, i) => {
+      const cell = covered + i;
       const entry = Math.min((cell + 1) * perCell, length);
       return svg('rect', {
         class: `term-${termOf(entry) % TERM_COLOURS} ${entry > node.commit ? 'pending' : ''}`,
@@ -31,6 +35,7 @@ export function drawDetails(server: SimulatedServer): Child[] {
   return [
     ...node.role === 'replica' ? []
       : [drawLog(server), note(`log: ${node.commit} of ${logLength(node)} committed`)],
+    ...node.snapshot ? [note(`snapshot: up to entry ${node.snapshot}`)] : [],
     ...values.length > 1 ? [note(`accounts: ${values.join(', ')}`)] : [],
     ...node.clock ? [note(`clock ${offset(node.clock)}`)] : [],
     ...reply ? [html('p', {class: `reply ${reply.past ? 'past' : ''}`, title: reply.reason},

@@ -4,6 +4,7 @@ import {list, offset} from 'chaos/web/cluster/units';
 import type {Link} from 'chaos/web/cluster/view';
 import type {Run} from '../wasm/engine';
 import type {NodeState, State} from '../wasm/types';
+import {bestInformed} from './roles';
 import {cutsOf, faultsOf, hasExited} from './view';
 
 export interface Moment {
@@ -34,7 +35,8 @@ function describeCuts(names: string[], cuts: Link[]): string {
   return `Links cut: ${list(cables.map((cable) => cable.join('–')))}.`;
 }
 
-function describeNode(was: NodeState, is: NodeState, started: boolean): string | undefined {
+function describeNode(self: number, was: NodeState, is: NodeState, started: boolean):
+    string | undefined {
   if (was.state !== is.state) {
     if (is.state !== 'running') return `is ${is.state}`;
     return was.state === 'paused' ? 'resumes' : started ? 'restarts' : undefined;
@@ -42,10 +44,20 @@ function describeNode(was: NodeState, is: NodeState, started: boolean): string |
   if (was.role !== 'leader' && is.role === 'leader') return `is elected leader (term ${is.term})`;
   if (was.role === 'leader' && is.role !== 'leader')
     return is.term > was.term ? 'learns of a newer term and steps down'
-      : 'steps down because it has lost its quorum';
-  if (started && was.serves !== is.serves)
+      : `steps down because it ${is.voters.includes(self) ? 'has lost its quorum' : 'was removed'}`;
+  if (is.installs > was.installs)
+    return `installs the leader’s snapshot, which covers ${is.snapshot} entries`;
+  if (started && is.voters.includes(self) && was.serves !== is.serves)
     return is.serves ? 'has a quorum again' : 'has no quorum and refuses requests';
   return undefined;
+}
+
+function describeMembership(names: string[], was: State, is: State): string[] {
+  const [before, after] = [was, is].map(({nodes}) => bestInformed(nodes));
+  const standing = ({voters, learners}: NodeState, node: number) => voters.includes(node)
+    ? 'becomes a voter' : learners.includes(node) ? 'joins as a learner' : 'is removed';
+  return names.flatMap((name, i) => before.voters.length > 0 &&
+    standing(before, i) !== standing(after, i) ? [`${name} ${standing(after, i)}.`] : []);
 }
 
 function differences(run: Run, was: State, is: State, at: number): string[] {
@@ -62,9 +74,10 @@ function differences(run: Run, was: State, is: State, at: number): string[] {
     ...is.nodes.flatMap((node, i) => {
       const exits = was.nodes[i].state !== 'down' && hasExited(run, is, i, at);
       const words = exits ? 'has no quorum and shuts itself down'
-        : describeNode(was.nodes[i], node, at >= 0);
+        : describeNode(i, was.nodes[i], node, at >= 0);
       return words ? [`${names[i]} ${words}.`] : [];
     }),
+    ...describeMembership(names, was, is),
     ...is.nodes.flatMap(({clock}, i) => !isStep || Math.abs(clock - was.nodes[i].clock) < 1 ? []
       : [`The clock of ${names[i]} is ${clock ? offset(clock) : 'correct again'}.`]),
   ];

@@ -10,6 +10,19 @@ interface Cluster {
   names: string[];
   nodes: NodeState[];
   cuts: Link[];
+  /** The leader is sending a snapshot to these servers. */
+  restoring: number[];
+}
+
+/** Returns the server that knows most. Its membership counts as the cluster's. */
+export function bestInformed(nodes: NodeState[]): NodeState {
+  return nodes.reduce((best, node) => node.commit > best.commit ||
+    (node.commit === best.commit && node.voters.length > 0 && best.voters.length === 0)
+    ? node : best);
+}
+
+function countHeardVoters(cluster: Cluster, self: number): number {
+  return cluster.nodes[self].voters.filter((i) => canHear(cluster, self, i)).length;
 }
 
 function canHear({names, nodes, cuts}: Cluster, self: number, other: number): boolean {
@@ -22,13 +35,14 @@ function leader(cluster: Cluster, self: number): Role {
     names.filter((_, i) => i !== self && nodes[i].state === 'running' && test(nodes[i]));
   const rivals = others((node) => node.role === 'leader');
   const followers = others((node) => node.leader === self);
-  const heard = nodes.filter((_, i) => canHear(cluster, self, i)).length;
+  const [heard, voters] = [countHeardVoters(cluster, self), nodes[self].voters.length];
   const role = (words: string): Role =>
     ({look: 'leader', badge: `leader, term ${nodes[self].term}`, words});
   if (nodes.length === 1) return role('This is the only server. Each dot is a waiting client.');
   if (rivals.length > 0) return role(`Doesn’t know that ${rivals[0]} also leads.`);
-  if (heard * 2 <= nodes.length)
-    return role(`Still leads, but reaches only ${heard} of ${nodes.length}.`);
+  if (heard * 2 <= voters) return role(`Still leads, but reaches only ${heard} of ${voters}.`);
+  if (cluster.restoring.length > 0)
+    return role(`Sends its snapshot to ${list(cluster.restoring.map((i) => names[i]))}.`);
   if (followers.length === 0) return role('Has no followers yet.');
   return role(`Leads ${followers.length > 2 ? `${followers.length} followers` : list(followers)}.`);
 }
@@ -37,7 +51,8 @@ function follower(cluster: Cluster, self: number, chief: number): Role {
   const name = cluster.names[chief];
   const words = !canHear(cluster, self, chief) ? `Waits for ${name}, which has gone silent.`
     : cluster.nodes[chief].role !== 'leader' ? `Still thinks ${name} is the leader.`
-      : `Follows ${name} and copies its log.`;
+      : cluster.restoring.includes(self) ? `Is too far behind, and receives ${name}’s snapshot.`
+        : `Follows ${name} and copies its log.`;
   return {look: 'plain', badge: 'follower', words};
 }
 
@@ -54,13 +69,13 @@ function outsider(cluster: Cluster, self: number): Role | undefined {
 
 function leaderless(cluster: Cluster, self: number): Role {
   const {names, nodes} = cluster;
-  const {serves, hears, needs, role, vote, term} = nodes[self];
+  const {serves, hears, needs, role, vote, term, voters} = nodes[self];
   if (!serves && hears < needs) {
-    const late = nodes.filter((_, i) => canHear(cluster, self, i)).length >= needs;
+    const late = countHeardVoters(cluster, self) >= needs;
     const why = hears > 1 ? `Hears only ${count(hears - 1, 'other')}${late ? ' in time' : ''}`
       : late ? 'Hears nobody in time' : 'Is isolated';
     return {look: 'refusing', badge: 'refuses',
-      words: `${why}. A quorum is ${needs} of ${nodes.length}.`};
+      words: `${why}. A quorum is ${needs} of ${voters.length}.`};
   }
   if (role !== 'follower')
     return {look: 'asking', badge: 'candidate', words: `Needs ${needs} votes to be leader.`};
@@ -82,6 +97,13 @@ export function describeRole(cluster: Cluster, self: number): Role {
     return {look: 'paused', badge: 'paused', words: 'Is frozen. Its messages are queued.'};
   if (node.role === 'replica') return replica(cluster, self);
   if (node.role === 'leader') return leader(cluster, self);
+  const {voters, learners} = bestInformed(cluster.nodes);
+  if (learners.includes(self))
+    return {look: 'learner', badge: 'learner', words: cluster.restoring.includes(self)
+      ? 'Receives a snapshot, and has no vote yet.' : 'Copies the log, and has no vote yet.'};
+  if (voters.length > 0 && !voters.includes(self))
+    return {look: 'spare', badge: 'not a member',
+      words: node.log.length > 0 ? 'Was removed from the cluster.' : 'Waits to be added.'};
   if (node.leader !== null) return follower(cluster, self, node.leader);
   return outsider(cluster, self) ?? leaderless(cluster, self);
 }

@@ -5,7 +5,7 @@ import type {Link, Server, View} from 'chaos/web/cluster/view';
 import type {Run} from '../wasm/engine';
 import type {NodeState, State} from '../wasm/types';
 import {type Reply, replyAt} from './clients';
-import {describeRole} from './roles';
+import {bestInformed, describeRole} from './roles';
 
 export interface SimulatedServer extends Server {
   node: NodeState;
@@ -21,6 +21,8 @@ export interface NamedFault {
   label: string;
 }
 
+/** A snapshot counts as being sent if one of its chunks travels within this time. */
+const TRANSFER_MS = 200;
 const EXITED = {badge: 'exited', words: 'It lost its quorum and shut itself down.'};
 
 export function faultsOf({summary: {nodes}, experiment}: Run, state: State): NamedFault[] {
@@ -61,9 +63,13 @@ export function viewOf(run: Run, at: number): View<SimulatedServer> {
   const cuts = cutsOf(run, state);
   const longest = Math.max(...state.nodes.map(logLength));
   const reply = replyAt(run, at);
+  const {voters} = bestInformed(state.nodes);
+  const restoring = [...new Set(run.messages(at, at + TRANSFER_MS)
+    .filter(({kind, fate}) => kind === 'snapshot' && fate === 'arrived').map(({to}) => to))];
   return {
     servers: state.nodes.map((node, i) => ({
-      name: names[i], ...describeRole({names, nodes: state.nodes, cuts}, i),
+      name: names[i], ...describeRole({names, nodes: state.nodes, cuts, restoring}, i),
+      hasNoVote: voters.length > 0 && !voters.includes(i),
       ...hasExited(run, state, i, at) ? EXITED : {},
       node, longest, reply: reply[i], crowd: names.length === 1 ? reply[i]?.waiting : 0,
       caption: node.state === 'down' ? undefined : holdings(run, node),

@@ -52,6 +52,13 @@ export interface NodeState {
   /** The log, as runs of entries of one term; `commit` entries from its start are committed. */
   log: {term: number; count: number}[];
   commit: number;
+  /** Its snapshot covers so many entries. Those that it never had in its log have the term 0. */
+  snapshot: number;
+  /** It has received so many snapshots since it started. */
+  installs: number;
+  /** These make up the latest membership that it knows. apkv has none. */
+  voters: number[];
+  learners: number[];
   /** What its own copy holds under the first keys of the workload; of a set, how many. */
   values: Record<string, number | null>;
 }
@@ -76,8 +83,8 @@ export interface Message {
   from: number;
   to: number;
   /** "connect" (tries to reach a node); of apkv "hello", "gossip"; of raftkv "heartbeat",
-   * "append", "pre-vote", "vote", "read", "propose", and the answers "append-yes", "append-no",
-   * "vote-yes", and so on. */
+   * "append", "snapshot", "pre-vote", "vote", "read", "propose", and the answers "append-yes",
+   * "append-no", "vote-yes", and so on. */
   kind: string;
   sent: number;
   /** When it arrived or was lost. Equal to `sent` on a link that was cut already. */
