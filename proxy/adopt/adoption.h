@@ -18,6 +18,7 @@ struct adoption;
 struct adoption_options {
     const char *way; /* "ebpf", "nftables"; NULL: the first of them that works here */
     unsigned workers;
+    bool clustered; /* Other hosts adopt the ruleset's other nodes (packet/cable.h). */
     void *context;
     /* Makes the nodes of adoption_node those of the ruleset, and publishes that. */
     int (*change)(void *context, bool asked, struct error *error);
@@ -48,8 +49,10 @@ int adoption_outcome(const struct adoption *adoption, struct error *error);
 /* The nodes, then those that stand for what is beyond them; NULL behind the last. */
 const char *adoption_node(const struct adoption *adoption, size_t index,
                           enum ruleset_node_kind *kind);
-/* For a publication of that plan; NULL when nothing is adopted. */
-struct packet_cables *adoption_cables(struct adoption *adoption, const struct fault_plan *plan);
+/* Returns the table for a publication of the plan, or NULL if nothing is adopted. `remote` has the
+ * nodes of the ruleset whose addresses identify them if they are not adopted. */
+struct packet_cables *adoption_cables(struct adoption *adoption, const struct fault_plan *plan,
+                                      const struct ruleset_node *const *remote, size_t count);
 json_t *adoption_describe(struct adoption *adoption); /* GET /v1/adopted */
 /* A NETLINK_SOCK_DIAG socket of the node's namespace, the caller's; negative when it has none. */
 int adoption_open_diagnosis(struct adoption *adoption, const char *name);

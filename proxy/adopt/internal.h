@@ -35,7 +35,10 @@ struct adopted {
     bool stopped; /* The node was asked to stop. */
     enum adopted_state reported_state;
 
-    atomic_bool troubled; /* a link of it has a cut or a fault; for any thread */
+    atomic_bool troubled;       /* a link of it has a cut or a fault; for any thread */
+    _Atomic uint32_t suspected; /* Any thread may store a bypass (packet/bypass.h) here. */
+    uint32_t bypass;            /* The control thread keeps the latest one here. */
+    bool bypass_counted;        /* It has counted one as a lapse since the last publication. */
 
     /* Under the lock. */
     enum adopted_state state;

@@ -7,7 +7,7 @@
 #include "proxy/adopt/internal.h"
 #include "proxy/adopt/space.h"
 #include "proxy/base/plain.h"
-#include "proxy/packet/nat.h"
+#include "proxy/packet/bypass.h"
 
 static const char *const states[] = {[ADOPTED_JOINING] = "joining",
                                      [ADOPTED_RUNNING] = "adopted",
@@ -62,6 +62,7 @@ static json_t *describe_device(const struct adopted_device *device)
 /* Adds what a client needs to tell whether traffic can bypass a partition of this node. */
 static json_t *describe_bypass(json_t *described, const struct adopted *node)
 {
+    char text[BYPASS_TEXT_MAX];
     int problem = 0;
     json_t *published = json_array();
     for (size_t i = 0; i < node->ports.count; i++)
@@ -73,6 +74,7 @@ static json_t *describe_bypass(json_t *described, const struct adopted *node)
         problem ? json_sprintf("severd cannot read the connection tracking table (%s), so it does "
                                "not recognize masqueraded connections",
                                strerror(-problem))
+        : node->bypass  ? json_string(bypass_describe(node->bypass, text))
         : node->relayed ? json_string("rootless Podman relays its published ports, also from "
                                       "addresses that severd does not know as the host's")
         : node->ports.omitted

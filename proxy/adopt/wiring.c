@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "proxy/adopt/internal.h"
+#include "proxy/base/address.h"
 #include "proxy/base/array.h"
+#include "proxy/packet/bypass.h"
 
 #define EACH_DEVICE(adoption, device)                                                              \
     for (size_t node_ = 0; node_ < (adoption)->count; node_++)                                     \
@@ -58,6 +60,8 @@ static void add_cable(struct packet_cables *cables, const struct adopted_device 
                                        .serial = device->serial,
                                        .nat = device->cable.nat,
                                        .subnet_count = survey->address_count};
+    if (cables->clustered && device->node->troubled)
+        spec->bypass = &device->node->suspected;
     memcpy(spec->ports, device->cable.ports, sizeof(spec->ports));
     memcpy(spec->mac, survey->mac, sizeof(spec->mac));
     memcpy(spec->subnets, survey->addresses, sizeof(spec->subnets));
@@ -78,11 +82,12 @@ static void add_published(struct packet_cables *cables, const struct target_port
     }
 }
 
-static bool is_troubled(const struct fault_plan *plan, uint16_t from, uint16_t to)
+static bool is_troubled(const struct packet_cables *cables, const struct fault_plan *plan,
+                        uint16_t from, uint16_t to)
 {
     struct fault_entry entries[FAULT_CHAIN_MAX];
     return fault_plan_is_cut(plan, from, to) ||
-           fault_plan_chain(plan, from, to, FAULT_NO_ROUTE, RULESET_BOTH, entries) > 0;
+           packet_cables_chain(cables, plan, from, to, entries) > 0;
 }
 
 static void add_node(struct packet_cables *cables, struct adopted *node,
@@ -91,17 +96,33 @@ static void add_node(struct packet_cables *cables, struct adopted *node,
     bool troubled = false;
     uint16_t slot = fault_plan_node_slot(plan, node->target.node);
     for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX && !troubled; other++)
-        troubled = (cables->adopted[other] || packet_cables_is_beyond(cables, other)) &&
-                   (is_troubled(plan, slot, other) || is_troubled(plan, other, slot));
+        troubled =
+            (cables->adopted[other] || packet_cables_is_outside(cables, other)) &&
+            (is_troubled(cables, plan, slot, other) || is_troubled(cables, plan, other, slot));
     node->troubled = troubled;
+    node->bypass_counted = false;
     add_published(cables, &node->ports, slot);
     for (const struct adopted_device *device = node->devices; device; device = device->next)
         if (device->wired)
             add_cable(cables, device, slot);
 }
 
-/* A gateway is the host unless it is adopted itself, so gateways come last. */
-struct packet_cables *adoption_cables(struct adoption *adoption, const struct fault_plan *plan)
+/* In a cluster, a node that is still adopted here may already run on another host. */
+static void add_remote(struct packet_cables *cables, const struct ruleset_node *node, uint16_t slot)
+{
+    struct address address;
+    struct packet_owner owner = {.node = slot};
+    if (!cables->remote[slot] && !(cables->clustered && cables->adopted[slot]))
+        return;
+    for (size_t i = 0; i < node->address_count; i++)
+        if (address_parse_host(node->addresses[i], &address, NULL) == 0 &&
+            address_get_ipv6(&address, owner.key.bytes))
+            packet_cables_add_owner(cables, &owner);
+}
+
+/* An address stays with its first owner, so gateways and remote nodes come after adopted nodes. */
+struct packet_cables *adoption_cables(struct adoption *adoption, const struct fault_plan *plan,
+                                      const struct ruleset_node *const *remote, size_t count)
 {
     const struct adopted_device *device;
     enum ruleset_node_kind kind;
@@ -115,6 +136,11 @@ struct packet_cables *adoption_cables(struct adoption *adoption, const struct fa
     for (size_t i = 0; i < adoption->count; i++)
         if (adoption->nodes[i]->member)
             cables->adopted[fault_plan_node_slot(plan, adoption->nodes[i]->target.node)] = true;
+    cables->clustered = adoption->options.clustered;
+    for (size_t i = 0; i < count; i++) {
+        uint16_t slot = fault_plan_node_slot(plan, remote[i]->name);
+        cables->remote[slot] = !cables->adopted[slot] && !packet_cables_is_beyond(cables, slot);
+    }
     pthread_mutex_lock(&adoption->lock);
     add_host(cables, adoption->host, adoption->host_count);
     for (size_t i = 0; i < adoption->count; i++)
@@ -126,6 +152,8 @@ struct packet_cables *adoption_cables(struct adoption *adoption, const struct fa
             add_host(cables, device->survey.gateways, device->survey.gateway_count);
     }
     pthread_mutex_unlock(&adoption->lock);
+    for (size_t i = 0; i < count; i++)
+        add_remote(cables, remote[i], fault_plan_node_slot(plan, remote[i]->name));
     adoption->cables = cables;
     return cables;
 }
@@ -152,8 +180,23 @@ void adoption_renew(struct adoption *adoption)
     look_at_leases(adoption, cable_renew);
 }
 
+static void count_bypass(struct adopted *node)
+{
+    char text[BYPASS_TEXT_MAX];
+    uint32_t bypass = atomic_exchange(&node->suspected, 0);
+    if (!bypass || node->bypass_counted)
+        return;
+    node->bypass = bypass;
+    node->bypass_counted = true;
+    pthread_mutex_lock(&node->adoption->lock);
+    adoption_fail_open(node->adoption, node->target.node, bypass_describe(bypass, text));
+    pthread_mutex_unlock(&node->adoption->lock);
+}
+
 void adoption_count_lapses(struct adoption *adoption)
 {
+    for (size_t i = 0; i < adoption->count; i++)
+        count_bypass(adoption->nodes[i]);
     look_at_leases(adoption, cable_check_lease);
 }
 

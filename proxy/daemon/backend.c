@@ -131,7 +131,7 @@ static struct backend_publication *create_publication(const struct backend *back
     struct backend_publication *made = memory_allocate(sizeof(*made));
     made->publication = *routes_publication(routes);
     made->ports = lab_state_fill(backend->lab, plan, backend->options.workers, &made->publication);
-    made->cables = adoption_cables(backend->adoption, plan);
+    made->cables = backend_adopt_cables(backend, ruleset, plan);
     for (unsigned i = 0; i < backend->options.workers; i++)
         made->publication.shares[i].packet.cables = made->cables;
     made->publication.captures = capture_set_create(backend->captures, ruleset, plan);
@@ -155,6 +155,8 @@ static enum applied_place place_of(const void *context, const char *name)
     uint16_t slot = fault_plan_node_slot(backend->plan, name);
     if (cables && slot != FAULT_NO_NODE && cables->adopted[slot])
         return APPLIED_ADOPTED;
+    if (cables && slot != FAULT_NO_NODE && cables->remote[slot])
+        return APPLIED_BEYOND;
     return lab_state_has(backend->lab, name)    ? APPLIED_IN_LAB
            : backend_has_adopted(backend, name) ? APPLIED_BEYOND
                                                 : APPLIED_ELSEWHERE;

@@ -17,6 +17,7 @@ struct backend_options {
     bool keep_pages;           /* they stay there, with true time, for the next backend */
     const char *clock_library; /* path of the preload library, "" when not known; borrowed */
     const char *adopt_by;      /* "ebpf", "nftables"; NULL: what works here */
+    bool cluster_member;       /* Other hosts adopt the nodes that are not adopted here. */
     struct applied_mechanisms mechanisms; /* Responses about faults report these abilities. */
 };
 

@@ -47,6 +47,19 @@ int backend_adopt_check(const struct backend *backend, const struct ruleset *rul
     return 0;
 }
 
+struct packet_cables *backend_adopt_cables(const struct backend *backend,
+                                           const struct ruleset *ruleset,
+                                           const struct fault_plan *plan)
+{
+    const struct ruleset_node *remote[RULESET_NODES_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < ruleset->node_count; i++)
+        if ((ruleset->nodes[i].address_count || backend->options.cluster_member) &&
+            !lab_state_has(backend->lab, ruleset->nodes[i].name))
+            remote[count++] = &ruleset->nodes[i];
+    return adoption_cables(backend->adoption, plan, remote, count);
+}
+
 static struct lab_node named(const char *name)
 {
     struct lab_node node = {0};
@@ -110,6 +123,7 @@ int backend_adopt_create(struct backend *backend, struct error *error)
 {
     const struct adoption_options options = {backend->options.adopt_by,
                                              backend->options.workers,
+                                             backend->options.cluster_member,
                                              backend,
                                              change,
                                              publish,

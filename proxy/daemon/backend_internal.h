@@ -64,6 +64,10 @@ bool backend_has_packets(const struct backend *backend, const char *name);
 
 /* backend_adopt.c */
 struct api_adoption backend_adopt_api(void);
+/* Returns the table of adopted and remote nodes for a publication, or NULL. */
+struct packet_cables *backend_adopt_cables(const struct backend *backend,
+                                           const struct ruleset *ruleset,
+                                           const struct fault_plan *plan);
 int backend_adopt_create(struct backend *backend, struct error *error);
 bool backend_has_adopted(const struct backend *backend, const char *name); /* NULL: any */
 /* Whether a ruleset leaves the adopted nodes as they must be. */

@@ -206,6 +206,7 @@ static int run(struct daemon *daemon, struct error *error)
                                       .pool_bytes = options->memory_bytes,
                                       .mechanisms = daemon->mechanisms,
                                       .adopt_by = options->adopt_by,
+                                      .cluster_member = options->cluster_member,
                                       .directory = daemon->directory.path,
                                       .keep_pages = !daemon->directory.made,
                                       .clock_library = daemon->clock_library};

@@ -108,6 +108,8 @@ static const struct option_row own_rows[] = {
      option_read_flag, AT(stall_only)},
     {"--adopt-by", "METHOD", "adopt containers with ebpf or nftables [whichever works]",
      read_method, AT(adopt_by)},
+    {"--cluster-member", NULL, "assume that other hosts adopt the nodes that are not adopted here",
+     option_read_flag, AT(cluster_member)},
     {"--seed", "N", "seed all random decisions [the ruleset's seed, or a random one]",
      option_read_unsigned, AT(seed), GIVEN(seed_given), .letter = 's'},
     {"--run-dir", "DIRECTORY", "keep the nodes' clock files there [a temporary directory]",

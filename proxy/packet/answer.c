@@ -33,6 +33,7 @@ enum {
     ICMP_UNREACHABLE = 3,
     ICMPV6_UNREACHABLE = 1,
     ICMPV6_TOO_BIG = 2,
+    MARK = 0x5e7e,
 };
 
 /* RFC 1122, 3.2.1.3: no group, not everybody, nobody or this host itself. */
@@ -216,4 +217,26 @@ uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
     if (frame->kind != FRAME_IPV4 || !may_be_answered(bytes, frame))
         return 0;
     return write_error(bytes, frame, NETWORK_PROHIBITED, 0, answer);
+}
+
+/* The mark is in the identification of IPv4, or in the flow label of IPv6. */
+static uint32_t mark_offset(const struct frame *frame)
+{
+    return frame->network + (frame->kind == FRAME_IPV4 ? 4 : 2);
+}
+
+void respond_mark(unsigned char *answer, uint32_t length)
+{
+    struct frame frame;
+    frame_parse(answer, length, &frame);
+    bytes_put16(answer + mark_offset(&frame), MARK);
+    checksum_repair(answer, &frame);
+}
+
+bool respond_is_marked(const unsigned char *bytes, uint32_t length)
+{
+    struct frame frame;
+    frame_parse(bytes, length, &frame);
+    return frame_is_ip(&frame) && frame.payload && !frame_is_group(bytes) &&
+           bytes_get16(bytes + mark_offset(&frame)) == MARK && !may_be_answered(bytes, &frame);
 }

@@ -11,6 +11,7 @@
 #ifndef SEVER_PACKET_ANSWER_H
 #define SEVER_PACKET_ANSWER_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proxy/packet/frame.h"
@@ -35,5 +36,9 @@ uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *
  * and datagram sockets at once. The same exceptions apply. IPv6 gets no reply. */
 uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
                          unsigned char answer[RESPONSE_BYTES_MAX]);
+
+/* Marks one of these replies as severd's own, in a way that survives routing and NAT. */
+void respond_mark(unsigned char *answer, uint32_t length);
+bool respond_is_marked(const unsigned char *bytes, uint32_t length);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proxy/packet/answer.h"
+#include "proxy/packet/bypass.h"
 #include "proxy/packet/internal.h"
 #include "proxy/packet/nat.h"
 #include "proxy/packet/neighbour.h"
@@ -33,8 +34,10 @@ static void send_on(const struct packet_reader *tap, const struct passing *passi
 
 struct far_end {
     struct packet_owner owner;
-    bool assumed;       /* as in struct nat_peer */
+    bool assumed;       /* The host may choose another owner. */
+    bool untracked;     /* The host may have no entry for the flow yet. */
     uint16_t publisher; /* the node behind the host's port; otherwise the same as the owner */
+    uint32_t bypass;    /* the result of bypass_find */
 };
 
 static uint16_t find_publisher(const struct packet_cables *cables, const struct nat_peer *peer)
@@ -50,7 +53,8 @@ static uint16_t find_publisher(const struct packet_cables *cables, const struct 
     return cables->beyond[BEYOND_HOST];
 }
 
-static struct far_end find_far_end(const struct packet_tap *tap, const struct packet_frame *frame)
+static struct far_end find_far_end(const struct packet_tap *tap, const struct packet_frame *frame,
+                                   uint64_t now_ns)
 {
     const struct packet_plane *plane = tap->reader.plane;
     struct packet_owner seen = packet_cables_far_end(plane->cables, tap->spec, tap->direction,
@@ -58,19 +62,31 @@ static struct far_end find_far_end(const struct packet_tap *tap, const struct pa
     struct far_end far = {.owner = seen, .publisher = seen.node};
     struct nat_peer peer;
     if (seen.cable || frame_is_group(frame->bytes) ||
-        !nat_find_peer(tap->spec->nat, tap->direction, frame->bytes, frame->length, plane->taken_ns,
-                       &peer))
+        !nat_find_peer(tap->spec->nat, tap->direction, frame->bytes, frame->length, now_ns, &peer))
         return far;
     struct packet_owner real = packet_cables_owner(plane->cables, tap->spec, &peer.real);
-    if (real.cable)
-        return (struct far_end){real, peer.assumed, real.node};
-    if (seen.node == plane->cables->beyond[BEYOND_HOST])
+    far.untracked = peer.assumed;
+    if (tap->spec->bypass)
+        far.bypass = bypass_find(plane->cables, tap->spec, &peer);
+    if (!packet_cables_is_beyond(plane->cables, real.node)) {
+        far.owner = real;
+        far.publisher = real.node;
+        far.assumed = peer.assumed && real.node != seen.node;
+    } else if (seen.node == plane->cables->beyond[BEYOND_HOST]) {
         far.publisher = find_publisher(plane->cables, &peer);
+    }
     return far;
 }
 
-/* Returns false if the frame is to pass without faults. */
-static bool apply_faults(const struct packet_tap *tap, const struct packet_frame *frame)
+static void note_bypass(const struct packet_tap *tap, const struct far_end *far)
+{
+    if (far->bypass && !relaxed_load(tap->spec->bypass))
+        relaxed_store(tap->spec->bypass, far->bypass);
+}
+
+/* Returns false if the frame is to pass without faults. Sets *opens if it may open a flow. */
+static bool apply_faults(const struct packet_tap *tap, const struct packet_frame *frame,
+                         bool *opens)
 {
     struct packet_plane *plane = tap->reader.plane;
     bool out = tap->direction == PACKET_OUT;
@@ -86,14 +102,21 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
         astray ? packet_cables_by_mac(plane->cables, frame->bytes) : NULL;
     if (meant && meant->node != tap->spec->node)
         return false;
-    struct far_end far = find_far_end(tap, frame);
+    struct far_end far = find_far_end(tap, frame, plane->taken_ns);
     uint16_t near = tap->spec->node, other = far.owner.node;
     uint16_t from = out ? near : far.publisher, to = out ? far.publisher : near;
     /* The receiver applies the faults. A cut also applies at the sender, because the receiver may
      * be unable to tell who sent the packet. */
-    bool elsewhere = out && far.owner.cable;
+    bool elsewhere =
+        out && (far.owner.cable || packet_cables_is_on_other_host(plane->cables, &far.owner));
     bool cut = (elsewhere || far.publisher != other) && !far.assumed && from != to &&
                fault_plan_is_cut(plane->plan, from, to);
+    if (far.assumed || !fault_plan_is_cut(plane->plan, from, to)) {
+        note_bypass(tap, &far);
+        *opens = out && far.untracked;
+        if (!out && plane->cables->clustered && respond_is_marked(frame->bytes, frame->length))
+            return false;
+    }
     if (other == near || (elsewhere && !cut))
         return false;
     struct packet_view view = packet_view_of(frame);
@@ -106,9 +129,24 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
     return true;
 }
 
+/* The host knows where a flow leads once its first packet has been sent. A single datagram may be
+ * the whole flow, so the lookup is not left to the next packet. */
+static void inspect_opened(const struct packet_tap *tap, const bool *opens, unsigned count)
+{
+    struct packet_plane *plane = tap->reader.plane;
+    for (unsigned i = 0; i < count; i++) {
+        if (!opens[i])
+            continue;
+        packet_leave_flush(plane);
+        struct far_end far = find_far_end(tap, &plane->frames[i], plane->taken_ns + NAT_ASSUMED_NS);
+        note_bypass(tap, &far);
+    }
+}
+
 static void take_frames(struct packet_reader *reader, unsigned count)
 {
     const struct packet_tap *tap = loop_container(reader, struct packet_tap, reader);
+    bool opens[PACKET_BATCH] = {false};
     struct passing passing;
     passing.count = 0;
     for (unsigned i = 0; i < count; i++) {
@@ -117,13 +155,16 @@ static void take_frames(struct packet_reader *reader, unsigned count)
             continue;
         }
         const struct packet_frame *frame = packet_reader_frame(reader, i);
-        if (frame && !apply_faults(tap, frame))
+        if (frame && !apply_faults(tap, frame, &opens[i]))
             pass(&passing, frame);
     }
     send_on(reader, &passing);
+    if (reader->plane->cables->clustered)
+        inspect_opened(tap, opens, count);
 }
 
-/* Replies go directly into an adopted sender, because the reverse link would reject them too. */
+/* Replies go directly into an adopted sender, because the reverse link would reject them too. Those
+ * for another host are marked, so that its severd lets them pass. */
 const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsigned char *answer,
                                               uint32_t length)
 {
@@ -135,6 +176,8 @@ const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsi
     nat_translate_response(tap->spec->nat, direct, length);
     struct packet_owner to =
         packet_cables_far_end(tap->reader.plane->cables, tap->spec, PACKET_OUT, direct, length);
+    if (!to.cable && tap->reader.plane->cables->clustered)
+        respond_mark(answer, length);
     if (!to.cable)
         return tap->spec->ports[PACKET_OUT];
     memcpy(answer, direct, length);
@@ -170,7 +213,7 @@ static void close_cable(struct packet_plane *plane, struct packet_cable *cable, 
     uint16_t slot = cable->taps[0].reader.slot;
     for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
         packet_link_end(packet_link_at(plane, other, slot));
-        if (packet_cables_is_beyond(plane->cables, other))
+        if (packet_cables_is_outside(plane->cables, other))
             packet_link_end(packet_link_at(plane, slot, other));
     }
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
@@ -201,7 +244,8 @@ void packet_cables_close(struct packet_plane *plane, const struct packet_cables 
             close_cable(plane, cable, !next || !next->adopted[cable->taps[0].reader.slot]);
     }
     for (uint16_t slot = 0; slot < (uint16_t)RULESET_NODES_MAX; slot++)
-        if (plane->cables->adopted[slot] && !(next && next->adopted[slot]))
+        if ((plane->cables->adopted[slot] && !(next && next->adopted[slot])) ||
+            (plane->cables->remote[slot] && !(next && next->remote[slot])))
             packet_links_end(plane, slot);
 }
 
@@ -231,10 +275,10 @@ static void open_cable(struct packet_plane *plane, const struct packet_cable_spe
 static void open_links(struct packet_plane *plane, uint16_t slot)
 {
     for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
-        bool beyond = packet_cables_is_beyond(plane->cables, other);
-        if (beyond || (plane->cables->adopted[other] && other != slot))
+        bool outside = packet_cables_is_outside(plane->cables, other);
+        if (outside || (plane->cables->adopted[other] && other != slot))
             packet_link_open(plane, other, slot);
-        if (beyond)
+        if (outside)
             packet_link_open(plane, slot, other);
     }
 }

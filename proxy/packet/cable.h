@@ -10,7 +10,13 @@
  *
  * If the host translates addresses, a packet does not show its far end, so that is looked up
  * (nat.h). A container runtime may instead relay a published port over a second connection. The two
- * connections are on links to the host, but a cut between their adopted ends applies as well. */
+ * connections are on links to the host, but a cut between their adopted ends applies as well.
+ *
+ * A node that is not adopted here is *remote*, and is known by its addresses in the ruleset. In a
+ * cluster, the severd of another host has adopted it and has the same ruleset. Each severd then
+ * applies faults only to the packets that arrive from remote nodes, and cuts in both directions.
+ * The receiver can always tell the sender unless the flow is masqueraded (bypass.h), because a
+ * Service's address is translated on the client's host. */
 #ifndef SEVER_PACKET_CABLE_H
 #define SEVER_PACKET_CABLE_H
 
@@ -19,7 +25,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "proxy/fault/ruleset.h"
+#include "proxy/fault/plan.h"
 #include "proxy/packet/frame.h"
 #include "proxy/packet/ring.h"
 
@@ -54,6 +60,7 @@ struct packet_cable_spec {
     uint64_t serial; /* not 0 */
     struct packet_port *ports[PACKET_DIRECTIONS]; /* each takes frames, and sends them on */
     struct nat *nat;
+    _Atomic uint32_t *bypass; /* Receives a result of bypass_find; NULL if none is wanted. */
     unsigned char mac[FRAME_MAC];
     struct packet_subnet subnets[PACKET_SUBNETS_MAX];
     size_t subnet_count;
@@ -71,6 +78,8 @@ struct packet_cables {
     unsigned workers;
     uint16_t beyond[PACKET_BEYOND];  /* slots */
     bool adopted[RULESET_NODES_MAX]; /* by slot, with or without a cable */
+    bool remote[RULESET_NODES_MAX];  /* by slot */
+    bool clustered;                  /* Other hosts adopt the remote nodes. */
     struct packet_cable_spec list[PACKET_CABLES_MAX];
     size_t count;
     struct packet_owner *owners; /* sorted */
@@ -84,6 +93,24 @@ static inline bool packet_cables_is_beyond(const struct packet_cables *cables, u
     return slot == cables->beyond[BEYOND_HOST] || slot == cables->beyond[BEYOND_PEERS] ||
            slot == cables->beyond[BEYOND_WORLD];
 }
+
+/* Returns whether the node has links with adopted nodes without being adopted itself. */
+static inline bool packet_cables_is_outside(const struct packet_cables *cables, uint16_t slot)
+{
+    return cables->remote[slot] || packet_cables_is_beyond(cables, slot);
+}
+
+/* Returns whether the severd of another host receives the packets for this owner. */
+static inline bool packet_cables_is_on_other_host(const struct packet_cables *cables,
+                                                  const struct packet_owner *owner)
+{
+    return cables->clustered && !owner->cable && !packet_cables_is_beyond(cables, owner->node);
+}
+
+/* Lists a link's faults as fault_plan_chain does. In a cluster, `*` does not match host, peers and
+ * world. `cables` may be NULL. */
+size_t packet_cables_chain(const struct packet_cables *cables, const struct fault_plan *plan,
+                           uint16_t from, uint16_t to, struct fault_entry *entries);
 
 /* size: 4, 16 or FRAME_MAC. */
 struct packet_key packet_key_of(const void *address, size_t size);

@@ -351,8 +351,7 @@ static void link_apply(struct packet_link *link)
 {
     struct packet_plane *plane = link->plane;
     struct fault_entry entries[FAULT_CHAIN_MAX];
-    size_t count =
-        fault_plan_chain(plane->plan, link->from, link->to, FAULT_NO_ROUTE, RULESET_BOTH, entries);
+    size_t count = packet_cables_chain(plane->cables, plane->plan, link->from, link->to, entries);
     bool cut = fault_plan_is_cut(plane->plan, link->from, link->to);
     if (link->cut && !cut)
         link->healed_ns = plane->applied_ns;

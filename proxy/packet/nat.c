@@ -13,7 +13,6 @@
 #include "proxy/packet/conntrack.h"
 
 #define CONFIRMED_NS NS_PER_S
-#define ASSUMED_NS NS_PER_MS
 enum { FLOWS = 1024, SERVICES = 256 };
 enum { IPV4_SOURCE = 12, IPV6_SOURCE = 8, IPV6_HEADER = 40, TCP_FLAGS = 13, SYN = 2, RST = 4 };
 
@@ -22,6 +21,7 @@ struct flow {
     struct conntrack_tuple tuple;
     bool assumed;
     struct packet_key real;
+    struct nat_self self;
     uint64_t expires_ns;
 };
 
@@ -124,6 +124,11 @@ static void look_up(struct nat *nat, struct flow *flow, bool out, uint8_t tcp_fl
     struct conntrack_entry entry = {0};
     bool tracked = conntrack_find(nat->fd, &flow->tuple, &entry) == 0;
     flow->real = tracked ? entry.opposite.source : flow->tuple.destination;
+    flow->self = (struct nat_self){0};
+    if (tracked)
+        flow->self = (struct nat_self){
+            entry.opposite.destination, ntohs(entry.opposite.destination_port),
+            !packet_key_equals(&entry.opposite.destination, &flow->tuple.source), entry.original};
     /* The entry that an outgoing SYN finds may be left over from an earlier connection. */
     flow->assumed = tracked ? out && (tcp_flags & SYN) : out || (tcp_flags & RST);
     if (tracked && !entry.original)
@@ -144,7 +149,7 @@ static const struct flow *find_flow(struct nat *nat, const struct conntrack_tupl
         (tcp_flags & SYN) || (flow->assumed && !out)) {
         flow->tuple = *tuple;
         look_up(nat, flow, out, tcp_flags);
-        flow->expires_ns = now_ns + (flow->assumed ? ASSUMED_NS : CONFIRMED_NS);
+        flow->expires_ns = now_ns + (flow->assumed ? NAT_ASSUMED_NS : CONFIRMED_NS);
     }
     return flow;
 }
@@ -165,14 +170,17 @@ bool nat_find_peer(struct nat *nat, enum packet_direction direction, const unsig
         *peer = nat->fragmented[direction];
         return frame.later_fragment && packet_key_equals(&peer->seen, &tuple.destination);
     }
-    *peer = (struct nat_peer){tuple.destination, tuple.destination, ntohs(tuple.destination_port),
-                              tuple.protocol, false};
+    *peer = (struct nat_peer){.seen = tuple.destination,
+                              .real = tuple.destination,
+                              .port = ntohs(tuple.destination_port),
+                              .protocol = tuple.protocol};
     if (!nat->problem) {
         uint8_t tcp_flags = frame.protocol == IPPROTO_TCP ? bytes[frame.transport + TCP_FLAGS] : 0;
         const struct flow *flow =
             find_flow(nat, &tuple, direction == PACKET_OUT, tcp_flags, now_ns);
         peer->real = flow->real;
         peer->assumed = flow->assumed;
+        peer->self = flow->self;
     }
     if (frame.fragment)
         nat->fragmented[direction] = *peer;

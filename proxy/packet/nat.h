@@ -13,7 +13,18 @@
 #ifndef SEVER_PACKET_NAT_H
 #define SEVER_PACKET_NAT_H
 
+#include "proxy/base/monotonic.h"
 #include "proxy/packet/cable.h"
+
+#define NAT_ASSUMED_NS NS_PER_MS /* A prediction is cached for this long. */
+
+/* Describes the node's own end of a flow. It is all zeros if the host does not track the flow. */
+struct nat_self {
+    struct packet_key address; /* as the peer knows it */
+    uint16_t port;             /* as the peer knows it, in host byte order */
+    bool hidden;               /* That is not the node's own address. */
+    bool opened;               /* The node opened the flow. */
+};
 
 struct nat_peer {
     struct packet_key seen; /* the peer's address in the packet */
@@ -21,6 +32,7 @@ struct nat_peer {
     uint16_t port;          /* the peer's port in the packet, in host byte order */
     uint8_t protocol;
     bool assumed; /* The host has not chosen the peer yet, so `real` is a prediction. */
+    struct nat_self self;
 };
 
 /* Takes fd, a NETLINK_NETFILTER socket in the namespace that translates, or a -errno. Without a

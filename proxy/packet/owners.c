@@ -95,3 +95,19 @@ struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
     struct packet_key key = packet_key_of(bytes + source + (out ? size : 0), size);
     return packet_cables_owner(cables, cable, &key);
 }
+
+size_t packet_cables_chain(const struct packet_cables *cables, const struct fault_plan *plan,
+                           uint16_t from, uint16_t to, struct fault_entry *entries)
+{
+    size_t count = fault_plan_chain(plan, from, to, FAULT_NO_ROUTE, RULESET_BOTH, entries);
+    if (!cables || !cables->clustered)
+        return count;
+    uint16_t end = packet_cables_is_beyond(cables, from) ? from : to;
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (!packet_cables_is_beyond(cables, end) ||
+            fault_plan_node_slot(plan, entries[i].spec->link.from) == end ||
+            fault_plan_node_slot(plan, entries[i].spec->link.to) == end)
+            entries[kept++] = entries[i];
+    return kept;
+}

@@ -1,0 +1,33 @@
+/* Recognizes the flows that may carry traffic between the nodes of a cluster around their faults.
+ *
+ * Theory of operation. Faults apply at the receiver's host, so they are missed if that host cannot
+ * tell the sender. The evidence is the flow's entry in the local connection tracking table. A probe
+ * is opened by the host, and a client in another pod keeps its address, so neither is reported. */
+#ifndef SEVER_PACKET_BYPASS_H
+#define SEVER_PACKET_BYPASS_H
+
+#include "proxy/packet/nat.h"
+
+enum bypass_kind {
+    BYPASS_MASQUERADED = 1, /* A node on another host knows this node by a host's address. */
+    BYPASS_NODE_PORT,       /* The node has connected to what may be a NodePort of another host. */
+    BYPASS_HOST_RELAY,      /* The node has connected to a program on its own host. */
+    BYPASS_HOST_PORT,       /* An unknown peer has reached the node through a port of its host. */
+    BYPASS_FORWARDED,       /* A program of the host has connected from inside the node. */
+};
+
+/* A bypass is one number, so that a worker can publish it atomically. */
+static inline uint32_t bypass_of(enum bypass_kind kind, uint16_t port)
+{
+    return (uint32_t)kind << 16 | port;
+}
+
+/* Returns the bypass that this flow of the cable may be, or 0. */
+uint32_t bypass_find(const struct packet_cables *cables, const struct packet_cable_spec *cable,
+                     const struct nat_peer *peer);
+
+/* Explains a bypass to the user. */
+enum { BYPASS_TEXT_MAX = 256 };
+const char *bypass_describe(uint32_t bypass, char text[BYPASS_TEXT_MAX]);
+
+#endif

@@ -1,0 +1,512 @@
+/* Runs two hosts with a severd each, as in a Kubernetes cluster. The nodes a and b are on the first
+ * host, and c and d are on the second. nftables translates addresses as kube-proxy does. */
+#include "tests/integration/adopt_fixture.h"
+
+#include "proxy/base/kernel.h"
+
+#define FAR PEERS      /* This place is the second host. */
+#define STRANGER WORLD /* This place is a pod of the second host that is not a node. */
+enum { HOSTS = 2, NODE_PORT = 30080, HOST_PORT = 8080 };
+
+static struct severd hosts[HOSTS];
+static const char *way;
+static bool routed;
+
+static int net_of(enum place place)
+{
+    return place == A || place == B || place == HOST ? 1 : 2;
+}
+
+static const char *pod_address(enum place place, int version)
+{
+    return address_of(place, net_of(place), version);
+}
+
+/* 10.96.0.P is a ClusterIP of the place P, and 10.97.0.P is one that is masqueraded. */
+static const char *service(enum place place, int range)
+{
+    return words("10.%d.0.%u", range, place);
+}
+
+/* --- the network --- */
+
+static void add_pod(enum place host, enum place pod)
+{
+    int net = net_of(pod);
+    const char *end = names[pod];
+    make_place(pod);
+    ip(host, words("%s\nlink set dev to-%s %s up", veth(words("to-%s", end), pod, net), end,
+                   routed ? "" : "master pods"));
+    if (routed)
+        ip(host, words("address add 10.%d.0.1/32 dev to-%s\naddress add fd0%d::1 dev to-%s nodad\n"
+                       "route add %s dev to-%s\nroute add %s dev to-%s",
+                       net, end, net, end, pod_address(pod, 4), end, pod_address(pod, 6), end));
+    ip(pod, words("link set eth%d up\naddress add %s/%d dev eth%d\naddress add %s/%d dev eth%d "
+                  "nodad\nroute add default via 10.%d.0.1 dev eth%d onlink\n"
+                  "route add default via fd0%d::1 dev eth%d onlink",
+                  net, pod_address(pod, 4), routed ? 32 : 24, net, pod_address(pod, 6),
+                  routed ? 128 : 64, net, net, net, net, net));
+    if (!routed)
+        ip(host, words("link set dev to-%s type bridge_slave hairpin on", end));
+}
+
+/* Like most plugins, a host masquerades what its pods send to the other host's own address. Its
+ * NodePort and its hostPort lead to c. 10.96.0.99 leads to b and c in turn. */
+static void add_rules(enum place host)
+{
+    visit(host);
+    must(words("nft -f - <<END\n"
+               "table inet proxy {\n"
+               "  chain before {\n"
+               "    type nat hook prerouting priority -100\n"
+               "    ip daddr 10.97.0.0/24 meta mark set 1\n"
+               "    ip daddr . ip saddr { 10.96.0.2 . 10.1.0.2 } meta mark set 1\n"
+               "    fib daddr type local th dport %d meta mark set 1 dnat ip to 10.2.0.4\n"
+               "    fib daddr type local th dport %d dnat ip to 10.2.0.4\n"
+               "    ip daddr 10.96.0.99 dnat ip to numgen inc mod 2 map "
+               "{ 0 : 10.1.0.3, 1 : 10.2.0.4 }\n"
+               "    ip daddr 10.96.0.1 dnat ip to 10.9.0.6\n"
+               "    dnat ip to ip daddr map { 10.96.0.2 : 10.1.0.2, 10.96.0.3 : 10.1.0.3,\n"
+               "      10.96.0.4 : 10.2.0.4, 10.96.0.7 : 10.2.0.7, 10.97.0.3 : 10.1.0.3,\n"
+               "      10.97.0.4 : 10.2.0.4 }\n"
+               "    ip6 daddr fd96::4 dnat ip6 to fd02::4\n"
+               "  }\n"
+               "  chain after {\n"
+               "    type nat hook postrouting priority 100\n"
+               "    meta mark 1 masquerade\n"
+               "    ip daddr 10.9.0.0/24 masquerade\n"
+               "  }\n"
+               "}\nEND",
+               NODE_PORT, HOST_PORT));
+    write_file("/proc/sys/net/ipv4/ip_forward", "1");
+    write_file("/proc/sys/net/ipv6/conf/all/forwarding", "1");
+    visit(HOME);
+}
+
+static void add_host(enum place host, enum place other)
+{
+    int net = net_of(host), far = net_of(other);
+    bring_up(host, 9,
+             words("route add 10.%d.0.0/24 via %s\nroute add fd0%d::/64 via %s", far,
+                   address_of(other, 9, 4), far, address_of(other, 9, 6)));
+    if (!routed)
+        ip(host, words("link add pods type bridge mcast_snooping 0\nlink set pods address "
+                       "02:00:00:00:%02d:01 up\naddress add 10.%d.0.1/24 dev pods\n"
+                       "address add fd0%d::1/64 dev pods nodad",
+                       net, net, net));
+    add_rules(host);
+}
+
+/* --- both severds --- */
+
+static void tell_all(const char *method, const char *path, json_t *body)
+{
+    for (int i = 0; i < HOSTS; i++)
+        severd_tell(&hosts[i], method, path, json_incref(body));
+    json_decref(body);
+}
+
+static void cut_all(const char *link)
+{
+    tell_all("POST", "/v1/partitions", json_pack("{s:[s]}", "links", link));
+}
+
+static void add_fault(const char *type, const char *link)
+{
+    tell_all("POST", "/v1/faults",
+             json_pack("{s:s, s:s, s:i}", "type", type, "link", link, "probability", 1));
+}
+
+static void clear_all(void)
+{
+    tell_all("DELETE", "/v1/partitions", NULL);
+    tell_all("DELETE", "/v1/faults", NULL);
+}
+
+static json_t *pod_node(const char *name, enum place place)
+{
+    return json_pack("{s:s, s:[ss]}", "name", name, "addresses", pod_address(place, 4),
+                     pod_address(place, 6));
+}
+
+/* The node d has the addresses of this place, or none for HOME. */
+static void put_ruleset(enum place d, const char *link)
+{
+    json_t *ruleset =
+        json_pack("{s:[oooo], s:[]}", "nodes", pod_node("a", A), pod_node("b", B), pod_node("c", C),
+                  d == HOME ? json_pack("{s:s}", "name", "d") : pod_node("d", d), "partitions");
+    for (const char *const *name = (const char *const[]){"host", "peers", "world", NULL}; *name;
+         name++)
+        json_array_append_new(json_object_get(ruleset, "nodes"),
+                              json_pack("{s:s, s:s}", "name", *name, "kind", "client"));
+    if (link)
+        json_array_append_new(json_object_get(ruleset, "partitions"),
+                              json_pack("{s:s, s:[s]}", "name", "cut", "links", link));
+    tell_all("PUT", "/v1/ruleset", ruleset);
+}
+
+static void adopt(enum place place)
+{
+    severd_tell(&hosts[net_of(place) - 1], "POST", "/v1/adopted",
+                json_pack("{s:[s]}", "targets", names[place]));
+}
+
+static void release(enum place place)
+{
+    severd_tell(&hosts[net_of(place) - 1], "DELETE", words("/v1/adopted/%s", names[place]), NULL);
+}
+
+/* Adds up a counter of a link over both hosts. */
+static json_int_t sum(enum place from, enum place to, bool cut)
+{
+    json_int_t total = 0;
+    for (int i = 0; i < HOSTS; i++) {
+        severd = hosts[i];
+        total += cut ? count_cut(from, to)
+                     : json_integer_value(json_object_get(
+                           find(get("/v1/links", "links"), "link", link_of(from, to)), "units"));
+    }
+    return total;
+}
+
+static json_int_t sum_lapses(void)
+{
+    severd = hosts[0];
+    json_int_t first = count_lapses();
+    severd = hosts[1];
+    return first + count_lapses();
+}
+
+static const char *bypass_of(enum place place)
+{
+    severd = hosts[net_of(place) - 1];
+    return json_string_value(json_object_get(node_of(place), "bypass"));
+}
+
+static void expect_no_bypass(void)
+{
+    for (enum place place = A; place <= C; place++)
+        assert_string_equal(bypass_of(place), "");
+}
+
+static int make_cluster(void **state)
+{
+    (void)state;
+    child_needs("nft");
+    make_place(HOST);
+    make_place(FAR);
+    ip(HOST, veth("eth9", FAR, 9));
+    ip(FAR, "link set eth9 up");
+    add_host(HOST, FAR);
+    add_host(FAR, HOST);
+    for (enum place pod = A; pod <= D; pod++)
+        add_pod(net_of(pod) == 1 ? HOST : FAR, pod);
+    add_pod(FAR, STRANGER);
+    for (int i = 0; i < HOSTS; i++) {
+        visit(i ? FAR : HOST);
+        severd_start(&hosts[i], "2", (const char *[]){"--cluster-member", "--adopt-by", way, NULL});
+        visit(HOME);
+    }
+    put_ruleset(D, NULL);
+    for (enum place pod = A; pod <= C; pod++)
+        adopt(pod);
+    return 0;
+}
+
+static int end_cluster(void **state)
+{
+    for (int i = 0; i < HOSTS; i++)
+        if (hosts[i].pid)
+            severd_stop(&hosts[i]);
+    memset(hosts, 0, sizeof(hosts));
+    severd.pid = 0;
+    return end_all(state);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    put_ruleset(D, NULL);
+    return 0;
+}
+
+/* --- flows --- */
+
+static const struct path {
+    enum place from, to;
+    const char *address;
+} paths[] = {{A, C, "10.2.0.4"},  {A, C, "fd02::4"},  {A, C, "10.96.0.4"}, {A, C, "fd96::4"},
+             {C, A, "10.96.0.2"}, {A, B, "10.1.0.3"}, {A, B, "10.97.0.3"}};
+#define EACH_PATH(path)                                                                            \
+    const struct path *path = paths;                                                               \
+    path < paths + sizeof(paths) / sizeof(paths[0]);                                               \
+    path++
+
+/* Completes a UDP flow, so that both ends have sent a datagram. */
+static struct pair greet(struct pair pair)
+{
+    char byte;
+    struct address client = {.length = sizeof(client.storage)};
+    send_byte(pair.sender, 'x');
+    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    recvfrom(pair.receiver, &byte, 1, 0, (struct sockaddr *)&client.storage, &client.length);
+    assert_int_equal(connect(pair.receiver, (struct sockaddr *)&client.storage, client.length), 0);
+    send_byte(pair.receiver, 'x');
+    assert_true(is_ready(pair.sender, POLLIN, PATIENCE_MS));
+    assert_int_equal(read(pair.sender, &byte, 1), 1);
+    return pair;
+}
+
+static struct pair open_path(const struct path *path)
+{
+    return open_pair(path->from, path->to, path->address, SOCK_DGRAM);
+}
+
+static struct pair way_back(struct pair pair)
+{
+    return (struct pair){dup(pair.receiver), dup(pair.sender)};
+}
+
+/* Each datagram must be counted once, by whichever host drops it. */
+static bool is_cut_once(enum place from, enum place to, struct pair pair)
+{
+    enum { SENT = 3 };
+    json_int_t wanted = sum(from, to, true) + SENT;
+    for (int i = 0; i < SENT; i++)
+        send_byte(pair.sender, 'x');
+    await(is_ready(pair.receiver, POLLIN, 0) || sum(from, to, true) >= wanted);
+    bool held = !is_ready(pair.receiver, POLLIN, 0) && sum(from, to, true) == wanted;
+    close_pair(pair);
+    return held;
+}
+
+/* Repeats a check that failed only if a severd has admitted to a stall on a loaded machine. */
+#define expect(condition)                                                                          \
+    for (json_int_t seen_ = sum_lapses(), tries_ = 0; !(condition); seen_ = sum_lapses()) {        \
+        print_message("%s failed: is there a lapse?\n", #condition);                               \
+        await(sum_lapses() > seen_);                                                               \
+        assert_compare(++tries_, <=, EXCUSES_MAX);                                                 \
+    }
+
+/* --- tests --- */
+
+static bool is_duplicated_once(const struct path *path)
+{
+    clear_all();
+    struct pair flow = greet(open_path(path));
+    add_fault("duplicate", "*<->*");
+    bool once = count_copies(way_back(flow)) == 2;
+    once &= count_copies(flow) == 2;
+    return once && count_copies(open_path(path)) == 2; /* The host has no entry for this one. */
+}
+
+static void a_fault_acts_once_in_each_direction(void **state)
+{
+    (void)state;
+    for (EACH_PATH(path))
+        expect(is_duplicated_once(path));
+    expect_no_bypass();
+}
+
+static bool is_counted_once(void)
+{
+    json_int_t there = sum(A, C, false), back = sum(C, A, false);
+    close_pair(greet(open_pair(A, C, service(C, 96), SOCK_DGRAM)));
+    await(sum(A, C, false) > there && sum(C, A, false) > back);
+    return sum(A, C, false) == there + 1 && sum(C, A, false) == back + 1;
+}
+
+/* This runs first, so that no earlier test's packets are on their way. */
+static void a_packet_is_counted_on_one_host(void **state)
+{
+    (void)state;
+    expect(is_counted_once());
+}
+
+static bool holds_cuts(const struct path *path)
+{
+    clear_all();
+    struct pair flow = greet(open_path(path));
+    cut_all(link_of(path->to, path->from));
+    bool held = is_cut_once(path->to, path->from, way_back(flow));
+    cut_all(link_of(path->from, path->to));
+    held &= is_cut_once(path->from, path->to, flow);
+    return held && is_cut_once(path->from, path->to, open_path(path));
+}
+
+static void a_cut_holds_and_is_counted_once(void **state)
+{
+    (void)state;
+    for (EACH_PATH(path))
+        expect(holds_cuts(path));
+    expect_no_bypass();
+}
+
+/* The service leads to b and c in turn, so the prediction from the last flow is always wrong. */
+static bool reaches_only_b(void)
+{
+    enum { FLOWS = 4 };
+    static uint16_t port = 7000;
+    char byte;
+    int arrived = 0;
+    json_int_t wanted = sum(A, C, true) + FLOWS / 2;
+    struct pair to_b = open_pair_on(A, B, "10.96.0.99", SOCK_DGRAM, ++port);
+    bool leaked = false;
+    for (int i = 0; i < FLOWS; i++) {
+        json_int_t before = sum(A, C, true);
+        struct pair to_c = open_pair_on(A, C, "10.96.0.99", SOCK_DGRAM, port);
+        send_byte(to_c.sender, 'x');
+        await(sum(A, C, true) > before || (leaked |= is_ready(to_c.receiver, POLLIN, 0)) ||
+              (read(to_b.receiver, &byte, 1) == 1 && ++arrived));
+        close_pair(to_c);
+    }
+    close_pair(to_b);
+    return !leaked && arrived == FLOWS / 2 && sum(A, C, true) == wanted;
+}
+
+static void a_cut_affects_one_endpoint_of_a_service(void **state)
+{
+    (void)state;
+    cut_all("a<->c");
+    expect(reaches_only_b());
+    expect_no_bypass();
+}
+
+static bool is_refused(const struct path *path, int type)
+{
+    int code = 0;
+    struct pair pair = open_pair(path->from, path->to, path->address, type);
+    struct pollfd ends[] = {{.fd = pair.sender}, {.fd = pair.receiver, .events = POLLIN}};
+    if (type == SOCK_DGRAM)
+        send_byte(pair.sender, 'x');
+    poll(ends, 2, PATIENCE_MS);
+    getsockopt(pair.sender, SOL_SOCKET, SO_ERROR, &code, &(socklen_t){sizeof(code)});
+    close_pair(pair);
+    return code == ECONNREFUSED && !ends[1].revents;
+}
+
+static void a_refusal_crosses_a_link_that_rejects(void **state)
+{
+    (void)state;
+    add_fault("reject", "*<->*");
+    for (EACH_PATH(path))
+        expect(is_refused(path, SOCK_STREAM) && is_refused(path, SOCK_DGRAM));
+}
+
+static void other_traffic_is_affected_only_if_it_is_named(void **state)
+{
+    (void)state;
+    static const struct path others[] = {{HOST, A, "10.1.0.2"},     {STRANGER, A, "10.96.0.2"},
+                                         {STRANGER, C, "10.2.0.4"}, {A, STRANGER, "10.96.0.7"},
+                                         {A, FAR, "10.96.0.1"},     {A, A, "10.96.0.2"}};
+    add_fault("loss", "*<->*");
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+        if (routed || others[i].from != others[i].to || access("/proc/sys/net/bridge", F_OK) == 0)
+            close_pair(greet(open_path(&others[i])));
+    close_pair(greet(open_pair_on(A, HOST, "10.1.0.1", SOCK_DGRAM, 53)));
+    close_pair(greet(open_pair_on(HOST, C, "10.9.0.6", SOCK_DGRAM, NODE_PORT)));
+    expect_no_bypass();
+    add_fault("duplicate", "*<->world");
+    expect(count_copies(open_pair(A, STRANGER, pod_address(STRANGER, 4), SOCK_DGRAM)) == 2);
+}
+
+/* No severd has adopted d, so the first host must hold both directions alone. */
+static void a_node_keeps_its_cuts_when_its_address_changes(void **state)
+{
+    (void)state;
+    expect_no_bypass();
+    put_ruleset(D, "a<->d");
+    expect(is_cut_once(A, D, open_pair(A, D, pod_address(D, 4), SOCK_DGRAM)));
+    expect(is_cut_once(D, A, open_pair(D, A, pod_address(A, 6), SOCK_DGRAM)));
+    put_ruleset(HOME, "a<->d");
+    close_pair(greet(open_pair(A, D, pod_address(D, 4), SOCK_DGRAM)));
+    put_ruleset(STRANGER, "a<->d");
+    expect(is_cut_once(A, D, open_pair(A, STRANGER, pod_address(STRANGER, 4), SOCK_DGRAM)));
+}
+
+static void expect_bypass(enum place at, struct pair pair, const char *reason)
+{
+    json_int_t before = sum_lapses();
+    send_byte(pair.sender, 'x');
+    await(strstr(bypass_of(at), reason));
+    assert_compare(sum_lapses(), >, before);
+    close_pair(pair);
+}
+
+static void one_datagram_around_a_cut_is_reported(void **state)
+{
+    (void)state;
+    close_pair(greet(open_pair(A, C, service(C, 97), SOCK_DGRAM)));
+    expect_no_bypass(); /* There is nothing to bypass yet. */
+    put_ruleset(D, "a<->c");
+    expect_bypass(A, open_pair(A, C, service(C, 97), SOCK_DGRAM), "masqueraded");
+    put_ruleset(D, "a<->c");
+    expect_bypass(A, open_pair_on(A, C, "10.9.0.6", SOCK_DGRAM, NODE_PORT), "30080 may reach");
+    put_ruleset(D, "a<->c");
+    expect_bypass(A, open_pair_on(A, C, "10.9.0.1", SOCK_DGRAM, NODE_PORT), "masqueraded");
+    put_ruleset(D, "a<->c");
+    expect_bypass(A, open_pair(A, HOST, "10.9.0.1", SOCK_DGRAM), "goes to its host");
+    expect_bypass(C, open_pair_on(A, C, "10.9.0.6", SOCK_DGRAM, HOST_PORT), "8080 of its host");
+    release(A);
+    adopt(A);
+    assert_string_equal(bypass_of(A), "");
+}
+
+static void a_deleted_pod_is_not_a_lapse(void **state)
+{
+    (void)state;
+    put_ruleset(D, "a<->d");
+    adopt(D);
+    json_int_t before = sum_lapses();
+    uint64_t begun_ns = monotonic_now_ns();
+    ip(FAR, "link delete to-d");
+    await(is_adopted(D, 0));
+    release(D);
+    if (monotonic_now_ns() - begun_ns < 500 * NS_PER_MS) /* Otherwise severd may have stalled. */
+        assert_int_equal(sum_lapses(), before);
+}
+
+/* Without --cluster-member, nobody else applies the faults of a node that only has an address. */
+static void a_single_severd_handles_both_directions(void **state)
+{
+    (void)state;
+    for (int i = 0; i < HOSTS; i++) {
+        severd_stop(&hosts[i]);
+        visit(i ? FAR : HOST);
+        severd_start(&hosts[i], "2", (const char *[]){"--adopt-by", way, NULL});
+        visit(HOME);
+    }
+    put_ruleset(D, NULL);
+    adopt(A);
+    expect(is_duplicated_once(&paths[0]));
+    expect(holds_cuts(&paths[0]));
+}
+
+static int run(const char *chosen, bool is_routed)
+{
+#define TEST(name) cmocka_unit_test_setup(name, set_up)
+    const struct CMUnitTest tests[] = {
+        TEST(a_packet_is_counted_on_one_host),
+        TEST(a_fault_acts_once_in_each_direction),
+        TEST(a_cut_holds_and_is_counted_once),
+        TEST(a_cut_affects_one_endpoint_of_a_service),
+        TEST(a_refusal_crosses_a_link_that_rejects),
+        TEST(other_traffic_is_affected_only_if_it_is_named),
+        TEST(a_node_keeps_its_cuts_when_its_address_changes),
+        TEST(one_datagram_around_a_cut_is_reported),
+        TEST(a_deleted_pod_is_not_a_lapse),
+        TEST(a_single_severd_handles_both_directions),
+    };
+    way = chosen;
+    routed = is_routed;
+    print_message("%s pods, with %s\n", routed ? "routed" : "bridged", way);
+    return cmocka_run_group_tests_name("hosts", tests, make_cluster, end_cluster);
+}
+
+int main(int argc, char **argv)
+{
+    (void)argc;
+    network_begin(argv[0]);
+    return run(network.root && kernel_is_from(6, 6) ? "ebpf" : "nftables", false) +
+           run("nftables", true);
+}
