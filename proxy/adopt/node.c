@@ -8,10 +8,12 @@
 #include <sys/un.h>
 
 #include "proxy/adopt/follow.h"
+#include "proxy/adopt/forwarded.h"
 #include "proxy/adopt/internal.h"
 #include "proxy/adopt/space.h"
 #include "proxy/base/kernel.h"
 #include "proxy/io/slice.h"
+#include "proxy/packet/bypass.h"
 
 #define SURVEY_NS (5 * NS_PER_S)
 #define RETRY_NS NS_PER_S
@@ -27,6 +29,8 @@ struct watch {
     struct nl_sock *route; /* NULL: it is not in one */
     uint64_t survey_ns;
     struct error problem;
+    int diagnosis; /* The node's own socket cannot be shared with the control thread. */
+    struct forwarded forwarded;
 };
 
 static void set_diagnosis(struct adopted *node, int fd)
@@ -41,6 +45,7 @@ static void leave_space(struct watch *watch)
 {
     adopted_drop_devices(watch->node);
     set_diagnosis(watch->node, -1);
+    kernel_close(&watch->diagnosis);
     kernel_close(&watch->claim);
     kernel_close(&watch->changes);
     nl_socket_free(watch->route);
@@ -107,6 +112,17 @@ static void survey_space(struct watch *watch)
     note_host(node->adoption);
 }
 
+static void check_forwarding(struct watch *watch)
+{
+    if (!watch->node->adoption->options.clustered || !watch->node->troubled || !watch->route)
+        return;
+    if (watch->diagnosis < 0)
+        watch->diagnosis = space_netlink_fd(watch->follow.space, NETLINK_SOCK_DIAG, 0);
+    uint16_t port = forwarded_find(&watch->forwarded, watch->diagnosis);
+    if (port)
+        watch->node->suspected = bypass_of(BYPASS_FORWARDED, port);
+}
+
 static void report(const struct watch *watch)
 {
     struct adopted *node = watch->node;
@@ -157,6 +173,7 @@ static bool take_turn(struct watch *watch)
         survey_space(watch);
         watch->survey_ns = monotonic_now_ns() + (watch->problem.code ? RETRY_NS : SURVEY_NS);
     }
+    check_forwarding(watch);
     report(watch);
     return !watch->follow.gone && await_change(watch, wait_ms);
 }
@@ -173,7 +190,7 @@ static void await_devices(struct adopted *node)
 static void *node_main(void *context)
 {
     struct adopted *node = context;
-    struct watch watch = {.node = node, .claim = -1, .changes = -1};
+    struct watch watch = {.node = node, .claim = -1, .changes = -1, .diagnosis = -1};
     slice_shorten(); /* it races with the start of a container */
     if (follow_begin(&watch.follow, &node->target, node->stop, &watch.problem))
         report(&watch);

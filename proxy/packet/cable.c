@@ -36,6 +36,7 @@ struct far_end {
     struct packet_owner owner;
     bool assumed;       /* The host may choose another owner. */
     bool untracked;     /* The host may have no entry for the flow yet. */
+    bool connects;      /* as in struct nat_peer */
     uint16_t publisher; /* the node behind the host's port; otherwise the same as the owner */
     uint32_t bypass;    /* the result of bypass_find */
 };
@@ -66,6 +67,7 @@ static struct far_end find_far_end(const struct packet_tap *tap, const struct pa
         return far;
     struct packet_owner real = packet_cables_owner(plane->cables, tap->spec, &peer.real);
     far.untracked = peer.assumed;
+    far.connects = peer.connects;
     if (tap->spec->bypass)
         far.bypass = bypass_find(plane->cables, tap->spec, &peer);
     if (!packet_cables_is_beyond(plane->cables, real.node)) {
@@ -82,6 +84,17 @@ static void note_bypass(const struct packet_tap *tap, const struct far_end *far)
 {
     if (far->bypass && !relaxed_load(tap->spec->bypass))
         relaxed_store(tap->spec->bypass, far->bypass);
+}
+
+/* A ClusterIP looks like world until the host has translated it, so a first SYN may cross a cut of
+ * world. No program notices that, provided that the reply from world is dropped. */
+static bool may_try_service(const struct packet_plane *plane, uint16_t near,
+                            const struct far_end *far)
+{
+    uint16_t world = plane->cables->beyond[BEYOND_WORLD];
+    return plane->cables->clustered && far->connects && far->owner.node == world &&
+           fault_plan_is_cut(plane->plan, near, world) &&
+           fault_plan_is_cut(plane->plan, world, near);
 }
 
 /* Returns false if the frame is to pass without faults. Sets *opens if it may open a flow. */
@@ -105,6 +118,8 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
     struct far_end far = find_far_end(tap, frame, plane->taken_ns);
     uint16_t near = tap->spec->node, other = far.owner.node;
     uint16_t from = out ? near : far.publisher, to = out ? far.publisher : near;
+    if ((*opens = may_try_service(plane, near, &far)))
+        return false;
     /* The receiver applies the faults. A cut also applies at the sender, because the receiver may
      * be unable to tell who sent the packet. */
     bool elsewhere =
@@ -139,7 +154,9 @@ static void inspect_opened(const struct packet_tap *tap, const bool *opens, unsi
             continue;
         packet_leave_flush(plane);
         struct far_end far = find_far_end(tap, &plane->frames[i], plane->taken_ns + NAT_ASSUMED_NS);
-        note_bypass(tap, &far);
+        if (!packet_cables_is_beyond(plane->cables, far.owner.node) ||
+            !fault_plan_is_cut(plane->plan, tap->spec->node, far.owner.node))
+            note_bypass(tap, &far);
     }
 }
 

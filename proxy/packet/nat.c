@@ -14,7 +14,8 @@
 
 #define CONFIRMED_NS NS_PER_S
 enum { FLOWS = 1024, SERVICES = 256 };
-enum { IPV4_SOURCE = 12, IPV6_SOURCE = 8, IPV6_HEADER = 40, TCP_FLAGS = 13, SYN = 2, RST = 4 };
+enum { IPV4_SOURCE = 12, IPV6_SOURCE = 8, IPV6_HEADER = 40, TCP_FLAGS = 13 };
+enum { SYN = 2, RST = 4, ACK = 16 };
 
 /* All tuples are in the direction in which the node sends. */
 struct flow {
@@ -181,6 +182,7 @@ bool nat_find_peer(struct nat *nat, enum packet_direction direction, const unsig
         peer->real = flow->real;
         peer->assumed = flow->assumed;
         peer->self = flow->self;
+        peer->connects = flow->assumed && !flow->self.port && tcp_flags & SYN && !(tcp_flags & ACK);
     }
     if (frame.fragment)
         nat->fragmented[direction] = *peer;

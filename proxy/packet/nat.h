@@ -31,7 +31,8 @@ struct nat_peer {
     struct packet_key real; /* the peer's own address; the same if nothing is translated */
     uint16_t port;          /* the peer's port in the packet, in host byte order */
     uint8_t protocol;
-    bool assumed; /* The host has not chosen the peer yet, so `real` is a prediction. */
+    bool assumed;  /* The host has not chosen the peer yet, so `real` is a prediction. */
+    bool connects; /* The packet is the first SYN of a connection that the node opens. */
     struct nat_self self;
 };
 

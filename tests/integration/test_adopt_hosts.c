@@ -410,6 +410,29 @@ static void other_traffic_is_affected_only_if_it_is_named(void **state)
     expect(count_copies(open_pair(A, STRANGER, pod_address(STRANGER, 4), SOCK_DGRAM)) == 2);
 }
 
+static bool is_stopped_by_world(void)
+{
+    severd = hosts[0];
+    json_int_t before = count_cut(WORLD, A);
+    struct pair pair = open_pair(A, STRANGER, service(STRANGER, 96), SOCK_STREAM);
+    await(count_cut(WORLD, A) > before || is_ready(pair.sender, POLLOUT, 0));
+    bool stopped = !is_ready(pair.sender, POLLOUT, 0) && !is_ready(pair.receiver, POLLIN, 0);
+    close_pair(pair);
+    return stopped;
+}
+
+static void a_cut_of_world_spares_the_services_of_nodes(void **state)
+{
+    (void)state;
+    cut_all("a<->world");
+    struct pair pair = open_pair(A, C, service(C, 96), SOCK_STREAM);
+    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    close_pair(pair);
+    close_pair(open_pair_on(A, C, "10.9.0.6", SOCK_STREAM, NODE_PORT));
+    expect(is_stopped_by_world());
+    expect_no_bypass();
+}
+
 /* No severd has adopted d, so the first host must hold both directions alone. */
 static void a_node_keeps_its_cuts_when_its_address_changes(void **state)
 {
@@ -452,6 +475,22 @@ static void one_datagram_around_a_cut_is_reported(void **state)
     assert_string_equal(bypass_of(A), "");
 }
 
+/* The test has both connections open. It enters the first host, which makes it a runtime for b, but
+ * not for c. */
+static void a_forwarded_port_is_reported(void **state)
+{
+    (void)state;
+    cut_all("b<->c");
+    struct pair own = open_pair(C, C, "127.0.0.1", SOCK_STREAM);
+    struct pair forwarded = open_pair(B, B, "127.0.0.1", SOCK_STREAM);
+    visit(HOST);
+    await(strstr(bypass_of(B), "port-forward"));
+    visit(HOME);
+    assert_null(strstr(bypass_of(C), "port-forward"));
+    close_pair(own);
+    close_pair(forwarded);
+}
+
 static void a_deleted_pod_is_not_a_lapse(void **state)
 {
     (void)state;
@@ -492,8 +531,10 @@ static int run(const char *chosen, bool is_routed)
         TEST(a_cut_affects_one_endpoint_of_a_service),
         TEST(a_refusal_crosses_a_link_that_rejects),
         TEST(other_traffic_is_affected_only_if_it_is_named),
+        TEST(a_cut_of_world_spares_the_services_of_nodes),
         TEST(a_node_keeps_its_cuts_when_its_address_changes),
         TEST(one_datagram_around_a_cut_is_reported),
+        TEST(a_forwarded_port_is_reported),
         TEST(a_deleted_pod_is_not_a_lapse),
         TEST(a_single_severd_handles_both_directions),
     };
