@@ -29,6 +29,7 @@
 #include "proxy/daemon/token.h"
 #include "proxy/datagram/datagram.h"
 #include "proxy/io/filter.h"
+#include "proxy/kubernetes/agent/agent.h"
 #include "proxy/lab/lab.h"
 
 enum { EXIT_BAD_USAGE = 2 };
@@ -195,6 +196,8 @@ static int run(struct daemon *daemon, struct error *error)
     int result = options->die_with_parent ? parent_follow(options->parent, error) : 0;
     if (!result)
         result = directory_open(&daemon->directory, options->run_directory, error);
+    if (!result && options->node)
+        return agent_run(options->node, daemon->directory.path, options->adopt_by, error);
     if (result || (result = load_ruleset(daemon, error)))
         return result;
     result = control_listen(options->listens, options->listen_count, daemon->fds, daemon->bound,

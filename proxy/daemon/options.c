@@ -110,6 +110,9 @@ static const struct option_row own_rows[] = {
      read_method, AT(adopt_by)},
     {"--cluster-member", NULL, "assume that other hosts adopt the nodes that are not adopted here",
      option_read_flag, AT(cluster_member)},
+    {"--kubernetes", "NODE",
+     "apply the Rulesets of a Kubernetes cluster to the pods on this Node, and serve no API",
+     option_read_text, AT(node)},
     {"--seed", "N", "seed all random decisions [the ruleset's seed, or a random one]",
      option_read_unsigned, AT(seed), GIVEN(seed_given), .letter = 's'},
     {"--run-dir", "DIRECTORY", "keep the nodes' clock files there [a temporary directory]",
@@ -218,6 +221,10 @@ int options_parse(int argc, char **argv, unsigned cores, struct options *options
                             "this option cannot be combined with --token-file");
     if ((reading.host || reading.port >= 0) && (result = add_host_port(options, &reading, error)))
         return result;
+    if (options->node && (options->listen_count || options->ruleset || options->config))
+        return error_set_at(
+            error, -EINVAL, "--kubernetes",
+            "this option cannot be combined with an address, --ruleset or --config");
     if (options->listen_count == 0)
         options->listens[options->listen_count++] = "127.0.0.1:8474";
     return 0;

@@ -1,0 +1,279 @@
+/* Decides what happens to the child severd and to the processes of the local pods. */
+#include "proxy/kubernetes/agent/plan.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
+
+#define SEARCH_NS (2 * NS_PER_S)     /* A running pod without processes has failed after this. */
+#define HOLD_NS (5 * NS_PER_S)       /* A new pod waits at most this long for its rules. */
+#define VIGILANCE_NS (60 * NS_PER_S) /* A pod that takes longer to start is examined less often. */
+
+void plan_replace(json_t **member, json_t *value)
+{
+    json_decref(*member);
+    *member = value;
+}
+
+bool plan_lists(json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (strcmp(json_text(json_array_get(array, i)), text) == 0)
+            return true;
+    return false;
+}
+
+static bool is_known_everywhere(const struct plan *plan, const struct plan_pod *pod)
+{
+    json_t *addresses = plan_addresses(pod), *unused;
+    json_t *entry = json_sprintf("%s %s", pod->uid, json_text(json_array_get(addresses, 0)));
+    bool known = json_array_size(addresses) > 0;
+    const char *host;
+    json_object_foreach(plan->peers, host, unused)
+    {
+        json_t *report = json_object_get(kube_at(plan->resource, "status.hosts"), host);
+        known &= plan_lists(kube_at(report, "known"), json_text(entry));
+    }
+    json_decref(entry);
+    json_decref(addresses);
+    return known;
+}
+
+static void admit(struct plan *plan, struct plan_pod *pod, uint64_t now_ns)
+{
+    if (!pod->since_ns || pod->view.network != pod->network) {
+        pod->newcomer |= pod->network != 0; /* kubelet gives it another sandbox, or deletes it. */
+        pod->network = pod->view.network;
+        pod->since_ns = now_ns;
+        pod->settled = false;
+        pod->failures = 0;
+        pod->problem[0] = '\0';
+    }
+    if (pod->newcomer && pod->view.program && !(pod->terminating && pod->adopted)) {
+        if (pod->affected && !pod->excused)
+            plan_note(plan, 1, "pod %s started before its rules were active", pod->name);
+        pod->newcomer = false;
+    }
+    pod->excused = false;
+    if (!pod->settled && pod->network && pod->adopted == pod->network)
+        pod->settled = !pod->newcomer || !pod->affected || is_known_everywhere(plan, pod);
+    pod->newcomer &= !pod->settled;
+    if (!pod->network && !pod->running)
+        pod->problem[0] = '\0';
+    else if (!pod->network && now_ns >= pod->since_ns + SEARCH_NS)
+        snprintf(pod->problem, PLAN_TEXT_MAX,
+                 "severd cannot find its processes: static pods and "
+                 "pods in virtual machines are not supported");
+}
+
+/* A killed pod is paused afterwards, which catches a restarted container before its exec. That
+ * would block the pod's deletion, so a terminating pod is killed again instead. */
+static void choose_hold(struct plan *plan, struct plan_pod *pod, uint64_t now_ns)
+{
+    json_t *spec = kube_at(plan->valid, "resource.spec");
+    bool killed = plan_lists(kube_at(spec, "killed"), pod->name);
+    bool waiting =
+        pod->newcomer && pod->affected && (!pod->network || now_ns < pod->since_ns + HOLD_NS);
+    pod->down = killed && (pod->down || pod->view.hold == HOLD_KILL);
+    if (pod->down && pod->view.program && !pod->escaped)
+        plan_note(plan, 1, "the killed pod %s started again before it could be paused", pod->name);
+    pod->escaped = pod->down && pod->view.program;
+    pod->hold = killed && (!pod->down || pod->terminating)                            ? HOLD_KILL
+                : killed || waiting || plan_lists(kube_at(spec, "paused"), pod->name) ? HOLD_PAUSE
+                                                                                      : HOLD_NONE;
+    pod->urgent =
+        killed || pod->terminating || (!pod->settled && now_ns < pod->since_ns + VIGILANCE_NS);
+}
+
+/* Returns whether the current generation has taken effect, as far as it can. */
+static bool is_complete(const struct plan *plan)
+{
+    bool complete = plan->listed && plan->applied == plan->ruleset;
+    for (const struct plan_pod *pod = plan->pods;
+         complete && pod && pod < plan->pods + plan->pod_count; pod++)
+        complete = pod->selected && pod->view.valid &&
+                   (pod->view.hold == pod->hold || pod->view.error) &&
+                   (pod->adopted == pod->network || pod->problem[0]);
+    return complete;
+}
+
+static json_t *current_stamp(const struct plan *plan)
+{
+    return json_pack("{s:I, s:s}", "generation",
+                     (json_int_t)kube_number(plan->resource, "metadata.generation"), "refresh",
+                     kube_annotation(plan->resource, KUBE_REFRESH));
+}
+
+void plan_decide(struct plan *plan, uint64_t now_ns)
+{
+    bool needed = false;
+    for (size_t i = plan->pod_count; i-- > 0;) {
+        struct plan_pod *pod = &plan->pods[i];
+        needed |= pod->selected;
+        if (pod->selected || pod->adopted || pod->adopting)
+            continue;
+        json_decref(pod->description);
+        memmove(pod, pod + 1, (--plan->pod_count - i) * sizeof(*pod));
+        plan->changes_at_ns = 0;
+    }
+    if (plan->proposed && (!needed || (plan->ruleset && plan->applied == plan->ruleset)))
+        plan_replace(&plan->valid, json_incref(plan->proposed));
+    for (size_t i = 0; i < plan->pod_count; i++)
+        if (plan->pods[i].selected && plan->pods[i].view.valid) {
+            admit(plan, &plan->pods[i], now_ns);
+            choose_hold(plan, &plan->pods[i], now_ns);
+        }
+    if (needed && plan->child == PLAN_CHILD_NONE && now_ns >= plan->restart_ns)
+        plan->child = PLAN_CHILD_RUNNING;
+    if (!needed && plan->child == PLAN_CHILD_RUNNING)
+        plan->child = PLAN_CHILD_STOPPING;
+    if (!needed && plan->child == PLAN_CHILD_NONE)
+        plan->failure[0] = '\0';
+    if (plan->listed && (plan->failure[0] || (!needed && plan->child == PLAN_CHILD_NONE)))
+        plan_replace(&plan->stamp, current_stamp(plan));
+}
+
+static json_t *request(const char *method, json_t *path, json_t *body)
+{
+    return json_pack("[{s:s, s:o, s:o*}]", "method", method, "path", path, "body", body);
+}
+
+/* Releases come first, because a new pod may need the name. A node must be in the child's ruleset
+ * before it is adopted, or the child would remove its rules when its process exits. */
+static json_t *request_pod(struct plan *plan, uint64_t now_ns)
+{
+    for (size_t i = 0; i < plan->pod_count; i++) {
+        struct plan_pod *pod = &plan->pods[i];
+        if (pod->adopted && !(pod->selected && pod->adopted == pod->network)) {
+            pod->adopting = -1;
+            return request("DELETE", json_sprintf("/v1/adopted/%s", pod->name), NULL);
+        }
+    }
+    for (int others = 0; others < 2; others++) /* A new pod is in a race with its program. */
+        for (size_t i = 0; i < plan->pod_count && plan->applied == plan->ruleset; i++) {
+            struct plan_pod *pod = &plan->pods[i];
+            if (!pod->selected || !pod->network || pod->adopted || now_ns < pod->retry_ns ||
+                !(others || pod->newcomer))
+                continue;
+            pod->adopting = pod->network;
+            return request("POST", json_string("/v1/adopted"),
+                           json_pack("{s:[o]}", "targets",
+                                     json_sprintf("%s=%d", pod->name, (int)pod->network)));
+        }
+    return NULL;
+}
+
+static json_t *request_counters(struct plan *plan, uint64_t now_ns)
+{
+    plan_replace(&plan->sampling, is_complete(plan) ? current_stamp(plan) : NULL);
+    if (now_ns < plan->sample_ns && (!plan->sampling || json_equal(plan->sampling, plan->stamp)))
+        return NULL;
+    plan->sample_ns = now_ns + NS_PER_S;
+    return json_pack("[{s:s, s:s}, {s:s, s:s}, {s:s, s:s}]", "method", "GET", "path", "/v1/adopted",
+                     "method", "GET", "path", "/v1/links", "method", "GET", "path", "/v1/faults");
+}
+
+json_t *plan_request(struct plan *plan, enum plan_channel channel, uint64_t now_ns)
+{
+    if (plan->child != PLAN_CHILD_RUNNING || (channel != PLAN_RULES && !plan->applied))
+        return NULL;
+    if (channel != PLAN_RULES)
+        return channel == PLAN_PODS ? request_pod(plan, now_ns) : request_counters(plan, now_ns);
+    if (!plan->ruleset || plan->applied == plan->ruleset || !plan->changes_at_ns)
+        return NULL;
+    plan_replace(&plan->sent, json_incref(plan->ruleset));
+    plan->sent_generation =
+        kube_number(plan->proposed ?: plan->valid, "resource.metadata.generation");
+    return request("PUT", json_string("/v1/ruleset"), json_incref(plan->sent));
+}
+
+static void fail_child(struct plan *plan, const char *why, uint64_t now_ns)
+{
+    if (plan->child != PLAN_CHILD_RUNNING)
+        return;
+    snprintf(plan->failure, PLAN_TEXT_MAX, "the severd that serves the Ruleset failed: %.512s",
+             why);
+    if (plan->applied)
+        plan_note(plan, plan->has_rules, "%s", plan->failure);
+    plan->child = PLAN_CHILD_STOPPING;
+    plan->restart_ns = now_ns + NS_PER_S;
+}
+
+/* The first failures are not reported, because the pod's previous owner may be releasing it. */
+static void take_pod(struct plan_pod *pod, json_t *response, const struct error *error,
+                     uint64_t now_ns)
+{
+    pod->adopted = pod->adopting > 0 && !error->code ? pod->adopting : 0;
+    plan_replace(&pod->description, json_incref(kube_named(kube_at(response, "nodes"), pod->name)));
+    if (pod->adopted)
+        pod->problem[0] = '\0';
+    else if (pod->adopting > 0 && ++pod->failures > 10)
+        snprintf(pod->problem, PLAN_TEXT_MAX, "%s", error->message);
+    if (pod->adopting > 0 && error->code)
+        pod->retry_ns = now_ns + (pod->problem[0] ? NS_PER_S : 50 * NS_PER_MS);
+    pod->adopting = 0;
+}
+
+void plan_respond(struct plan *plan, enum plan_channel channel, json_t *responses,
+                  const struct error *error, uint64_t now_ns)
+{
+    if (plan->child != PLAN_CHILD_RUNNING)
+        return;
+    if (channel == PLAN_PODS && error->code != -ETIMEDOUT) {
+        for (size_t i = 0; i < plan->pod_count; i++)
+            if (plan->pods[i].adopting)
+                take_pod(&plan->pods[i], json_array_get(responses, 0), error, now_ns);
+    } else if (channel == PLAN_RULES && error->code == -EINVAL) {
+        snprintf(plan->rejection, PLAN_TEXT_MAX, "spec.%.200s: %s", error->place, error->message);
+        plan->rejected_generation = plan->sent_generation;
+        if (kube_number(plan->valid, "resource.metadata.generation") == plan->sent_generation)
+            plan_replace(&plan->valid, NULL);
+        plan->changes_at_ns = 0;
+    } else if (error->code) {
+        fail_child(plan, error->code == -ETIMEDOUT ? "it stopped responding" : error->message,
+                   now_ns);
+    } else if (channel == PLAN_RULES) {
+        plan_replace(&plan->applied, json_incref(plan->sent));
+        plan->failure[0] = '\0';
+    } else {
+        plan_count(plan, responses);
+        plan_replace(&plan->stamp, json_incref(plan->sampling ?: plan->stamp));
+    }
+}
+
+void plan_child_ended(struct plan *plan, const char *why, uint64_t now_ns)
+{
+    fail_child(plan, why, now_ns);
+    plan->child = PLAN_CHILD_NONE;
+    plan_replace(&plan->applied, NULL);
+    plan_count(plan, NULL);
+    for (size_t i = 0; i < plan->pod_count; i++) {
+        plan->pods[i].adopted = plan->pods[i].adopting = 0;
+        plan->pods[i].settled = false;
+    }
+}
+
+void plan_end(struct plan *plan)
+{
+    plan->ended = true;
+    for (size_t i = 0; i < plan->pod_count; i++)
+        plan->pods[i].selected = false;
+}
+
+void plan_free(struct plan *plan)
+{
+    json_t *owned[] = {plan->resource, plan->selectors, plan->peers,    plan->refused,
+                       plan->known,    plan->proposed,  plan->valid,    plan->ruleset,
+                       plan->sent,     plan->applied,   plan->stamp,    plan->sampling,
+                       plan->sample,   plan->totals,    plan->counters, plan->notes,
+                       plan->reported};
+    for (size_t i = 0; i < sizeof(owned) / sizeof(owned[0]); i++)
+        json_decref(owned[i]);
+    for (size_t i = 0; i < plan->pod_count; i++)
+        json_decref(plan->pods[i].description);
+    free(plan->pods);
+}

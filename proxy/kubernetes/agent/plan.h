@@ -1,0 +1,100 @@
+/* Decides what one host does for one Ruleset, without any I/O or clock.
+ *
+ * Theory of operation. plan_read derives the child severd's ruleset from the resource, its pods and
+ * the time. plan_decide chooses what happens to the child and to the local pods' processes.
+ * plan_request and plan_report return whatever is still needed to make that true and known.
+ *
+ * A new pod must not run before its rules are active at both ends of its links. Its processes are
+ * therefore paused until this host has adopted it, has published its addresses in the status, and
+ * has seen the other hosts confirm them. A *lapse* is an interval in which a rule may not have been
+ * active, for example because a program started sooner than it could be paused. */
+#ifndef SEVER_KUBERNETES_AGENT_PLAN_H
+#define SEVER_KUBERNETES_AGENT_PLAN_H
+
+#include "proxy/kubernetes/agent/processes.h"
+#include "proxy/kubernetes/resource.h"
+
+/* Each channel to the child has one call in progress at most, and never waits for the others. */
+enum plan_channel { PLAN_RULES, PLAN_PODS, PLAN_COUNTERS, PLAN_CHANNELS };
+enum { PLAN_TEXT_MAX = ERROR_PLACE_MAX + ERROR_MESSAGE_MAX };
+
+struct plan_pod {
+    struct pod_view view; /* The caller sets this before plan_decide, which sets the next two. */
+    enum hold hold;
+    bool urgent;
+    char name[RULESET_NAME_MAX], uid[RULESET_NAME_MAX];
+    bool selected;             /* A pod that is not selected stays until the child releases it. */
+    bool running, terminating; /* The API server says so. */
+    bool affected;             /* An active partition or fault applies to it. */
+    bool newcomer;             /* Its program has not been allowed to start yet. */
+    bool excused;              /* It may have been running before the Ruleset selected it. */
+    bool settled;              /* Its rules are active at both ends. */
+    bool down, escaped;        /* It has been killed, and its program has started again anyway. */
+    pid_t network, adopted, adopting;
+    unsigned failures;
+    uint64_t since_ns, retry_ns;
+    json_t *description; /* This is the child's node in GET /v1/adopted. */
+    char problem[PLAN_TEXT_MAX];
+};
+
+/* Set `host` and `inherited`, and zero the other members. */
+struct plan {
+    const char *host;
+    bool inherited;        /* The resource is older than this process. */
+    int64_t changes_at_ns; /* plan_read is due again at this time of the API server's clock. */
+    enum { PLAN_CHILD_NONE, PLAN_CHILD_RUNNING, PLAN_CHILD_STOPPING } child;
+    struct plan_pod *pods; /* These are the selected pods of this host. */
+    size_t pod_count;
+
+    json_t *resource, *selectors, *peers, *refused, *known;
+    json_t *proposed, *valid; /* Each is {"resource", "pods"}. The child accepted `valid`. */
+    json_t *ruleset, *sent, *applied; /* These are the same object when the child is up to date. */
+    json_t *stamp, *sampling;         /* Each is {"generation", "refresh"}. */
+    json_t *sample, *totals, *counters, *notes, *reported;
+    int64_t lapses, sent_generation, rejected_generation;
+    bool listed, concerned, expired, has_rules, ended;
+    uint64_t restart_ns, sample_ns;
+    char invalid[PLAN_TEXT_MAX], rejection[PLAN_TEXT_MAX], failure[PLAN_TEXT_MAX],
+        outdated[PLAN_TEXT_MAX];
+};
+
+struct plan_input {
+    json_t *resource;
+    json_t *pods;         /* This is NULL if the pods are not known. */
+    const char *invalid;  /* This says why they cannot be known. It is "" while they are listed. */
+    const char *outdated; /* This says why the input may be out of date, or is "". */
+    json_t *owners;       /* This maps pods' UIDs to older Rulesets. The plan adds its own pods. */
+    int64_t now_ns;       /* This is the time on the API server's clock. */
+};
+void plan_read(struct plan *plan, const struct plan_input *input);
+/* Releases all pods for good, because the resource was deleted or severd is stopping. */
+void plan_end(struct plan *plan);
+void plan_free(struct plan *plan);
+
+/* The times that follow are monotonic. Call plan_decide every 100 ms while the plan has pods. */
+void plan_decide(struct plan *plan, uint64_t now_ns);
+/* Returns a new array of {"method", "path", "body"} for the child, or NULL. */
+json_t *plan_request(struct plan *plan, enum plan_channel channel, uint64_t now_ns);
+void plan_respond(struct plan *plan, enum plan_channel channel, json_t *responses,
+                  const struct error *error, uint64_t now_ns);
+void plan_child_ended(struct plan *plan, const char *why, uint64_t now_ns);
+/* Returns this host's report as a new reference, or NULL if `reported` is still accurate. The
+ * caller stores it there after writing it to the status, or JSON's null if that may have failed. */
+json_t *plan_report(const struct plan *plan);
+
+/* The rest is shared by the files that implement the plan. */
+
+/* Releases the old value, and takes over the reference to the new one. */
+void plan_replace(json_t **member, json_t *value);
+bool plan_lists(json_t *array, const char *text);
+/* Returns a new array of the addresses that the child has found on the pod's devices. */
+json_t *plan_addresses(const struct plan_pod *pod);
+/* Adds a note to the report, together with a number of lapses, which may be 0. */
+void plan_note(struct plan *plan, int64_t lapses, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Continues the counters of the report that an earlier process has written. */
+void plan_continue_report(struct plan *plan, json_t *report);
+/* Adds what the child has counted since its previous responses. NULL means that it has exited. */
+void plan_count(struct plan *plan, json_t *responses);
+
+#endif
